@@ -64,11 +64,11 @@ function asWaiting<S>(r: Replica<S>, due: DueAnswer<S>): WaitingQuery<S> {
   return { id: due, state: at.state, body: query.body, caller: query.caller, handlers: new SenderHandlers(r, query) };
 }
 
-/** A query's group is unknown before it starts, so its token decides. Tokens for all tenants share a group. */
-const groupOf = ({ caller }: ClientQuery): number => (typeof caller?.tenantId === 'number' ? caller.tenantId : 0);
+/** A query's tenant is unknown before it starts, so its token decides. Tokens for all tenants count as tenant 0. */
+const tenantOf = ({ caller }: ClientQuery): number => (typeof caller?.tenantId === 'number' ? caller.tenantId : 0);
 
 export const rankOf = <S>(r: Replica<S>, query: ClientQuery): number =>
-  r.shares.rank(groupOf(query), senderKey(query), r.now / 1000);
+  r.shares.rank(tenantOf(query), senderKey(query), r.now / 1000);
 
 const readUs = <S>(r: Replica<S>): number => r.segments.port?.readUs() ?? 0;
 
@@ -76,7 +76,7 @@ const readUs = <S>(r: Replica<S>): number => r.segments.port?.readUs() ?? 0;
 function charge<S>(r: Replica<S>, query: ClientQuery, before: number, readUsBefore: number): void {
   r.reading.answering.examined += Math.floor(((readUs(r) - readUsBefore) * entriesPerMs) / 1000);
   const tookMs = (r.reading.answering.examined - before) / entriesPerMs;
-  r.shares.charge(groupOf(query), senderKey(query), tookMs, r.now / 1000);
+  r.shares.charge(tenantOf(query), senderKey(query), tookMs, r.now / 1000);
 }
 
 /** Gives a query its first slice. `next` holds the queues of the clients that are served with it. */

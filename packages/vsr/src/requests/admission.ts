@@ -28,18 +28,18 @@ import {
 
 /**
  * A session may use as much of the queue as remains free. One flooding client gets half and two get a third each, so
- * capacity remains for the next client. A group may use a multiple of that, however many sessions it has.
+ * capacity remains for the next client. A tenant may use a multiple of that, however many sessions it has.
  */
 export function isQueueFull(total: IntakeState, request: WeighedRequest, session: Queued = nothingQueued): boolean {
   const exceeds = ({ queuedCount, queuedBytes }: Queued, multiple: number): boolean =>
     !fitsShare(queuedCount + 1, requestQueueMax - total.queuedCount, multiple) ||
     !fitsShare(queuedBytes + requestBytes(request), requestQueueBytesMax - total.queuedBytes, multiple);
-  const group = request.load && total.queuedByGroup.get(request.load.group);
-  return exceeds(session, 1) || (group !== undefined && exceeds(group, groupMultiple));
+  const tenant = request.load && total.queuedByTenant.get(request.load.group);
+  return exceeds(session, 1) || (tenant !== undefined && exceeds(tenant, tenantMultiple));
 }
 
-/** One group alone leaves an eighth of the queue, which holds several of the largest requests. */
-const groupMultiple = 7;
+/** One tenant alone leaves an eighth of the queue, which holds several of the largest requests. */
+const tenantMultiple = 7;
 
 export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedRequest {
   const load = request.number === 0 ? undefined : r.machine.weigh?.(r.state, request);
@@ -52,10 +52,10 @@ export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedReques
 
 const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
 
-/** Updates the total, group and session counts when a request enters (1) or leaves (-1) the queue. */
+/** Updates the total, tenant and session counts when a request enters (1) or leaves (-1) the queue. */
 function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedRequest, by: 1 | -1): void {
-  if (request.load !== undefined) countInGroup(r.intake, request.load.group, by, by * requestBytes(request));
-  if (by === 1) noteGroup(r, request.load?.group ?? 0);
+  if (request.load !== undefined) countInTenant(r.intake, request.load.group, by, by * requestBytes(request));
+  if (by === 1) noteTenant(r, request.load?.group ?? 0);
   for (const queued of [r.intake, admission]) {
     queued.queuedCount += by;
     queued.queuedBytes += by * requestBytes(request);
@@ -66,19 +66,19 @@ function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedReq
   );
 }
 
-/** How long bulk ops stay small after requests of two groups. */
+/** How long bulk ops stay small after requests of two tenants. */
 const sharedForUs = 2_000_000;
 
-function noteGroup<S>({ intake, now }: Replica<S>, group: number): void {
-  if (group === 0 || group === intake.lastGroup) return;
-  if (intake.lastGroup !== 0) intake.sharedUntilUs = now + sharedForUs;
-  intake.lastGroup = group;
+function noteTenant<S>({ intake, now }: Replica<S>, tenant: number): void {
+  if (tenant === 0 || tenant === intake.lastTenant) return;
+  if (intake.lastTenant !== 0) intake.sharedUntilUs = now + sharedForUs;
+  intake.lastTenant = tenant;
 }
 
-function countInGroup({ queuedByGroup }: IntakeState, group: number, count: number, bytes: number): void {
-  const { queuedCount, queuedBytes } = queuedByGroup.get(group) ?? nothingQueued;
-  if (queuedCount + count === 0) queuedByGroup.delete(group);
-  else queuedByGroup.set(group, { queuedCount: queuedCount + count, queuedBytes: queuedBytes + bytes });
+function countInTenant({ queuedByTenant }: IntakeState, tenant: number, count: number, bytes: number): void {
+  const { queuedCount, queuedBytes } = queuedByTenant.get(tenant) ?? nothingQueued;
+  if (queuedCount + count === 0) queuedByTenant.delete(tenant);
+  else queuedByTenant.set(tenant, { queuedCount: queuedCount + count, queuedBytes: queuedBytes + bytes });
 }
 
 function admissionOf<S>(r: Replica<S>, request: ClientRequest): Admission {
@@ -170,7 +170,7 @@ export function takeBatch<S>(
   }
   const taken = count - (command === null ? 0 : 1);
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
-  for (const group of load.largeGroups) r.shares.startBulk(group, r.now / 1000);
+  for (const tenant of load.largeTenants) r.shares.startBulk(tenant, r.now / 1000);
   r.intake.queue =
     taken === batch.length && passed.length + searching.length + resting.length === 0
       ? rest

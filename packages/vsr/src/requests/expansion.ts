@@ -33,9 +33,9 @@ export const mayOverlap = <S>(r: Replica<S>): boolean =>
   isInForce('logged-runs', r.versions.inForce) &&
   !r.armed.has('go-on') &&
   !r.shares.hasSlowCallers &&
-  r.intake.queuedByGroup.size === 1;
+  r.intake.queuedByTenant.size === 1;
 
-/** Scheduled commands can be of any group, so together they count as one caller. */
+/** Scheduled commands can be of any tenant, so together they count as one caller. */
 const scheduler: Sent = { client: systemClient };
 
 /** Whether a scheduled command must wait because a handler has been slow. If so, the replica looks again soon. */
@@ -84,27 +84,27 @@ export function withoutResting<S>(
   return { ready, resting };
 }
 
-/** The requests of each group that go ahead of the other groups' backlogs. */
+/** The requests of each tenant that go ahead of the other tenants' backlogs. */
 const leadingRequests = 4;
 
 /**
  * An expansion may end before its last request, so the clients whose callers have used less time come first. Among equal ranks,
- * so do each group's first requests: while ops commit slowly, a group can have a long backlog although it has used little time. The
- * rest keep their order, because each change of group costs the state machine time.
+ * so do each tenant's first requests: while ops commit slowly, a tenant can have a long backlog although it has used little time. The
+ * rest keep their order, because each change of tenant costs the state machine time.
  */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
   const clients = new Map<string, { readonly rank: number; tier: number }>();
   const counts = new Map<number, number>();
   const places = batch.map((request) => {
-    const group = request.load?.group ?? 0;
-    const count = counts.get(group) ?? 0;
-    counts.set(group, count + 1);
+    const tenant = request.load?.group ?? 0;
+    const count = counts.get(tenant) ?? 0;
+    counts.set(tenant, count + 1);
     let client = clients.get(request.client);
     if (client === undefined) {
-      client = { rank: r.shares.rank(group, senderKey(request), r.now / 1000), tier: 0 };
+      client = { rank: r.shares.rank(tenant, senderKey(request), r.now / 1000), tier: 0 };
       clients.set(request.client, client);
     }
-    // Tier 0 leads, and tier 1 is the backlog. A client's tier never falls, so its requests keep their order across groups.
+    // Tier 0 leads, and tier 1 is the backlog. A client's tier never falls, so its requests keep their order across tenants.
     client.tier = Math.max(client.tier, count < leadingRequests ? 0 : 1);
     return { request, rank: client.rank, tier: client.tier };
   });
@@ -116,11 +116,11 @@ function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
   // The clock is read once per step.
   let endMs = r.now / 1000;
   return (request, tookMs, longestMs) => {
-    const group = request.load?.group ?? 0;
+    const tenant = request.load?.group ?? 0;
     const caller = senderKey(request);
     endMs += tookMs;
-    r.shares.charge(group, caller, tookMs, r.now / 1000);
-    r.shares.noteHandler(group, caller, longestMs, endMs);
+    r.shares.charge(tenant, caller, tookMs, r.now / 1000);
+    r.shares.noteHandler(tenant, caller, longestMs, endMs);
   };
 }
 

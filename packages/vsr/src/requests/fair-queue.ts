@@ -4,8 +4,8 @@ import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import { OpLoad } from './op-load.ts';
 import type { WeighedRequest } from './state.ts';
 
-// When the queue exceeds one prepare in size or work, groups and their clients are served round-robin, so a flooding client
-// or group delays only itself. Each client's requests stay in order.
+// When the queue exceeds one prepare in size or work, tenants and their clients are served round-robin, so a flooding client
+// or tenant delays only itself. Each client's requests stay in order.
 
 export interface FairBatch {
   readonly batch: readonly WeighedRequest[];
@@ -35,9 +35,9 @@ export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): Fai
   takeRounds(turns, load);
   const served = clients.filter(({ taken }) => taken > 0);
   if (served.length === 0) return { batch: [], rest: queue };
-  // Groups that got nothing in this batch come first in the next, then clients that got nothing.
-  const waited = (hasGroupHad: boolean): Client[] =>
-    clients.filter(({ requests, taken }) => taken === 0 && load.hasLike(requests[0]?.load) === hasGroupHad);
+  // Tenants that got nothing in this batch come first in the next, then clients that got nothing.
+  const waited = (hasTenantHad: boolean): Client[] =>
+    clients.filter(({ requests, taken }) => taken === 0 && load.hasLike(requests[0]?.load) === hasTenantHad);
   const rest = [...waited(false), ...waited(true), ...served].flatMap(({ requests, taken }) => requests.slice(taken));
   return { batch: lightestFirst(served, load).flatMap(({ requests, taken }) => requests.slice(0, taken)), rest };
 }
@@ -61,8 +61,8 @@ function takeRounds(turns: FairQueue<Client>, load: OpLoad): void {
   }
 }
 
-/** Keeps each group together, and puts heavy ones last: they may use up limits that the state machine sets for an op. */
+/** Keeps each tenant together, and puts heavy ones last: they may use up limits that the state machine sets for an op. */
 const lightestFirst = (clients: readonly Client[], load: OpLoad): Client[] =>
   clients.toSorted(({ requests: [a] }, { requests: [b] }) => {
-    return load.workOfGroup(a?.load) - load.workOfGroup(b?.load) || (a?.load?.group ?? 0) - (b?.load?.group ?? 0);
+    return load.workOfTenant(a?.load) - load.workOfTenant(b?.load) || (a?.load?.group ?? 0) - (b?.load?.group ?? 0);
   });

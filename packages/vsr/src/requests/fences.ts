@@ -1,12 +1,12 @@
 import type { Replica } from '../replica.ts';
 import type { WeighedRequest } from './state.ts';
 
-// The state machine can fence a group, whose requests then stay in the primary's queue. A request of several groups waits for the
+// The state machine can fence a tenant, whose requests then stay in the primary's queue. A request of several tenants waits for the
 // fences of all of them. If new fences could begin meanwhile, it might never find a moment without one, so they wait for it.
 
 /** Whether a fence holds the request at this log time. */
 export function isHeld<S>(r: Replica<S>, { load }: WeighedRequest, timestamp: number): boolean {
-  const isFenced = (group: number): boolean => (r.machine.fencedUntilUs?.(r.state, group) ?? 0) > timestamp;
+  const isFenced = (tenant: number): boolean => (r.machine.fencedUntilUs?.(r.state, tenant) ?? 0) > timestamp;
   return load !== undefined && (load.groups?.some(isFenced) ?? isFenced(load.group));
 }
 
@@ -22,11 +22,11 @@ export function waitingForFences<S>(
   const waiting = new Set<WeighedRequest>();
   const awaited = new Set<number>();
   for (const request of queue) {
-    const { groups = [], fences = [] } = request.load ?? {};
+    const { groups: tenants = [], fences = [] } = request.load ?? {};
     if (isHeld(r, request, timestamp)) {
       waiting.add(request);
-      for (const group of groups) awaited.add(group);
-    } else if (fences.some((group) => awaited.has(group))) waiting.add(request);
+      for (const tenant of tenants) awaited.add(tenant);
+    } else if (fences.some((tenant) => awaited.has(tenant))) waiting.add(request);
   }
   return waiting;
 }

@@ -7,22 +7,22 @@ import type { PreparedLoad } from './state.ts';
 // Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such requests. It
 // commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
 
-// A request that needs expansion must see every earlier write of its group. Its whole group waits until the pipeline has none of
-// that group's ops, so that the primary need not execute them twice. It also waits for any other expanded op, whose commit it would
-// delay. The exception is an expanded op of that group alone: it is cheap to repeat, and no other group waits for it.
+// A request that needs expansion must see every earlier write of its tenant. Its whole tenant waits until the pipeline has none of
+// that tenant's ops, so that the primary need not execute them twice. It also waits for any other expanded op, whose commit it would
+// delay. The exception is an expanded op of that tenant alone: it is cheap to repeat, and no other tenant waits for it.
 
-/** The work of a group's ordinary requests in the pipeline, from which its further ones wait. */
-const groupWorkMax = 2;
-/** The bulk work that a group may add to a full op, so that it does not wait behind another group's large requests. */
+/** The work of a tenant's ordinary requests in the pipeline, from which its further ones wait. */
+const tenantWorkMax = 2;
+/** The bulk work that a tenant may add to a full op, so that it does not wait behind another tenant's large requests. */
 const smallWorkMax = 1 / 8;
 
 /** The bulk work from which an op is followed by a gap. */
 const fullWorkMin = 1 / 2;
-/** The bulk work of an op while several groups are writing. A request waits for it on the primary, and again on a backup. */
+/** The bulk work of an op while several tenants are writing. A request waits for it on the primary, and again on a backup. */
 const sharedWorkMax = 1 / 4;
 
-const addTo = (sums: Map<number, number>, { group, work }: RequestLoad): unknown =>
-  sums.set(group, (sums.get(group) ?? 0) + work);
+const addTo = (sums: Map<number, number>, { group: tenant, work }: RequestLoad): unknown =>
+  sums.set(tenant, (sums.get(tenant) ?? 0) + work);
 
 /**
  * The pipeline with a system op. Timers that fell due during a bulk op follow its gap, and the next bulk op waits for them too.
@@ -43,7 +43,7 @@ export class OpLoad {
   private bulkWork = 0;
   /** The bulk work that was added after the op was full. */
   private smallWork = 0;
-  /** The groups that wait for the pipeline. */
+  /** The tenants that wait for the pipeline. */
   private readonly held = new Set<number>();
 
   /** `prepared` is the result of `preparedAs` for the previous batch, and `applied` the last op that is applied. */
@@ -53,36 +53,36 @@ export class OpLoad {
     this.isGap = prepared.some(({ op, bulk }) => op <= applied && bulk === 'full');
   }
 
-  /** Holds back the groups whose requests cannot be expanded yet. Call it before `admits`. */
+  /** Holds back the tenants whose requests cannot be expanded yet. Call it before `admits`. */
   holdFor(queue: readonly { readonly load?: RequestLoad }[], mayOverlap = false): void {
     for (const { load } of queue) {
       if (load?.needsExpansion !== true) continue;
-      const { group } = load;
-      const blocks = ({ isExpanded, ordinary, bulkGroups }: PreparedLoad): boolean =>
-        isExpanded === true || ordinary.has(group) || bulkGroups?.includes(group) === true;
+      const tenant = load.group;
+      const blocks = ({ isExpanded, ordinary, bulkTenants }: PreparedLoad): boolean =>
+        isExpanded === true || ordinary.has(tenant) || bulkTenants?.includes(tenant) === true;
       const isOwn = ({ isExpanded, ordinary, bulk }: PreparedLoad): boolean =>
-        isExpanded === true && bulk === 'none' && ordinary.size === 1 && ordinary.has(group);
-      if (this.pipeline.some(blocks) && !(mayOverlap && this.pipeline.every(isOwn))) this.held.add(group);
+        isExpanded === true && bulk === 'none' && ordinary.size === 1 && ordinary.has(tenant);
+      if (this.pipeline.some(blocks) && !(mayOverlap && this.pipeline.every(isOwn))) this.held.add(tenant);
     }
   }
 
   /** Whether the op may take a request. With an empty pipeline and no gap, it takes any as its first. */
   admits(load: RequestLoad | undefined): boolean {
     if (load === undefined) return true;
-    const { group, work, isBulk } = load;
-    if (this.held.has(group)) return false;
-    if (!isBulk) return this.ordinaryWork(group) < groupWorkMax;
+    const { group: tenant, work, isBulk } = load;
+    if (this.held.has(tenant)) return false;
+    if (!isBulk) return this.ordinaryWork(tenant) < tenantWorkMax;
     if (this.isGap || this.pipeline.some(({ bulk }) => bulk !== 'none')) return false;
-    return this.hasRoomFor(work) || (this.smallWork < 1 && (this.bulk.get(group) ?? 0) + work <= smallWorkMax);
+    return this.hasRoomFor(work) || (this.smallWork < 1 && (this.bulk.get(tenant) ?? 0) + work <= smallWorkMax);
   }
 
   /** Whether `admits` would accept all of these in turn. It may say no although it would. */
   admitsAll(requests: readonly { readonly load?: RequestLoad }[]): boolean {
     if (this.held.size > 0) return false;
     let work = 0;
-    for (const { load } of requests) if (load !== undefined) work += load.isBulk ? groupWorkMax : load.work;
+    for (const { load } of requests) if (load !== undefined) work += load.isBulk ? tenantWorkMax : load.work;
     for (const { ordinary } of this.pipeline) for (const each of ordinary.values()) work += each;
-    return work < groupWorkMax;
+    return work < tenantWorkMax;
   }
 
   add(load: RequestLoad | undefined): void {
@@ -93,19 +93,19 @@ export class OpLoad {
     else this.smallWork += load.work;
   }
 
-  /** The work of the request's group in this op. */
-  workOfGroup(load: RequestLoad | undefined): number {
+  /** The work of the request's tenant in this op. */
+  workOfTenant(load: RequestLoad | undefined): number {
     return load === undefined ? 0 : (this.ordinary.get(load.group) ?? 0) + (this.bulk.get(load.group) ?? 0);
   }
 
-  /** Whether the op has a request of the same group and kind. */
+  /** Whether the op has a request of the same tenant and kind. */
   hasLike(load: RequestLoad | undefined): boolean {
     return load !== undefined && (load.isBulk ? this.bulk : this.ordinary).has(load.group);
   }
 
-  /** The groups with more than a little bulk work in this op. */
-  get largeGroups(): readonly number[] {
-    return [...this.bulk].filter(([, work]) => work > smallWorkMax).map(([group]) => group);
+  /** The tenants with more than a little bulk work in this op. */
+  get largeTenants(): readonly number[] {
+    return [...this.bulk].filter(([, work]) => work > smallWorkMax).map(([tenant]) => tenant);
   }
 
   /** The pipeline with this op. */
@@ -123,15 +123,18 @@ export class OpLoad {
           ? 'some'
           : 'none';
     if (bulk === 'none' && ordinary.size === 0 && !isExpanded) return pipeline;
-    const bulkGroups = this.bulk.size > 0 && { bulkGroups: [...this.bulk.keys()] };
-    return [...pipeline, { op, bulk, ordinary, ...bulkGroups, ...(isExpanded && { isExpanded }) }];
+    const bulkTenants = this.bulk.size > 0 && { bulkTenants: [...this.bulk.keys()] };
+    return [...pipeline, { op, bulk, ordinary, ...bulkTenants, ...(isExpanded && { isExpanded }) }];
   }
 
   private hasRoomFor(bulkWork: number): boolean {
     return this.bulkWork === 0 || this.bulkWork + bulkWork <= this.bulkWorkMax;
   }
 
-  private ordinaryWork(group: number): number {
-    return this.pipeline.reduce((sum, { ordinary }) => sum + (ordinary.get(group) ?? 0), this.ordinary.get(group) ?? 0);
+  private ordinaryWork(tenant: number): number {
+    return this.pipeline.reduce(
+      (sum, { ordinary }) => sum + (ordinary.get(tenant) ?? 0),
+      this.ordinary.get(tenant) ?? 0,
+    );
   }
 }

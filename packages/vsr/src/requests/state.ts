@@ -1,7 +1,7 @@
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { RequestLoad } from '../protocol/state-machine.ts';
 
-/** A request with the state machine's estimate, if it gives one. */
+/** A request with the state machine's estimate, if it gives one. The estimate's `group` is the request's tenant. */
 export interface WeighedRequest extends ClientRequest {
   readonly load?: RequestLoad;
 }
@@ -11,10 +11,10 @@ export interface PreparedLoad {
   readonly op: number;
   /** Bulk requests wait until this op is applied. After a `full` one, they wait for a `gap` op too. */
   readonly bulk: 'none' | 'some' | 'full' | 'gap';
-  /** The work of the other requests, by group. */
+  /** The work of the other requests, by tenant. */
   readonly ordinary: ReadonlyMap<number, number>;
-  /** The groups of its bulk requests. */
-  readonly bulkGroups?: readonly number[];
+  /** The tenants of its bulk requests. */
+  readonly bulkTenants?: readonly number[];
   /** Whether it has expanded requests. */
   readonly isExpanded?: true;
 }
@@ -53,10 +53,10 @@ export interface IntakeState {
   /** Requests in the queue and waiting for predecessors, and their bytes. */
   queuedCount: number;
   queuedBytes: number;
-  /** The same for each group that has any. */
-  queuedByGroup: Map<number, Readonly<Queued>>;
-  /** The group of the latest request, and until when the cluster counts as shared because that group has changed. */
-  lastGroup: number;
+  /** The same for each tenant that has any. */
+  queuedByTenant: Map<number, Readonly<Queued>>;
+  /** The tenant of the latest request, and until when the cluster counts as shared because that tenant has changed. */
+  lastTenant: number;
   sharedUntilUs: number;
   /** The ops with weighed requests. Those that have been applied are dropped with the next batch. */
   prepared: readonly PreparedLoad[];
@@ -75,8 +75,8 @@ export const createIntakeState = (): IntakeState => ({
   queue: [],
   queuedCount: 0,
   queuedBytes: 0,
-  queuedByGroup: new Map(),
-  lastGroup: 0,
+  queuedByTenant: new Map(),
+  lastTenant: 0,
   sharedUntilUs: 0,
   prepared: [],
   admissions: new Map(),
@@ -87,7 +87,7 @@ export const createIntakeState = (): IntakeState => ({
 export const cloneIntakeState = (intake: IntakeState): IntakeState => ({
   ...intake,
   queue: [...intake.queue],
-  queuedByGroup: new Map(intake.queuedByGroup),
+  queuedByTenant: new Map(intake.queuedByTenant),
   admissions: new Map(
     [...intake.admissions].map(([key, a]) => [
       key,

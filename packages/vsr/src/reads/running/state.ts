@@ -5,7 +5,7 @@ import type { DueAnswer } from '../state.ts';
 
 /** One caller's queries that take turns in a queue. Later ones wait, which bounds the memory that a burst of them needs. */
 const activePerCallerMax = 8;
-/** After this many slices, enough for the largest page of rows, a query moves to its group's queue of large queries. */
+/** After this many slices, enough for the largest page of rows, a query moves to its tenant's queue of large queries. */
 const shortSlicesMax = 64;
 
 export interface RunningAnswer<S> {
@@ -30,7 +30,7 @@ function restart<S>(answer: RunningAnswer<S>): void {
 }
 
 /**
- * Queries that need more than one slice. Each group has a queue for short queries and one for large ones. Queues get equal
+ * Queries that need more than one slice. Each tenant has a queue for short queries and one for large ones. Queues get equal
  * shares of the slices, however long they are, and so do the callers in a queue.
  */
 export class RunningAnswers<S> {
@@ -61,7 +61,7 @@ export class RunningAnswers<S> {
     for (const { work } of this.queue.ready()) yield* work.slice(0, activePerCallerMax);
   }
 
-  /** A group may take half of the capacity. The last eighth of that is kept for callers with few queries. */
+  /** A tenant may take half of the capacity. The last eighth of that is kept for callers with few queries. */
   hasCapacityFor(tenant: number, caller: string): boolean {
     const share = this.places.ofCaller({ tenant, caller }) < activePerCallerMax ? 1 / 2 : 7 / 16;
     return this.places.free > 0 && this.places.ofTenant(tenant) < share * queryQueueMax;
