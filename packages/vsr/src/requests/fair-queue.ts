@@ -1,5 +1,5 @@
 import { prepareBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
-import { FairQueue } from '@kimberlite/base/internal';
+import { FairQueue, type Lane } from '@kimberlite/base/internal';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import { OpLoad } from './op-load.ts';
 import type { WeighedRequest } from './state.ts';
@@ -30,7 +30,11 @@ export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): Fai
   }
   // A client's requests can be of several tenants, so all clients share one rotation, and `load` limits each tenant.
   const turns = new FairQueue<Client>(() => ({ requests: [], taken: 0 }));
-  for (const request of queue) turns.open({ tenant: 0, caller: request.client }).work.requests.push(request);
+  let lane: Lane<Client> | undefined;
+  for (const request of queue) {
+    if (lane?.account.caller !== request.client) lane = turns.open({ tenant: 0, caller: request.client });
+    lane.work.requests.push(request);
+  }
   const clients = turns.ready().map(({ work }) => work);
   takeRounds(turns, load);
   const served = clients.filter(({ taken }) => taken > 0);
