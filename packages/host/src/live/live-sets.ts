@@ -1,5 +1,5 @@
 import { type Caller, callerKey } from '@kimberlite/base';
-import { subjectKey } from '@kimberlite/base/internal';
+import { Share, subjectKey } from '@kimberlite/base/internal';
 import type { LiveCall, RanHandler, WatchRequest } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
@@ -27,7 +27,7 @@ export class LiveSets<State> {
   private readonly byWatch = new Map<Watch<State>, Membership<State>>();
   /** The sets that have a number. */
   private readonly byKey = new Map<string, LiveSet<State>>();
-  private readonly countBySubject = new Map<string, number>();
+  private readonly counts = new Share();
   /** The sets with work, by topic. The timer is set while there is an entry. */
   private readonly queues = new Map<string, LiveQueue<State>>();
   /** The topics with a set that waits for this replica to reach a position. */
@@ -43,7 +43,7 @@ export class LiveSets<State> {
   }
 
   countOf(caller: Caller): number {
-    return this.countBySubject.get(subjectKey(caller)) ?? 0;
+    return this.counts.ofCaller({ tenant: null, caller: subjectKey(caller) });
   }
 
   /** Why a call of this topic cannot join the set, or null. */
@@ -78,7 +78,7 @@ export class LiveSets<State> {
     const member = { watch, call, mustRun: true, failures: 0, retryAtMs: Number.POSITIVE_INFINITY, restUntilMs: 0 };
     watch.status = 'stale';
     this.byWatch.set(watch, { set, member, subject });
-    this.count(subject, 1);
+    this.counts.add({ tenant: null, caller: subject }, 1);
     set.add(member);
     this.enqueue(set);
   }
@@ -89,7 +89,7 @@ export class LiveSets<State> {
     if (membership === undefined) return;
     const { set, member, subject } = membership;
     this.byWatch.delete(watch);
-    this.count(subject, -1);
+    this.counts.add({ tenant: null, caller: subject }, -1);
     set.delete(member);
     if (set.members.size > 0) return;
     const { connection, number, topic } = set.identity;
@@ -195,12 +195,5 @@ export class LiveSets<State> {
     this.queues.set(topic, queue);
     queue.add(set);
     this.ports.activate(topic);
-  }
-
-  private count(subject: string | null, added: number): void {
-    if (subject === null) return;
-    const count = (this.countBySubject.get(subject) ?? 0) + added;
-    if (count > 0) this.countBySubject.set(subject, count);
-    else this.countBySubject.delete(subject);
   }
 }
