@@ -6,31 +6,25 @@ import {
   type ReplicaId,
   unreachable,
 } from '@kimberlite/base';
-import type { Log, SegmentWalk } from '@kimberlite/log';
+import type { SegmentWalk } from '@kimberlite/log';
 import {
   type ClientReply,
   type Effect,
   encodeDurableState,
-  type Event,
   type Group,
   type Message,
   takeMessages,
 } from '@kimberlite/vsr';
 import { WorkSlices } from './clients/work-slices.ts';
-import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
+import type { HostContext } from './host-context.ts';
+import type { MembersChanged, Replaced } from './host-options.ts';
 import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
 import { readForPeer } from './segments/read-for-peer.ts';
 
-export interface EffectRunnerOptions<State> {
-  readonly host: Pick<HostOptions<State>, 'ports' | 'codec' | 'replica'>;
-  /** Undefined until it is open. */
-  readonly log: () => Log | undefined;
-  readonly scrub: ScrubSchedule;
+export interface EffectRunnerOptions<State> extends HostContext<State> {
+  readonly scrub: ScrubSchedule<State>;
   readonly sync: SyncProgress;
-  /** This replica's incarnation, which every peer message carries. */
-  readonly incarnation: () => number;
-  readonly post: (event: Event) => void;
   readonly reply: (client: ClientId, reply: ClientReply) => void;
   readonly applied: (applied: Extract<Effect, { readonly type: 'apply-effects' }>) => void;
   /** Adds the host's own fields to a message for one peer. */
@@ -196,7 +190,7 @@ export class EffectRunner<State> {
     for (const to of peers) {
       const version = network.versionTo?.(to) ?? codec.versions.newest;
       if (frame === undefined || version !== frameVersion) {
-        frame = codec.encodePeerMessage(message, this.options.incarnation(), version);
+        frame = codec.encodePeerMessage(message, this.options.replica()?.members.incarnation ?? 0, version);
         frameVersion = version;
       }
       network.send(to, frame);

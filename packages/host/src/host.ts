@@ -69,9 +69,9 @@ export class Host<State> {
     this.options = options;
     this.ports = options.ports;
     this.timing = options.timing ?? {};
-    const log = (): Log | undefined => this.log;
     const replica = (): Replica<State> | undefined => this.replica;
     const post = (event: Event): void => this.post(event);
+    const context = { host: options, replica, log: () => this.log, post };
     this.segments = new HostSegments({
       host: options,
       reader: () => this.log?.segments,
@@ -82,27 +82,17 @@ export class Host<State> {
         post({ type: 'segment-lost', name });
       },
     });
-    this.actions = new HostActions({ host: options, replica, post });
+    this.actions = new HostActions(context);
     this.access = new AccessGuard(options, replica);
-    this.clients = new ClientIntake({
-      access: this.access,
-      host: options,
-      replica,
-      segments: this.segments,
-      statusRow: () => this.statusRow(),
-      post,
-    });
+    const { access, segments } = this;
+    this.clients = new ClientIntake({ access, segments, statusRow: () => this.statusRow(), ...context });
     const onView = (): void => this.clients.broadcastView();
-    this.monitors = new Monitors({ host: options, replica, log, segments: this.segments, post, onView });
+    this.monitors = new Monitors({ segments, onView, ...context });
     this.spareSpace = this.monitors.spareSpace;
     this.sync = this.monitors.sync;
     this.effects = new EffectRunner({
-      host: options,
-      log,
       scrub: this.monitors.scrub,
       sync: this.sync,
-      incarnation: () => this.replica?.members.incarnation ?? 0,
-      post,
       reply: (client, reply) => this.clients.reply(client, reply),
       applied: ({ type, op, timestamp, primary, replay, effects }) => {
         const isOld = replay || op <= this.headAtBoot;
@@ -116,6 +106,7 @@ export class Host<State> {
       },
       onRemoved: () => this.onRemoved(),
       onStopped: () => this.finishStop(),
+      ...context,
     });
   }
 

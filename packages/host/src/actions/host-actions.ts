@@ -1,20 +1,14 @@
-import { type Event, logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
+import { logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
 import type { ActionQueue } from '@kimberlite/wire';
-import type { HostOptions } from '../host-options.ts';
+import type { HostContext } from '../host-context.ts';
 import type { Ports } from '../ports.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { unlessLost } from './unless-lost.ts';
 
-export interface HostActionsOptions<State> {
-  readonly host: Pick<HostOptions<State>, 'stateMachine' | 'ports' | 'nonce'>;
-  readonly replica: () => Replica<State> | undefined;
-  readonly post: (event: Event) => void;
-}
-
 /** Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any replica. */
 export class HostActions<State> {
   private readonly ports: Ports;
-  private readonly replica: HostActionsOptions<State>['replica'];
+  private readonly replica: HostContext<State>['replica'];
   private readonly dispatcher: Dispatcher<State> | undefined;
   /** The view in which the dispatcher works. */
   private view: Replica<State>['view'] | null = null;
@@ -22,7 +16,7 @@ export class HostActions<State> {
   /** When the timer fires, by the monotonic clock. */
   private tickAtUs = Number.POSITIVE_INFINITY;
 
-  constructor({ host: { stateMachine, ports, nonce }, replica, post }: HostActionsOptions<State>) {
+  constructor({ host: { stateMachine, ports, nonce }, replica, post }: HostContext<State>) {
     this.ports = ports;
     this.replica = replica;
     const queue = stateMachine.actions;

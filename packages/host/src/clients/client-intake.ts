@@ -14,7 +14,6 @@ import {
   type ClientQuery,
   type ClientReply,
   type ClientRequest,
-  type Event,
   isLeading,
   type Replica,
   settledView,
@@ -32,6 +31,7 @@ import { type AccessGuard, revokedMessage } from './access-guard.ts';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
 import { covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
 import { Connections } from './connections.ts';
+import type { HostContext } from '../host-context.ts';
 import type { HostOptions } from '../host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import { RequestTimer } from '../monitors/request-timer.ts';
@@ -76,14 +76,10 @@ interface Arrival {
   readonly caller: Caller | undefined;
 }
 
-export interface ClientIntakeOptions<State> {
+export interface ClientIntakeOptions<State> extends HostContext<State> {
   readonly access: AccessGuard<State>;
-  readonly host: HostOptions<State>;
-  /** Undefined until it has booted. */
-  readonly replica: () => Replica<State> | undefined;
   readonly segments: WatchesOptions<State>['segments'];
   readonly statusRow: () => StatusRow;
-  readonly post: (event: Event) => void;
 }
 
 /**

@@ -1,20 +1,9 @@
-import {
-  assert,
-  type Caller,
-  err,
-  features,
-  type Hasher,
-  isInForce,
-  ok,
-  type Result,
-  type TimeShares,
-} from '@kimberlite/base';
+import { assert, type Caller, err, features, type Hasher, isInForce, ok, type Result } from '@kimberlite/base';
 import type {
   ChangeFeed,
   ChangeReader,
   ChangesGone,
   LiveCall,
-  ServerMessage,
   WatchEnded,
   WatchRequest,
   Working,
@@ -52,23 +41,16 @@ const laggingIntervalsMax = 3;
 
 const noChanges = new Uint8Array(0);
 
-export interface WatchesOptions<State> {
+export interface WatchesOptions<State> extends Pick<LivePorts<State>, 'branch' | 'segments' | 'shares' | 'send'> {
   readonly hasher: Hasher;
   readonly ports: Pick<Ports, 'clients' | 'clock' | 'timers' | 'metrics' | 'heap' | 'timeWatches'>;
   readonly feed: ChangeFeed<State> & { readonly position: (state: State) => number };
   /** The applied state; null while it is not loaded or not trusted. */
   readonly state: () => State | null;
-  /** Keeps the applied state cheap to read while later commands are applied. */
-  readonly branch: () => void;
-  readonly segments: LivePorts<State>['segments'];
-  /** The replica's record of the time that callers use. Undefined until it has booted. */
-  readonly shares: () => TimeShares | undefined;
   /** Whether this replica keeps up with the cluster's commits. Called once per interval. */
   readonly keepsUp: () => boolean;
   /** The protocol version of a connection. */
   readonly versionOf: (connection: ConnectionId) => number;
-  /** Queues a message for the end of the event-loop iteration. */
-  readonly send: (connection: ConnectionId, message: ServerMessage) => void;
   /** Requests a call of `runSlice`. */
   readonly schedule: () => void;
 }

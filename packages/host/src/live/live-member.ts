@@ -23,6 +23,7 @@ export interface LivePorts<State> {
   readonly nowMs: () => number;
   /** Requests a call of `LiveSets.tick`. */
   readonly setTimer: (afterMs: number) => void;
+  /** Queues a message for the end of the event-loop iteration. */
   readonly send: (connection: ConnectionId, message: ServerMessage) => void;
   /** Keeps the applied state cheap to read while later commands are applied. */
   readonly branch: () => void;
@@ -32,6 +33,7 @@ export interface LivePorts<State> {
     /** Keeps the segments of the applied state on disk until the result is called. */
     hold(): () => void;
   };
+  /** The replica's record of the time that callers use. Undefined until it has booted. */
   readonly shares: () => TimeShares | undefined;
   readonly isCongested: (connection: ConnectionId) => boolean;
   /** Requests a call of `LiveSets.work` for a topic. */

@@ -33,17 +33,8 @@ export class MemoryGuards<State> {
   private readonly meters: readonly Meter<State>[];
   private readonly guards: readonly (BulkPacer<State> | GrowthGuard<State>)[];
 
-  constructor({
-    heap,
-    model,
-    clock,
-    cacheBytes,
-    tableBytes,
-    spareSpace,
-    voterVitals,
-    peerLimits,
-    post,
-  }: MemoryGuardsOptions<State>) {
+  constructor(options: MemoryGuardsOptions<State>) {
+    const { heap, model, clock, cacheBytes, tableBytes, spareSpace, voterVitals, peerLimits, post } = options;
     const limitBytes = heap.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
     this.model = model;
     const heapMeter = new HeapMeter({

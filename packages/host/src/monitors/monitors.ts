@@ -1,7 +1,7 @@
-import type { Log } from '@kimberlite/log';
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusWarning } from '@kimberlite/wire';
-import type { DiskStatus, HostOptions, HostPhase } from '../host-options.ts';
+import type { HostContext } from '../host-context.ts';
+import type { DiskStatus, HostPhase } from '../host-options.ts';
 import { MemoryGuards } from '../memory/memory-guards.ts';
 import { SpareSpace } from '../memory/spare-space.ts';
 import type { HostSegments } from '../segments/host-segments.ts';
@@ -12,18 +12,14 @@ import { ErasureMonitor } from './erasure-monitor.ts';
 import { PackCheck } from './pack-check.ts';
 import { ProgressLog } from './progress-log.ts';
 import { QuorumHealth } from './quorum-health.ts';
-import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './scrub-schedule.ts';
+import { ScrubSchedule } from './scrub-schedule.ts';
 import { SyncProgress } from './sync-progress.ts';
 
 /** How often connections, memory and warnings are checked while no client or operator asks. */
 const monitorIntervalUs = 250_000;
 
-export interface MonitorsOptions<State> {
-  readonly host: HostOptions<State>;
-  readonly replica: () => Replica<State> | undefined;
-  readonly log: () => Log | undefined;
+export interface MonitorsOptions<State> extends HostContext<State> {
   readonly segments: HostSegments<State>;
-  readonly post: (event: Event) => void;
   readonly onView: () => void;
 }
 
@@ -35,7 +31,7 @@ export class Monitors<State> {
   readonly packCheck: PackCheck;
   readonly progress: ProgressLog;
   readonly quorumHealth: QuorumHealth<State>;
-  readonly scrub: ScrubSchedule;
+  readonly scrub: ScrubSchedule<State>;
   readonly spareSpace: SpareSpace;
   readonly sync: SyncProgress;
   private readonly options: MonitorsOptions<State>;
@@ -55,15 +51,7 @@ export class Monitors<State> {
     this.progress = new ProgressLog(ports, options.onView);
     this.quorumHealth = new QuorumHealth(host, (r) => this.packCheck.completeness(r));
     this.sync = new SyncProgress(ports.journal);
-    this.scrub = new ScrubSchedule({
-      ports,
-      seconds: host.scrubSeconds ?? scrubSecondsDefault,
-      positions: host.scrubPositions,
-      log,
-      checkpoints: () => replica()?.durable.checkpoints ?? [],
-      unusedAbove: () => unusedAbove(replica()),
-      post,
-    });
+    this.scrub = new ScrubSchedule(options);
     this.packCheck = new PackCheck({ log, scrub: this.scrub, post });
     // Writes are not measured until the replica knows its space, so it learns that before it has loaded its state.
     const onKnown = (): void => {

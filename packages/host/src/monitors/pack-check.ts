@@ -5,7 +5,7 @@ import type { ScrubSchedule } from './scrub-schedule.ts';
 
 export interface PackCheckOptions {
   readonly log: () => Pick<Log, 'checkPackSizes'> | undefined;
-  readonly scrub: Pick<ScrubSchedule, 'repairPacks' | 'segmentLost'>;
+  readonly scrub: Pick<ScrubSchedule<unknown>, 'repairPacks' | 'segmentLost'>;
   readonly post: (event: Event) => void;
 }
 

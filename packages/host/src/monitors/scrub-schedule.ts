@@ -1,7 +1,7 @@
-import { type Checksum, type CheckpointRef, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
-import type { Found, Log, ScrubPosition, ScrubStep } from '@kimberlite/log';
-import type { Event, Replica } from '@kimberlite/vsr';
-import type { Ports } from '../ports.ts';
+import { type CheckpointRef, type Checksum, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
+import type { Found, ScrubPosition, ScrubStep } from '@kimberlite/log';
+import type { Replica } from '@kimberlite/vsr';
+import type { HostContext } from '../host-context.ts';
 
 /** The default time for one scrub, in seconds. Small directories finish sooner. */
 export const scrubSecondsDefault = 86_400;
@@ -26,7 +26,7 @@ const firstPauseMs = 10_000;
  * A normal replica whose log view is durable nacks every op above its head, whatever the slot holds. In any other
  * state, damage up there may be the only sign of an op that it acknowledged.
  */
-export function unusedAbove<State>(replica: Replica<State> | undefined): number {
+function unusedAbove<State>(replica: Replica<State> | undefined): number {
   return replica?.status === 'normal' && replica.durable.logView === replica.view ? replica.head : Infinity;
 }
 
@@ -44,20 +44,10 @@ export interface ScrubPositions {
   readonly save: (position: ScrubPosition | null) => void;
 }
 
-export interface ScrubScheduleOptions {
-  readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
-  readonly seconds: number;
-  readonly positions: ScrubPositions | undefined;
-  readonly log: () => Log | undefined;
-  readonly checkpoints: () => readonly CheckpointRef[];
-  /** See `Log.scrub`. */
-  readonly unusedAbove: () => number;
-  readonly post: (event: Event) => void;
-}
-
 /** Paces the background scrub, and counts the damage that it or any other reader finds, and the repairs. */
-export class ScrubSchedule {
-  private readonly options: ScrubScheduleOptions;
+export class ScrubSchedule<State> {
+  private readonly options: HostContext<State>;
+  private readonly seconds: number;
   private found = 0;
   private repaired = 0;
   /** Prepares found damaged and not appended again yet, by op. */
@@ -72,8 +62,9 @@ export class ScrubSchedule {
   /** The passes that must end before the normal rate returns. */
   private hurriedPasses = 0;
 
-  constructor(options: ScrubScheduleOptions) {
+  constructor(options: HostContext<State>) {
     this.options = options;
+    this.seconds = options.host.scrubSeconds ?? scrubSecondsDefault;
   }
 
   status(): DamageStatus {
@@ -91,10 +82,10 @@ export class ScrubSchedule {
       this.prepares.set(op, id);
       this.count(1, 0);
     }
-    const position = this.options.positions?.load() ?? null;
+    const position = this.options.host.scrubPositions?.load() ?? null;
     if (position !== null) this.options.log()?.resumeScrub(position);
     // Opening the log has just read all of it.
-    this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.options.seconds * 1000));
+    this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.seconds * 1000));
   }
 
   /** Scrubs everything at the high rate, because the process that modified `file` may have modified others. */
@@ -108,40 +99,44 @@ export class ScrubSchedule {
 
   /** Repairs the packs and finds missing segments now, without reading the segments that are there. */
   repairPacks(): void {
-    const { log, checkpoints } = this.options;
-    log()?.repairPacks(checkpoints(), (found) => {
+    this.options.log()?.repairPacks(this.checkpoints(), (found) => {
       if (!this.stopped) for (const damage of found) this.onFound(damage);
     });
   }
 
   /** The `scrub` timer has fired. */
   due(): void {
-    const { log, checkpoints, unusedAbove } = this.options;
+    const { log, replica } = this.options;
     if (this.stopped) return;
     this.isWaiting = false;
-    log()?.scrub(checkpoints(), (step) => this.scrubbed(step), unusedAbove);
+    const unused = (): number => unusedAbove(replica());
+    log()?.scrub(this.checkpoints(), (step) => this.scrubbed(step), unused);
   }
 
   stop(): void {
     this.stopped = true;
-    this.options.ports.timers.cancel('scrub');
+    this.options.host.ports.timers.cancel('scrub');
   }
 
   private scrubbed({ readBytes, found, passEnded, lowestOp, position }: ScrubStep): void {
     if (this.stopped) return;
-    this.options.positions?.save(position);
+    this.options.host.scrubPositions?.save(position);
     this.passBytes += readBytes;
     this.settleSegments(passEnded);
     for (const damage of found) this.onFound(damage);
     for (const op of this.prepares.keys()) if (op < lowestOp && this.prepares.delete(op)) this.count(0, 1);
     if (passEnded) {
       this.hurriedPasses = Math.max(0, this.hurriedPasses - 1);
-      this.options.ports.metrics.count('scrub_passes_total', 1);
+      this.options.host.ports.metrics.count('scrub_passes_total', 1);
       this.note('debug', 'scrub pass finished', { bytes: this.passBytes });
       this.passBytes = 0;
     }
-    this.options.ports.metrics.count('scrub_read_bytes_total', readBytes);
+    this.options.host.ports.metrics.count('scrub_read_bytes_total', readBytes);
     this.arm(readBytes);
+  }
+
+  private checkpoints(): readonly CheckpointRef[] {
+    return this.options.replica()?.durable.checkpoints ?? [];
   }
 
   private onFound(damage: Found): void {
@@ -168,7 +163,7 @@ export class ScrubSchedule {
       }
       case 'checkpoint':
         // It may have been replaced and removed during the step.
-        if (!this.options.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
+        if (!this.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
         // Not counted here: `sawCheckpoints` counts it, whichever reader found the damage.
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });
         return post({ type: 'checkpoint-damaged', ref: damage.ref });
@@ -230,7 +225,7 @@ export class ScrubSchedule {
   private count(found: number, repaired: number): void {
     this.found += found;
     this.repaired += repaired;
-    const { metrics } = this.options.ports;
+    const { metrics } = this.options.host.ports;
     if (found > 0) metrics.count('damage_found_total', found);
     if (repaired > 0) metrics.count('damage_repaired_total', repaired);
   }
@@ -238,7 +233,7 @@ export class ScrubSchedule {
   private arm(readBytes: number): void {
     const bytesPerSecond = Math.max(
       this.hurriedPasses > 0 ? hurriedBytesPerSecond : bytesPerSecondMin,
-      (this.options.log()?.usedBytes() ?? 0) / Math.max(1, this.options.seconds),
+      (this.options.log()?.usedBytes() ?? 0) / Math.max(1, this.seconds),
     );
     const delayMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, Math.ceil((readBytes * 1000) / bytesPerSecond)));
     this.wait(delayMs);
@@ -246,10 +241,10 @@ export class ScrubSchedule {
 
   private wait(delayMs: number): void {
     this.isWaiting = true;
-    this.options.ports.timers.set('scrub', delayMs);
+    this.options.host.ports.timers.set('scrub', delayMs);
   }
 
   private note(level: 'debug' | 'info' | 'warn', message: string, fields: Record<string, unknown>): void {
-    this.options.ports.journal.write(level, message, fields);
+    this.options.host.ports.journal.write(level, message, fields);
   }
 }

@@ -1,0 +1,11 @@
+import type { Log } from '@kimberlite/log';
+import type { Event, Replica } from '@kimberlite/vsr';
+import type { HostOptions } from './host-options.ts';
+
+/** What the host gives its parts. The replica and the log are undefined until it boots. */
+export interface HostContext<State> {
+  readonly host: HostOptions<State>;
+  readonly replica: () => Replica<State> | undefined;
+  readonly log: () => Log | undefined;
+  readonly post: (event: Event) => void;
+}
