@@ -9,10 +9,10 @@ import { lastLog } from './archive/catalog.ts';
 import { basesFor, explainDamage } from './archive/replay-archive.ts';
 import { loadBase, replayLogs } from './archive/replay-range.ts';
 import { replayDirectory } from './directory/replay-directory.ts';
-import { stateMachineOf } from './machine.ts';
+import { stateMachineOf } from './directory/machine.ts';
 import { withBackup } from './open-backup.ts';
 import { withWorkspace, type Workspace } from './segments/workspace.ts';
-import type { StoreAccess } from './store/location.ts';
+import type { StoreAccess } from './objects/location.ts';
 
 export interface CommandFilter {
   /** A command's type, or the name of a machine's command. A transaction also has the types of its parts. Case is ignored. */

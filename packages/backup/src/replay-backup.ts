@@ -4,7 +4,7 @@ import type { Replay } from '@kimberlite/vsr';
 import { expectMachineOf, withArchive } from './archive/archive.ts';
 import { replayArchive } from './archive/replay-archive.ts';
 import { replayDirectory, type ReplayOptions } from './directory/replay-directory.ts';
-import { stateMachineOf } from './machine.ts';
+import { stateMachineOf } from './directory/machine.ts';
 import { withBackup } from './open-backup.ts';
 import { Workspace } from './segments/workspace.ts';
 

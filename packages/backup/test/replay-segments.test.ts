@@ -2,7 +2,7 @@ import { type ClusterId, concatBytes, err, nameContent, ok } from '@kimberlite/b
 import { nodeHasher as hasher } from '@kimberlite/node';
 import { createReplay, type SegmentedStates, segmentsInMemory, type StateMachine } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { stateMachineOf } from '../src/machine.ts';
+import { stateMachineOf } from '../src/directory/machine.ts';
 
 const cluster = 'a'.repeat(32) as ClusterId;
 const kernel = stateMachineOf(null);

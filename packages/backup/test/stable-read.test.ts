@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { stableRead } from '../src/stable-read.ts';
+import { stableRead } from '../src/directory/stable-read.ts';
 
 /** Runs `stableRead` with these results of successive reads, and these superblock sequence numbers. */
 function readWith(found: readonly (string | Error)[], sequences: readonly number[]): Promise<string> {

@@ -1,8 +1,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/network/archive-writer.ts';
 import { readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
-import { prune } from '../../../packages/backup/src/archive/retention.ts';
+import { prune } from '../../../packages/backup/src/network/retention.ts';
 import { restoreOne, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
 
 const flipped = (bytes: Buffer, at: number): Buffer => Buffer.from(bytes).fill(bytes.readUInt8(at) ^ 1, at, at + 1);

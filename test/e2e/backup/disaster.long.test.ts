@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { connect } from '@kimberlite/client';
 import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
-import { joined, neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { joined, neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { clusterForTest } from '../../support/cluster.ts';
 import { createTable } from '../../support/nodes.ts';

@@ -11,8 +11,8 @@ import {
 } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LocalFiles } from '../../../packages/backup/src/archive/local-files.ts';
-import { readKeyFile } from '../../../packages/backup/src/store/key-file.ts';
-import { joined } from '../../../packages/backup/src/store/object-store.ts';
+import { readKeyFile } from '../../../packages/backup/src/objects/key-file.ts';
+import { joined } from '../../../packages/backup/src/objects/object-store.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, restoreOne, singleNode, statusOf } from './fixture.ts';

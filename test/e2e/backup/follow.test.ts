@@ -2,8 +2,8 @@ import { appendFileSync, readdirSync, readFileSync, statSync, truncateSync } fro
 import { connectMachine } from '@kimberlite/client/machine';
 import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
-import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
-import { prune } from '../../../packages/backup/src/archive/retention.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/network/archive-writer.ts';
+import { prune } from '../../../packages/backup/src/network/retention.ts';
 import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { bin, startCli } from '../../support/cli.ts';
 import { upLine } from '../../support/dev.ts';

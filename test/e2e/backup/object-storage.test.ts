@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeEach, expect, test } from 'vitest';
-import { joined, neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { joined, neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { type Fault, faultyStore, type S3Server, startSeaweed } from '../../support/object-store.ts';
 import { weed } from '../../support/programs.ts';

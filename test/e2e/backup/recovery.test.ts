@@ -3,7 +3,7 @@ import { backupProtocol } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
 import { readPrepares } from '../../../packages/backup/src/archive/archive-files.ts';
 import { LocalFiles } from '../../../packages/backup/src/archive/local-files.ts';
-import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/network/archive-writer.ts';
 import { coveredTo, openArchive } from '../../../packages/backup/src/archive/archive.ts';
 import { logFileName, readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
 import { requestFrames } from '../../../packages/backup/src/network/node-requests.ts';

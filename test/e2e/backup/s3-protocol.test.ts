@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { neverAborted } from '../../../packages/backup/src/store/object-store.ts';
-import { openStore } from '../../../packages/backup/src/store/location.ts';
-import { isR2, partsOf } from '../../../packages/backup/src/store/s3-store.ts';
+import { neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
+import { openStore } from '../../../packages/backup/src/objects/location.ts';
+import { isR2, partsOf } from '../../../packages/backup/src/objects/s3-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { replayBackup } from '@kimberlite/backup';
 import { expect, test, vi } from 'vitest';
-import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/network/archive-writer.ts';
 import { basesOf, packFileName, readCatalog } from '../../../packages/backup/src/archive/catalog.ts';
-import { prune } from '../../../packages/backup/src/archive/retention.ts';
+import { prune } from '../../../packages/backup/src/network/retention.ts';
 import { Workspace } from '../../../packages/backup/src/segments/workspace.ts';
 import { OpenLog } from '../../../packages/log/src/log.ts';
 import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { joined, neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { joined, neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { awsEnv, faultyStore, startSeaweed } from '../../support/object-store.ts';
 import { freePort } from '../../support/ports.ts';

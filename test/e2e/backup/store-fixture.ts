@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { expect } from 'vitest';
-import { openStore } from '../../../packages/backup/src/store/location.ts';
-import { neverAborted, type ObjectStore } from '../../../packages/backup/src/store/object-store.ts';
+import { openStore } from '../../../packages/backup/src/objects/location.ts';
+import { neverAborted, type ObjectStore } from '../../../packages/backup/src/objects/object-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cliInProcess, startCli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { basesOf, packFileName, readCatalog } from '../../../packages/backup/src/archive/catalog.ts';
 import { openDestination } from '../../../packages/backup/src/store/destination.ts';
-import { neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
 import { openSpool } from '../../../packages/backup/src/store/open-spool.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';

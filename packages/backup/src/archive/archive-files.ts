@@ -15,7 +15,7 @@ import {
 } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
 import { CliFailure } from '@kimberlite/tooling';
-import { ByteQueue } from '../byte-queue.ts';
+import { ByteQueue } from '../objects/byte-queue.ts';
 import { type PackFile, recordHeadBytes } from '../segments/pack-file.ts';
 import { type Base, baseFileName, type LogFile, logFileName, type Pack, packFileName } from './catalog.ts';
 

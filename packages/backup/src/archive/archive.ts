@@ -1,8 +1,8 @@
 import { type backupProtocol, isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { requireDirectory } from '../directory/directory.ts';
-import { stableRead } from '../stable-read.ts';
-import type { BackupKeys } from '../store/key-file.ts';
+import { stableRead } from '../directory/stable-read.ts';
+import type { BackupKeys } from '../objects/key-file.ts';
 import { ArchiveDamage, type ArchiveFiles, readPrepares } from './archive-files.ts';
 import {
   basesOf,

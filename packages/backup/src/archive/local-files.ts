@@ -17,11 +17,18 @@ import { assert } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
 import { type PackFile, packOnDisk } from '../segments/pack-file.ts';
-import type { BackupKeys } from '../store/key-file.ts';
-import { type Chunks, isMissing } from '../store/object-store.ts';
+import type { BackupKeys } from '../objects/key-file.ts';
+import { type Chunks, isMissing } from '../objects/object-store.ts';
 import type { ArchiveFiles } from './archive-files.ts';
 import { isDataFile } from './catalog.ts';
-import { cipherHeaderBytes, cipherOf, type FileCipher, hasCipherHeader, newCipher, noCipher } from './file-cipher.ts';
+import {
+  cipherHeaderBytes,
+  cipherOf,
+  type FileCipher,
+  hasCipherHeader,
+  newCipher,
+  noCipher,
+} from '../segments/file-cipher.ts';
 
 /** As much of a file as a cipher's header takes. Empty if the file is missing. */
 function startOf(path: string): Uint8Array {

@@ -2,7 +2,7 @@ import type { Until } from '@kimberlite/replay';
 import { CliFailure, fail, type Reporter } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import type { ReplayOptions } from '../directory/replay-directory.ts';
-import { useOriginalCode } from '../machine.ts';
+import { useOriginalCode } from '../directory/machine.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {
   type Archive,

@@ -2,7 +2,7 @@ import type { ClusterId } from '@kimberlite/base';
 import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { stopAt, type Until } from '@kimberlite/replay';
 import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
-import { explainWrongMachine } from '../machine.ts';
+import { explainWrongMachine } from '../directory/machine.ts';
 import { runInSlices } from '../segments/run-in-slices.ts';
 import type { Workspace } from '../segments/workspace.ts';
 import { ArchiveDamage, type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';

@@ -1,7 +1,7 @@
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import type { VerifyOptions } from '../directory/verify-directory.ts';
-import { stateMachineOf } from '../machine.ts';
+import { stateMachineOf } from '../directory/machine.ts';
 import { withWorkspace } from '../segments/workspace.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {

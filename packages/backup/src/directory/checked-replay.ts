@@ -2,7 +2,7 @@ import { describeMismatch, type LoadedMachine, readStateMarks, StartError } from
 import { marksInLog, type ReplayedLog, replayLog, type ReplayLogOptions } from '@kimberlite/replay';
 import { fail } from '@kimberlite/tooling';
 import { ReplayMismatch } from '@kimberlite/vsr';
-import { explainWrongMachine, useOriginalCode } from '../machine.ts';
+import { explainWrongMachine, useOriginalCode } from './machine.ts';
 
 interface Source {
   readonly path: string;

@@ -2,7 +2,7 @@ import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs
 import { join } from 'node:path';
 import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import { CliFailure, fail, type Reporter, syncPath } from '@kimberlite/tooling';
-import { expectMachine } from '../machine.ts';
+import { expectMachine } from './machine.ts';
 import { requireDirectory } from './directory.ts';
 import { eraseCopy } from './erase-copy.ts';
 import { warnOfOmittedOps } from './omitted-ops.ts';

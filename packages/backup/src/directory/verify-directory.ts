@@ -1,9 +1,9 @@
 import { checkpointFile, type LogProblem, verifyLog, type VerifyReport } from '@kimberlite/log';
 import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
 import type { Reporter } from '@kimberlite/tooling';
-import { expectMachine, stateMachineOf } from '../machine.ts';
+import { expectMachine, stateMachineOf } from './machine.ts';
 import { withWorkspace, type Workspace } from '../segments/workspace.ts';
-import { stableRead, superblockSequence } from '../stable-read.ts';
+import { stableRead, superblockSequence } from './stable-read.ts';
 import { replayChecked } from './checked-replay.ts';
 import { completed, openDirectory, withDirectory } from './directory.ts';
 import { omittedOps } from './omitted-ops.ts';

@@ -17,7 +17,7 @@ import {
 } from '../archive/catalog.ts';
 import { needsPurge, packsToLeave } from '../archive/pack-sharing.ts';
 import { loadBase, replayLogs } from '../archive/replay-range.ts';
-import { stateMachineOf } from '../machine.ts';
+import { stateMachineOf } from '../directory/machine.ts';
 import { runInSlices } from '../segments/run-in-slices.ts';
 import type { Workspace } from '../segments/workspace.ts';
 import { dropPacks, hasSpaceToShare, reconcilePacks } from '../store/spooled-packs.ts';

@@ -1,5 +1,5 @@
 import { backupProtocol } from '@kimberlite/node';
-import type { ArchiveWriter } from '../archive/archive-writer.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
 import type { Catalog } from '../archive/catalog.ts';
 import { CommittedOps } from './committed-ops.ts';
 import { requestFrames, requestOffer, SourceError, type SourceNode } from './node-requests.ts';

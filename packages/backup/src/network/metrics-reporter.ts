@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ArchiveWriter } from '../archive/archive-writer.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
 import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
 import type { Sources } from './sources.ts';

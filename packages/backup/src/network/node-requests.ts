@@ -4,7 +4,7 @@ import { certificateProblem, frameBytesMax, releaseOfVersion } from '@kimberlite
 import { actionHeader, backupProtocol } from '@kimberlite/node';
 import type { Endpoints } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import { ByteQueue } from '../byte-queue.ts';
+import { ByteQueue } from '../objects/byte-queue.ts';
 
 /** An idle log stream sends a note every second. */
 const silenceMsMax = 5000;

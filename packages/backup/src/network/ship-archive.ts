@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fail } from '@kimberlite/tooling';
-import type { ArchiveWriter } from '../archive/archive-writer.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
 import { tryToClean } from '../store/clean-store.ts';
 import type { Spool } from '../store/spool.ts';
 import type { MetricsReporter } from './metrics-reporter.ts';

@@ -1,19 +1,19 @@
 import type { LoadedMachine } from '@kimberlite/node';
 import { type Endpoints, fail } from '@kimberlite/tooling';
 import { ArchiveDamage } from '../archive/archive-files.ts';
-import { ArchiveWriter } from '../archive/archive-writer.ts';
+import { ArchiveWriter } from './archive-writer.ts';
 import { expectMachineOf } from '../archive/archive.ts';
 import { hasCatalog, type State } from '../archive/catalog.ts';
 import { fetchBase, verifyBase } from './fetch-base.ts';
 import { fetchLog } from './fetch-log.ts';
 import { requestOffer, SourceError } from './node-requests.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
-import { prune } from '../archive/retention.ts';
+import { prune } from './retention.ts';
 import { Workspace } from '../segments/workspace.ts';
 import { tryToClean } from '../store/clean-store.ts';
 import type { Spool } from '../store/spool.ts';
 import { Sources } from './sources.ts';
-import { firstOf } from './tasks.ts';
+import { firstOf } from '../store/tasks.ts';
 
 /** How long a first backup waits for any node to serve it. It covers a failover and a restart. */
 const stuckMsMax = 20_000;

@@ -1,7 +1,7 @@
 import { closeSync, fsync, readSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { FixedWriter, type Segment } from '@kimberlite/base';
-import type { FileCipher } from '../archive/file-cipher.ts';
+import type { FileCipher } from './file-cipher.ts';
 
 // A backup's pack is a sequence of records: name 16 · length u32, little-endian · segment. Unlike a node's, it has no index, because
 // a store can only be read from start to end.

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fail } from '@kimberlite/tooling';
 import type { ReplayStorage } from '@kimberlite/vsr';
-import { temporaryCipher } from '../archive/file-cipher.ts';
+import { temporaryCipher } from './file-cipher.ts';
 import { packBytesMax, type PackFile, packInMemory, packOnDisk } from './pack-file.ts';
 import { type ScratchOptions, ScratchSegments } from './scratch-segments.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { failedWith, isStoreProblem } from './object-store.ts';
+import { failedWith, isStoreProblem } from '../objects/object-store.ts';
 import type { Spool } from './spool.ts';
 
 const pollMs = 250;

@@ -4,9 +4,9 @@ import { nodeHasher } from '@kimberlite/node';
 import { fail, UsageFailure } from '@kimberlite/tooling';
 import { isArchive } from '../archive/catalog.ts';
 import { lockForBackup } from '../archive/claim-directory.ts';
-import { notEncrypted } from './encryption.ts';
-import { isStore, isUrl, openStore, type StoreAccess, type StoreSettings } from './location.ts';
-import type { ObjectStore } from './object-store.ts';
+import { notEncrypted } from '../objects/encryption.ts';
+import { isStore, isUrl, openStore, type StoreAccess, type StoreSettings } from '../objects/location.ts';
+import type { ObjectStore } from '../objects/object-store.ts';
 
 /** Whether a backup to this location is written as objects. Otherwise it is a plain directory. */
 export const needsStore = (location: string, access: StoreAccess | undefined): access is StoreAccess =>

@@ -15,8 +15,8 @@ import {
   type Range,
 } from '../archive/catalog.ts';
 import type { Destination } from './destination.ts';
-import { openStore } from './location.ts';
-import { sliced, UnreadableObject } from './object-store.ts';
+import { openStore } from '../objects/location.ts';
+import { sliced, UnreadableObject } from '../objects/object-store.ts';
 import { findStored } from './rebuild-catalog.ts';
 import { removeArchive, setAsideIn } from './spool-files.ts';
 import type { Spool } from './spool.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import type { Catalog } from '../archive/catalog.ts';
-import { firstOf } from '../network/tasks.ts';
+import { firstOf } from './tasks.ts';
 import type { Destination } from './destination.ts';
-import { failedWith } from './object-store.ts';
+import { failedWith } from '../objects/object-store.ts';
 import { findStored } from './rebuild-catalog.ts';
 import { continuesStored, findSpool, type FoundSpool, resetSpool } from './spool-files.ts';
 import { type Claimed, Spool, spoolDamaged } from './spool.ts';

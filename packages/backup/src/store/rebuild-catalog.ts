@@ -8,7 +8,7 @@ import {
   type ObjectStore,
   parseObjectName,
   UnreadableObject,
-} from './object-store.ts';
+} from '../objects/object-store.ts';
 import {
   type Files,
   type Head,

@@ -17,7 +17,7 @@ import {
 } from '../archive/catalog.ts';
 import { LocalFiles } from '../archive/local-files.ts';
 import type { Destination } from './destination.ts';
-import { isMissing, isStoreProblem } from './object-store.ts';
+import { isMissing, isStoreProblem } from '../objects/object-store.ts';
 import { shipLog } from './ship-log.ts';
 import { archiveIn, copyIntact } from './spool-files.ts';
 import { objectsOf, type StoreWriter } from './store-writer.ts';

@@ -2,7 +2,7 @@ import { rmSync, statfsSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { ArchiveDamage, type ArchiveFiles, checkPack } from '../archive/archive-files.ts';
 import { type BaseSegments, type Catalog, type Pack, packFileName } from '../archive/catalog.ts';
-import { UnreadableObject } from './object-store.ts';
+import { UnreadableObject } from '../objects/object-store.ts';
 import type { Spool } from './spool.ts';
 
 // A spool keeps a copy of the newest base's packs, because the next base reads the shared ones to verify its state.

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { type CliFailure, fail } from '@kimberlite/tooling';
-import { catalogObject, type Chunks, type ObjectStore, parseObjectName } from './object-store.ts';
+import { catalogObject, type Chunks, type ObjectStore, parseObjectName } from '../objects/object-store.ts';
 import { rebuildStored } from './rebuild-catalog.ts';
 import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
 

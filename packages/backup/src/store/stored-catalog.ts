@@ -11,7 +11,7 @@ import {
   logFileName,
   logFileSchema,
 } from '../archive/catalog.ts';
-import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } from './object-store.ts';
+import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } from '../objects/object-store.ts';
 
 // How a backup's files map to objects. docs/internals/archive.md describes the format.
 

@@ -1,5 +1,5 @@
 import type { ArchiveFiles } from '../archive/archive-files.ts';
-import { isMissing, type ObjectStore, sliced, UnreadableObject } from './object-store.ts';
+import { isMissing, type ObjectStore, sliced, UnreadableObject } from '../objects/object-store.ts';
 import { bytesOf, type Files, type Piece, readStored, rereadsMax } from './stored-catalog.ts';
 
 async function* readPieces(

@@ -1,8 +1,8 @@
-import { neverAborted, sliced } from '../store/object-store.ts';
-import { type ArchiveFiles, checkPack, readBase, readPrepares } from './archive-files.ts';
+import { neverAborted, sliced } from '../objects/object-store.ts';
+import { type ArchiveFiles, checkPack, readBase, readPrepares } from '../archive/archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
-import { markOf } from './archive.ts';
-import { type Base, basesOf, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
+import { markOf } from '../archive/archive.ts';
+import { type Base, basesOf, firstLog, hasBase, type LogFile, logFileName, type Range } from '../archive/catalog.ts';
 
 /** The base that a restore to `cutoff` would use, or the oldest one. */
 function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: Base } | undefined {

@@ -1,5 +1,5 @@
 import { type InspectOptions, inspectSuperblock, type SuperblockInspection } from '@kimberlite/log';
-import { completed } from './directory/directory.ts';
+import { completed } from './directory.ts';
 
 const attemptsMax = 5;
 

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import { fail, onInterrupt } from '@kimberlite/tooling';
-import { tryToClean } from '../store/clean-store.ts';
-import { type Destination, needsStore, openDestination } from '../store/destination.ts';
-import type { StoreAccess, StoreSettings } from '../store/location.ts';
-import { backupExists } from '../store/open-spool.ts';
-import { objectsOf, randomName, StoreWriter } from '../store/store-writer.ts';
-import { type Files, type Head, type Piece, readHead } from '../store/stored-catalog.ts';
-import { copyDirectory, type CopyOptions, type DirectoryCopy } from './copy-directory.ts';
+import { tryToClean } from './clean-store.ts';
+import { type Destination, needsStore, openDestination } from './destination.ts';
+import type { StoreAccess, StoreSettings } from '../objects/location.ts';
+import { backupExists } from './open-spool.ts';
+import { objectsOf, randomName, StoreWriter } from './store-writer.ts';
+import { type Files, type Head, type Piece, readHead } from './stored-catalog.ts';
+import { copyDirectory, type CopyOptions, type DirectoryCopy } from '../directory/copy-directory.ts';
 
 const readBytes = 1_048_576;
 

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { Prepare } from '@kimberlite/base';
 import type { backupProtocol } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
-import { neverAborted } from '../store/object-store.ts';
+import { neverAborted } from '../objects/object-store.ts';
 import type { Spool } from '../store/spool.ts';
-import type { ArchiveFiles } from './archive-files.ts';
-import { extendLog, markOf, openArchive } from './archive.ts';
+import type { ArchiveFiles } from '../archive/archive-files.ts';
+import { extendLog, markOf, openArchive } from '../archive/archive.ts';
 import {
   type Base,
   type Catalog,
@@ -19,9 +19,9 @@ import {
   type Range,
   unfinishedMarker,
   writeCatalog,
-} from './catalog.ts';
-import { removeDataFiles } from './claim-directory.ts';
-import { LocalFiles } from './local-files.ts';
+} from '../archive/catalog.ts';
+import { removeDataFiles } from '../archive/claim-directory.ts';
+import { LocalFiles } from '../archive/local-files.ts';
 
 /** Bounds what pruning copies, and what a replay reads before it reaches its base. */
 const logFileBytesMax = 67_108_864;

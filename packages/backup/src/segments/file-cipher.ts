@@ -1,6 +1,6 @@
 import { createCipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { fail } from '@kimberlite/tooling';
-import type { BackupKeys } from '../store/key-file.ts';
+import type { BackupKeys } from '../objects/key-file.ts';
 
 // An age file cannot be appended to or cut, so a spool's files use AES-256 in counter mode. It only hides their content: the
 // archive's checksums detect damage. A file that is cut and extended gets the same committed ops again, so no part of a key

@@ -14,7 +14,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { fail } from '@kimberlite/tooling';
-import { ByteQueue } from '../byte-queue.ts';
+import { ByteQueue } from './byte-queue.ts';
 import type { BucketPath, StoreAccess, StoreSettings } from './location.ts';
 import { catalogObject, type Chunks, type ObjectStore, UnreadableObject, type Versioned } from './object-store.ts';
 import { connectToS3 } from './s3-client.ts';
