@@ -25,9 +25,9 @@ import type { NodeConfig } from './config/config.ts';
 import { createDirectory, type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { createMemoryDisk } from './storage/memory-disk.ts';
 import { beginRestore, endRestore, refuseUnfinishedRestore } from './storage/restore-marker.ts';
-import { claimUnformatted } from './machine/machine-marker.ts';
+import { claimUnformatted } from './storage/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
-import { StartError } from './start-error.ts';
+import { StartError } from './platform/start-error.ts';
 
 /**
  * Creates and formats the data directory of a new node. Rejects with `StartError` if it already holds data: a node that

@@ -1,9 +1,9 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
-export { describeInstallation } from './admin/diagnostics/installation.ts';
-export { describeSystem } from './admin/diagnostics/system.ts';
+export { describeInstallation } from './monitoring/diagnostics/installation.ts';
+export { describeSystem } from './monitoring/diagnostics/system.ts';
 export { actionHeader } from './admin/admin-actions.ts';
 export * as backupProtocol from './backup/protocol.ts';
-export { type Address, formatAddress, isLoopback, parseAddress } from './network/address.ts';
+export { type Address, formatAddress, isLoopback, parseAddress } from './config/address.ts';
 export { advertisedUrls } from './network/node-addresses.ts';
 export {
   checkConfig,
@@ -20,7 +20,7 @@ export { type ConfigProblem, explainProblems } from './config/config-problem.ts'
 export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';
 export { isDirectoryLocked, lockDirectory } from './storage/directory-lock.ts';
 export type { FileDisk } from './storage/file-disk.ts';
-export { saveAddressHints } from './network/peer/address-book.ts';
+export { saveAddressHints } from './peers/address-book.ts';
 export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-actions.ts';
 export { isUnfinishedRestore } from './storage/restore-marker.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';
@@ -30,10 +30,10 @@ export { HeldFiles } from './storage/open-files.ts';
 export { ListenError } from './network/listen.ts';
 export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
-export { StartError } from './start-error.ts';
+export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
-export type { Reloaded } from './running-node.ts';
-export { version } from './version.ts';
+export type { Reloaded } from './assembly/running-node.ts';
+export { version } from './platform/version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
 export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './security/loaded-credentials.ts';
@@ -42,7 +42,7 @@ export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-ma
 export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
 export { type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
 export { type LoadedFunctions, loadFunctions } from './functions/load-functions.ts';
-export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';
+export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
 export { foundingSizeOf } from './storage/founding-size.ts';

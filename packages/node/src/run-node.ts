@@ -8,7 +8,7 @@ import { containApplication } from './containment/contain-application.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
-import { StartError } from './start-error.ts';
+import { StartError } from './platform/start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
 
 /** Options for {@link runNode}. */

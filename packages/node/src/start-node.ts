@@ -4,7 +4,7 @@ import { formatInMemory } from './format-node.ts';
 import { functionSourceOf } from './functions/node-functions.ts';
 import { loadMachine } from './machine/load-machine.ts';
 import { logModuleWarnings } from './modules/load-module.ts';
-import type { RunningNode, StartOptions } from './running-node.ts';
+import type { RunningNode, StartOptions } from './assembly/running-node.ts';
 import { loadSecurityFiles } from './security/node-security.ts';
 import { openDataDirectory } from './storage/data-directory.ts';
 import { refuseUnfinishedRestore } from './storage/restore-marker.ts';

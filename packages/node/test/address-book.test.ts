@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
-import type { Address } from '../src/network/address.ts';
-import { AddressBook } from '../src/network/peer/address-book.ts';
+import type { Address } from '../src/config/address.ts';
+import { AddressBook } from '../src/peers/address-book.ts';
 import { RecordingLogger } from './records.ts';
 
 // The book dials nothing, so these names need not exist.

@@ -8,7 +8,7 @@ import {
   largeStepBytes,
   type Steps,
 } from '../src/network/client/input-scheduler.ts';
-import { decodePauseNotice, encodePauseNotice, noticeMs, PauseNotices } from '../src/network/peer/pause-notices.ts';
+import { decodePauseNotice, encodePauseNotice, noticeMs, PauseNotices } from '../src/peers/pause-notices.ts';
 import { NodeTimers } from '../src/platform/timers.ts';
 
 afterEach(() => {

@@ -5,9 +5,9 @@ import { createCodec, type ServerMessage } from '@kimberlite/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { OriginCheck } from '../src/network/origin-check.ts';
-import { ClientLink } from '../src/network/client/client-link.ts';
+import { ClientLink } from '../src/client-port/client-link.ts';
 import { requestAction } from '../src/admin/action-socket.ts';
-import { ClientNetwork, type ClientNetworkOptions } from '../src/network/client/client-network.ts';
+import { ClientNetwork, type ClientNetworkOptions } from '../src/client-port/client-network.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import {
   controlFramesMax,

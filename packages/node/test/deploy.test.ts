@@ -6,7 +6,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { configKeys, variableOf } from '../src/config/config-keys.ts';
 import { loadConfig } from '../src/config/config.ts';
-import { metricNames } from '../src/admin/metrics.ts';
+import { metricNames } from '../src/metrics/metrics.ts';
 import { quietMetrics } from './records.ts';
 
 const deploy = fileURLToPath(new URL('../../../deploy', import.meta.url));

@@ -3,14 +3,14 @@ import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { err, ok, socketLookup } from '@kimberlite/base';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Address } from '../src/network/address.ts';
+import type { Address } from '../src/config/address.ts';
 import {
   distrustMs,
   ExitProbe,
   type ExitProbeOptions,
   interruptionMaxMs,
   probeDelayMs,
-} from '../src/network/peer/exit-probe.ts';
+} from '../src/peers/exit-probe.ts';
 import { refusingPort } from './refusing-port.ts';
 
 const refusing = await refusingPort();

@@ -8,8 +8,8 @@ import { formatForwarded, forwardedHeader, forwardedOf } from '../src/fleet/forw
 import { createProof } from '../src/fleet/node-proof.ts';
 import { RequestForwarder } from '../src/fleet/request-forwarder.ts';
 import { formatSource, forwardedSource, relaySource, sourceHeader } from '../src/network/client/source.ts';
-import { CallTokenChecker } from '../src/security/call-token-checker.ts';
-import { internalToken, ownRelayKey, vouchFor } from '../src/security/relay.ts';
+import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
+import { internalToken, ownRelayKey, vouchFor } from '../src/fleet/relay.ts';
 
 const [source, target, other] = ['a', 'b', 'c'].map((digit) => digit.repeat(32));
 const shared = await createAuthority({ name: 'fleet' });

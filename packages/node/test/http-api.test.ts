@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../src/fleet/fleet.ts';
 import { ClientPool } from '../src/http-api/client-pool.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
-import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/http-api/limits.ts';
+import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/callers/http-limits.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import { OriginCheck } from '../src/network/origin-check.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';

@@ -4,13 +4,13 @@ import { type CommandResult, type CommandSender, commandSender, embeddedClient }
 import { createKernelStateMachine, decodeOutcomes, joinCommands } from '@kimberlite/wire';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, test } from 'vitest';
-import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../src/http-api/answers.ts';
+import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../src/callers/answers.ts';
 import { ClaimSupport } from '../src/http-api/claim-support.ts';
 import { CommandQueue } from '../src/http-api/command-queue.ts';
 import { exec } from '../src/http-api/exec.ts';
 import { ExecResponse } from '../src/http-api/exec-response.ts';
 import { ResponseBudget } from '../src/http-api/response-budget.ts';
-import { Slots } from '../src/http-api/slots.ts';
+import { Slots } from '../src/platform/slots.ts';
 import { accountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
 
 // `/v1/exec` in front of the real state machine, without sockets or replication.

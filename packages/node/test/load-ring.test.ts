@@ -1,7 +1,7 @@
 import type { StatusRow } from '@kimberlite/wire';
 import { expect, it } from 'vitest';
-import { NodeMetrics } from '../src/admin/metrics.ts';
-import { LoadRing, readBucketCounts } from '../src/admin/overview/load-ring.ts';
+import { NodeMetrics } from '../src/metrics/metrics.ts';
+import { LoadRing, readBucketCounts } from '../src/monitoring/overview/load-ring.ts';
 
 const startMs = Date.UTC(2026, 0, 1);
 

@@ -3,9 +3,9 @@ import { initialState } from '@kimberlite/kernel';
 import type { Completion, Disk } from '@kimberlite/log';
 import { foundingGroup } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import type { NodeMetrics } from '../src/admin/metrics.ts';
-import type { NodeParts } from '../src/admin/node-parts.ts';
-import { watchNode } from '../src/admin/watch-node.ts';
+import type { NodeMetrics } from '../src/metrics/metrics.ts';
+import type { NodeParts } from '../src/monitoring/node-parts.ts';
+import { watchNode } from '../src/monitoring/watch-node.ts';
 import { DiskMeter } from '../src/storage/disk-meter.ts';
 import { quietMetrics } from './records.ts';
 

@@ -1,7 +1,7 @@
 import { clusterId, protocolVersion, replicaId } from '@kimberlite/base';
 import { createCodec, type PeerHello } from '@kimberlite/wire';
 import { describe, expect, it } from 'vitest';
-import { type HandshakeSide, type HandshakeStep, PeerHandshake } from '../src/network/peer/peer-handshake.ts';
+import { type HandshakeSide, type HandshakeStep, PeerHandshake } from '../src/peers/peer-handshake.ts';
 
 const codec = createCodec();
 const hello = (replica: number): PeerHello => ({

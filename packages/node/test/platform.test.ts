@@ -9,7 +9,7 @@ import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
 import { threadCpuMs } from '../src/containment/thread-time.ts';
 import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
-import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
+import { truncateUtf8 } from '../src/platform/truncate-utf8.ts';
 import { eventually } from './eventually.ts';
 
 describe('native checksums', () => {

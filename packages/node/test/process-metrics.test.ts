@@ -1,6 +1,6 @@
 import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { collectProcessMetrics } from '../src/admin/process-metrics.ts';
+import { collectProcessMetrics } from '../src/metrics/process-metrics.ts';
 
 it('reports the lag of the event loop without the interval between samples', async () => {
   const registry = new Registry();

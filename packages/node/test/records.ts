@@ -1,5 +1,5 @@
 import type { Logger } from '@kimberlite/host';
-import { NodeMetrics } from '../src/admin/metrics.ts';
+import { NodeMetrics } from '../src/metrics/metrics.ts';
 
 export interface Line {
   readonly level: string;

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import type { Address } from '../src/network/address.ts';
+import type { Address } from '../src/config/address.ts';
 
 /** A loopback port that refuses connections. It is the local end of a connection, so nothing else takes it meanwhile. */
 export async function refusingPort(): Promise<{ readonly at: Address; readonly release: () => void }> {

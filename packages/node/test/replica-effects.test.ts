@@ -1,6 +1,6 @@
 import { op, timestamp } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { createAppliedEffects } from '../src/replica-effects.ts';
+import { createAppliedEffects } from '../src/assembly/replica-effects.ts';
 
 const effects = [
   { type: 'TriggerAlert', alert: 'quota', message: 'nearly full' },

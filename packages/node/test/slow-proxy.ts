@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 import { type Proxy, startProxy } from '../../../test/support/proxy.ts';
-import type { Address } from '../src/network/address.ts';
+import type { Address } from '../src/config/address.ts';
 import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
 

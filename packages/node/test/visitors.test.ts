@@ -4,11 +4,11 @@ import { ok, visitorAt } from '@kimberlite/base';
 import { notPublicMessage, subjectLimitsDefault } from '@kimberlite/host';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { HttpCallers } from '../src/http-api/http-callers.ts';
-import { bodyBytesMax, requestsMax } from '../src/http-api/limits.ts';
-import { SubjectQuotas } from '../src/http-api/subject-quotas.ts';
+import { HttpCallers } from '../src/callers/http-callers.ts';
+import { bodyBytesMax, requestsMax } from '../src/callers/http-limits.ts';
+import { SubjectQuotas } from '../src/callers/subject-quotas.ts';
 import { addressOf, proxyList } from '../src/network/client/source.ts';
-import { CallTokenChecker } from '../src/security/call-token-checker.ts';
+import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
 import { partialBytesMax, Visitors } from '../src/security/visitors.ts';
 
 const metrics = { count: () => {}, gauge: () => {} };

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { WipedPeerCheck } from '../src/network/peer/wiped-peer-check.ts';
+import { WipedPeerCheck } from '../src/peers/wiped-peer-check.ts';
 import { RecordingLogger } from './records.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-wiped-peer-'));

@@ -16,7 +16,7 @@ interface Modules {
   'functions/runtime/index': typeof import('../../../packages/functions/src/runtime/index.ts');
   'kernel/index': typeof import('@kimberlite/kernel');
   'node/index': typeof import('@kimberlite/node');
-  'node/admin/metrics': typeof import('../../../packages/node/src/admin/metrics.ts');
+  'node/metrics/metrics': typeof import('../../../packages/node/src/metrics/metrics.ts');
   'vsr/index': typeof import('@kimberlite/vsr');
   'vsr/execution/apply': { applyOp: (replica: unknown, prepare: unknown) => void };
   'wire/index': typeof import('@kimberlite/wire');
@@ -62,13 +62,14 @@ export function buildRelease({ id, commit }: Release): Build {
 }
 
 /** Where earlier releases keep internal modules that have moved since. */
-const releasedPaths = {
-  'backup/directory/directory': 'cli/offline/directory',
-  'backup/directory/whole-log': 'cli/offline/whole-log',
-  'node/admin/metrics': 'node/metrics',
-  'vsr/execution/apply': 'vsr/apply',
+const releasedPaths: Partial<Record<keyof Modules, readonly string[]>> = {
+  'backup/directory/directory': ['cli/offline/directory'],
+  'backup/directory/whole-log': ['cli/offline/whole-log'],
+  'node/metrics/metrics': ['node/admin/metrics', 'node/metrics'],
+  'vsr/execution/apply': ['vsr/apply'],
 };
 
-function moduleIn(root, name) {
-  return existsSync(join(root, 'packages', `${name.replace('/', '/src/')}.ts`)) ? name : releasedPaths[name];
+function moduleIn(root: string, name: keyof Modules): string {
+  const exists = (path: string): boolean => existsSync(join(root, 'packages', `${path.replace('/', '/src/')}.ts`));
+  return [name, ...(releasedPaths[name] ?? [])].find(exists) ?? name;
 }

@@ -46,7 +46,7 @@ export async function listNames(build: Build): Promise<string[]> {
   }
   const { configKeys, variableOf } = build.load('node/index');
   lines.push(...configKeys.map(({ key, kind }) => `config ${key} ${kind} ${variableOf(key)}`));
-  lines.push(...build.load('node/admin/metrics').metricNames.map((name) => `metric kimberlite_${name}`));
+  lines.push(...build.load('node/metrics/metrics').metricNames.map((name) => `metric kimberlite_${name}`));
   return lines.sort();
 }
 

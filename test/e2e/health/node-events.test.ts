@@ -1,6 +1,6 @@
 import type { NodeEvents } from '@kimberlite/wire';
 import { expect, onTestFinished, test } from 'vitest';
-import { EventRing, eventsPerKindMax } from '../../../packages/node/src/admin/overview/event-ring.ts';
+import { EventRing, eventsPerKindMax } from '../../../packages/node/src/monitoring/overview/event-ring.ts';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 
 test('frequent events of one kind displace only their own kind', () => {

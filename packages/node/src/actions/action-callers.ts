@@ -6,12 +6,12 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
 import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
 import { type Credentials, subjectKey } from '@kimberlite/host';
-import { type Answer, type ErrorReport, refusal } from '../http-api/answers.ts';
-import type { HttpCallers, Identity } from '../http-api/http-callers.ts';
-import type { Share } from '../http-api/subject-quotas.ts';
+import { type Answer, type ErrorReport, refusal } from '../callers/answers.ts';
+import type { HttpCallers, Identity } from '../callers/http-callers.ts';
+import type { Share } from '../callers/subject-quotas.ts';
 import { type RunHandle, tooManyRuns } from './action-runs.ts';
-import { waitMsMax } from './limits.ts';
-import type { Job, ResponsePart, RunEnd } from './messages.ts';
+import { waitMsMax } from './protocol/limits.ts';
+import type { Job, ResponsePart, RunEnd } from './protocol/messages.ts';
 import type { NodeActions } from './node-actions.ts';
 
 export interface ActionCallersOptions {

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Functions } from '@kimberlite/functions';
 import { Executor } from './child/executor.ts';
-import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './limits.ts';
-import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './messages.ts';
+import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
+import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './protocol/messages.ts';
 
 /** Where the handlers of one module run. */
 export interface ActionProcess {

@@ -2,11 +2,11 @@ import type { Caller } from '@kimberlite/base';
 import { type Account, Share } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
-import { stoppingMessage } from '../http-api/answers.ts';
+import { stoppingMessage } from '../callers/answers.ts';
 import { expire } from '../platform/expire.ts';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
-import { heldBytesMax, runBytes, tokenCheckMs, waitMsMax } from './limits.ts';
-import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './messages.ts';
+import { heldBytesMax, runBytes, tokenCheckMs, waitMsMax } from './protocol/limits.ts';
+import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './protocol/messages.ts';
 import { WaitingRuns } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
 

@@ -5,9 +5,9 @@ import type { SignTokenOptions } from '@kimberlite/functions';
 import { describeThrown } from '../containment/places.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
-import { internalToken, relayClient, vouchFor } from '../security/relay.ts';
+import { internalToken, relayClient, vouchFor } from '../fleet/relay.ts';
 import type { RunRequest } from './action-runs.ts';
-import type { CallReply, Question, Reply } from './messages.ts';
+import type { CallReply, Question, Reply } from './protocol/messages.ts';
 import type { TokenSigner } from './token-signer.ts';
 
 /** A client keeps its calls in order, so tenants that share one wait for each other. Each is a connection and a session. */

@@ -1,5 +1,5 @@
 import type { ActionRuns, RunHandle, RunRequest } from './action-runs.ts';
-import type { RunEnd } from './messages.ts';
+import type { RunEnd } from './protocol/messages.ts';
 
 interface Attempt {
   readonly request: RunRequest;

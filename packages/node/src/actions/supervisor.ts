@@ -1,8 +1,8 @@
 import { backoffMs } from '@kimberlite/base';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
-import { restartMs, retiredMax } from './limits.ts';
-import type { RunEnd } from './messages.ts';
+import { restartMs, retiredMax } from './protocol/limits.ts';
+import type { RunEnd } from './protocol/messages.ts';
 
 export type Launch = (events: ProcessEvents) => ActionProcess;
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
 import type { OriginCheck } from '../network/origin-check.ts';
-import type { Address } from '../network/address.ts';
+import type { Address } from '../config/address.ts';
 import type { NodeTls } from '../security/node-tls.ts';
 import { type AdminAccess, httpStatusOf, type Requirement } from './admin-access.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';

@@ -1,6 +1,6 @@
 import { type Host, type Logger, type MembersChanged, type Replaced } from '@kimberlite/host';
 import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
-import { parseAddress } from '../network/address.ts';
+import { parseAddress } from '../config/address.ts';
 import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
 import { expire } from '../platform/expire.ts';
 

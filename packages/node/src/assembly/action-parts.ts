@@ -2,7 +2,7 @@ import { ActionCallers } from '../actions/action-callers.ts';
 import { NodeActions } from '../actions/node-actions.ts';
 import { Relays } from '../actions/relays.ts';
 import { TokenSigner } from '../actions/token-signer.ts';
-import type { StartOptions } from '../running-node.ts';
+import type { StartOptions } from './running-node.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOptions): NodeActions {

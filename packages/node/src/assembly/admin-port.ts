@@ -1,18 +1,18 @@
 import { describeDivergence } from '@kimberlite/wire';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import { AdminHttp } from '../admin/admin-http.ts';
-import { diagnosticRoutes } from '../admin/diagnostics/routes.ts';
+import { diagnosticRoutes } from '../monitoring/diagnostics/routes.ts';
 import { NodeActions } from '../admin/node-actions.ts';
-import type { NodeParts } from '../admin/node-parts.ts';
-import { overviewRoutes } from '../admin/overview/routes.ts';
+import type { NodeParts } from '../monitoring/node-parts.ts';
+import { overviewRoutes } from '../monitoring/overview/routes.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from '../admin/readiness.ts';
-import { watchNode } from '../admin/watch-node.ts';
+import { watchNode } from '../monitoring/watch-node.ts';
 import { backupRoutes } from '../backup/routes.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
-import type { StartOptions } from '../running-node.ts';
-import { watchTenants } from '../usage/tenant-metrics.ts';
-import { tenantsRoute } from '../usage/tenants-route.ts';
+import type { StartOptions } from './running-node.ts';
+import { watchTenants } from '../monitoring/tenant-metrics.ts';
+import { tenantsRoute } from '../monitoring/tenants-route.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function createActions(node: NodeAssembly): AdminActions {

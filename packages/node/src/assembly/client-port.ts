@@ -1,8 +1,8 @@
 import { runAction } from '../admin/admin-actions.ts';
-import { credentialsPath, loadedCredentials } from '../admin/diagnostics/routes.ts';
+import { credentialsPath, loadedCredentials } from '../monitoring/diagnostics/routes.ts';
 import { allowsClientPortActions } from '../config/config.ts';
 import { HttpApi } from '../http-api/http-api.ts';
-import { ClientNetwork } from '../network/client/client-network.ts';
+import { ClientNetwork } from '../client-port/client-network.ts';
 import { InputScheduler } from '../network/client/input-scheduler.ts';
 import { flushCorked } from '../network/cork-socket.ts';
 import type { OriginCheck } from '../network/origin-check.ts';

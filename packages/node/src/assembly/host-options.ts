@@ -2,15 +2,15 @@ import { randomBytes } from 'node:crypto';
 import type { Clock, HostOptions } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
-import { timerWarnings } from '../admin/timer-warning.ts';
+import { timerWarnings } from '../monitoring/timer-warning.ts';
 import { failureTiming } from '../config/failure-timing.ts';
 import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
-import { claimForMachine } from '../machine/machine-marker.ts';
+import { claimForMachine } from '../storage/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
 import { defaultCacheBytes } from '../platform/memory-limit.ts';
-import { createAppliedEffects } from '../replica-effects.ts';
-import { version } from '../version.ts';
+import { createAppliedEffects } from './replica-effects.ts';
+import { version } from '../platform/version.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 /** Whether the connection to each other member is up. */

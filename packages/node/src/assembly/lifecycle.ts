@@ -1,9 +1,9 @@
 import type { LateFault } from '../containment/contain-application.ts';
 import { describeThrown } from '../containment/places.ts';
-import { formatAddress } from '../network/address.ts';
+import { formatAddress } from '../config/address.ts';
 import { expire } from '../platform/expire.ts';
-import type { RunningNode } from '../running-node.ts';
-import { version } from '../version.ts';
+import type { RunningNode } from './running-node.ts';
+import { version } from '../platform/version.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 /** How long a stop may take to close its sockets, after `stopGraceMs`. */

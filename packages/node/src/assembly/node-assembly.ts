@@ -9,8 +9,8 @@ import type { NodeActions } from '../actions/node-actions.ts';
 import { type AdminGuard, adminGuard } from '../admin/admin-access.ts';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import type { AdminHttp } from '../admin/admin-http.ts';
-import { NodeMetrics } from '../admin/metrics.ts';
-import { ClusterIdentity } from '../cluster-identity.ts';
+import { NodeMetrics } from '../metrics/metrics.ts';
+import { ClusterIdentity } from '../peers/cluster-identity.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { failureTiming } from '../config/failure-timing.ts';
 import { LiveSettings } from '../config/live-settings.ts';
@@ -24,7 +24,7 @@ import { createLogger, NodeLogger } from '../logging/logger.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
 import { withWatchedQueries } from '../machine/machine-queries.ts';
 import { ReplayGuard } from '../machine/replay-guard.ts';
-import type { ClientNetwork } from '../network/client/client-network.ts';
+import type { ClientNetwork } from '../client-port/client-network.ts';
 import type { InputScheduler } from '../network/client/input-scheduler.ts';
 import { type DescriptorPlan, planDescriptors } from '../network/descriptor-limit.ts';
 import {
@@ -34,16 +34,16 @@ import {
   type NodeUrls,
   originCheckOf,
 } from '../network/node-addresses.ts';
-import { PauseNotices } from '../network/peer/pause-notices.ts';
-import type { PeerNetwork } from '../network/peer/peer-network.ts';
-import { WipedPeerCheck } from '../network/peer/wiped-peer-check.ts';
+import { PauseNotices } from '../peers/pause-notices.ts';
+import type { PeerNetwork } from '../peers/peer-network.ts';
+import { WipedPeerCheck } from '../peers/wiped-peer-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import { unauthenticatedMax } from '../network/socket-limits.ts';
 import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
 import { createClock } from '../platform/clock.ts';
 import { ProcessHeap } from '../platform/process-heap.ts';
 import { NodeTimers } from '../platform/timers.ts';
-import type { StartOptions } from '../running-node.ts';
+import type { StartOptions } from './running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';

@@ -1,7 +1,7 @@
 import type { RandomState } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
-import { formatAddress } from '../network/address.ts';
-import { PeerNetwork } from '../network/peer/peer-network.ts';
+import { formatAddress } from '../config/address.ts';
+import { PeerNetwork } from '../peers/peer-network.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { actionHeader } from '../admin/admin-actions.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
-import { isLoopback } from '../network/address.ts';
+import { isLoopback } from '../config/address.ts';
 import type { Refusal } from './protocol.ts';
 import { refuse } from './source.ts';
 

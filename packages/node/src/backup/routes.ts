@@ -3,7 +3,7 @@ import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { AdminGuard } from '../admin/admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
-import type { NodeParts } from '../admin/node-parts.ts';
+import type { NodeParts } from '../monitoring/node-parts.ts';
 import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';

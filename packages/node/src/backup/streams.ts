@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Checksum, checkpointParts } from '@kimberlite/base';
 import type { Host } from '@kimberlite/host';
-import type { NodeParts } from '../admin/node-parts.ts';
+import type { NodeParts } from '../monitoring/node-parts.ts';
 import type { FrameStream } from './frame-stream.ts';
 import type { Refusal } from './protocol.ts';
 import {

@@ -1,7 +1,7 @@
 import { frameBytesMax, roles } from '@kimberlite/base';
 import { scrubSecondsDefault, subjectLimitsDefault } from '@kimberlite/host';
-import { actionMemoryBytesMin } from '../actions/limits.ts';
-import { type Address, formatAddress } from '../network/address.ts';
+import { actionMemoryBytesMin } from '../actions/protocol/limits.ts';
+import { type Address, formatAddress } from './address.ts';
 import { failureTimeoutMsDefault } from './failure-timing.ts';
 import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
 import * as type from './value-types.ts';

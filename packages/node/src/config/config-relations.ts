@@ -1,5 +1,5 @@
 import { replicasMax } from '@kimberlite/base';
-import { type Address, formatAddress, isLoopback, isWildcard } from '../network/address.ts';
+import { type Address, formatAddress, isLoopback, isWildcard } from './address.ts';
 import type { NodeConfig } from './config.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { exposures, securityErrors, tlsModeOf } from './security-config.ts';

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { z } from 'zod';
-import { isLoopback } from '../network/address.ts';
+import { isLoopback } from './address.ts';
 import {
   configKeys,
   type ConfigKeyName,

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '@kimberlite/base';
-import type { Address } from '../network/address.ts';
+import type { Address } from './address.ts';
 import type { ValueType } from './value-types.ts';
 
 interface KeyOptions<T> {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Result } from '@kimberlite/base';
 import { type Logger, type SubjectLimits, visitorLimitsDefault } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
-import { truncateUtf8 } from '../network/truncate-utf8.ts';
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { type ConfigKeyName, keyDefinitions, keyNames } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import type { LoadedConfig, NodeConfig } from './config.ts';

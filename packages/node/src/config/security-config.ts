@@ -1,4 +1,4 @@
-import { formatAddress, isLoopback } from '../network/address.ts';
+import { formatAddress, isLoopback } from './address.ts';
 import type { PortKey } from '../network/listen.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import type { NodeConfig } from './config.ts';

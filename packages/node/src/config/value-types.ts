@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { RoleRule, TenantRule } from '@kimberlite/auth/verifier';
 import { type ClusterId, clusterId, type ReplicaId, replicaId, replicasMax, roles } from '@kimberlite/base';
 import { z } from 'zod';
-import { type Address, parseAddress } from '../network/address.ts';
+import { type Address, parseAddress } from './address.ts';
 
 // Every source supplies text, so one schema serves the file, the environment and flags. An error message continues a
 // sentence that starts with the key's name.

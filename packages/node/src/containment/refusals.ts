@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
-import { truncateUtf8 } from '../network/truncate-utf8.ts';
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { Owner } from './application-code.ts';
 import { placeOf } from './places.ts';
 import { watchdog } from './watchdog.ts';

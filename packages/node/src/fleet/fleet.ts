@@ -4,7 +4,7 @@ import type { MovedAccess } from '@kimberlite/client/embedded';
 import { findMove, type KernelState, leavingTenants, movedProblem } from '@kimberlite/kernel';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
-import type { ErrorReport } from '../http-api/answers.ts';
+import type { ErrorReport } from '../callers/answers.ts';
 import { type Certificates, coversUrl, hasName } from '../security/certificates.ts';
 import { createProof, type NodeClaims, type NodeProof, readProof } from './node-proof.ts';
 

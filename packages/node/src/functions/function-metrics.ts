@@ -1,6 +1,6 @@
 import type { FunctionRun, Functions } from '@kimberlite/functions/runtime';
 import type { FunctionTotals } from '@kimberlite/wire';
-import type { NodeMetrics } from '../admin/metrics.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import { Durations } from '../platform/durations.ts';
 
 interface Tally {

@@ -1,14 +1,14 @@
 import { type FunctionRun, FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
-import type { NodeMetrics } from '../admin/metrics.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import { enter, Owner } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
 import type { Refusals } from '../containment/refusals.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
-import { truncateUtf8 } from '../network/truncate-utf8.ts';
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
-import type { Reloaded, StartOptions } from '../running-node.ts';
+import type { Reloaded, StartOptions } from '../assembly/running-node.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';
 import { type LoadedFunctions, loadFunctions } from './load-functions.ts';

@@ -3,7 +3,7 @@ import { callWithJson } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import type { Answer, ErrorReport } from './answers.ts';
+import type { Answer, ErrorReport } from '../callers/answers.ts';
 import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 

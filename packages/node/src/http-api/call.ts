@@ -12,11 +12,11 @@ import {
   reportOf,
   retryHeaders,
   statusOf,
-} from './answers.ts';
+} from '../callers/answers.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { keyOf } from './idempotency-key.ts';
 import { largeLengthOf } from './large-json.ts';
-import { smallResponseBytes } from './limits.ts';
+import { smallResponseBytes } from '../callers/http-limits.ts';
 import { parseInput } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 

@@ -3,10 +3,10 @@ import type { Database } from '@kimberlite/client';
 import { type CommandSender, commandSender, embeddedClient } from '@kimberlite/client/embedded';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
-import { stoppingMessage } from './answers.ts';
+import { stoppingMessage } from '../callers/answers.ts';
 import { CommandQueue } from './command-queue.ts';
-import { clientIdleMs, clientsMax, largeBatchesMax, ownClientsMax, relaysMax } from './limits.ts';
-import { Slots } from './slots.ts';
+import { clientIdleMs, clientsMax, largeBatchesMax, ownClientsMax, relaysMax } from '../callers/http-limits.ts';
+import { Slots } from '../platform/slots.ts';
 
 /** Requests share a client only if all of this is equal. */
 export interface ClientKey {

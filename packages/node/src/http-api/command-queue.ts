@@ -2,9 +2,9 @@ import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
 import { isCrowdedOut } from '@kimberlite/kernel';
 import { batchOverheadBytes, chainCommand, compactItemBytesMax } from '@kimberlite/wire/client';
-import { type ErrorReport, notApplied } from './answers.ts';
-import { smallCommandsMax } from './limits.ts';
-import type { Slots } from './slots.ts';
+import { type ErrorReport, notApplied } from '../callers/answers.ts';
+import { smallCommandsMax } from '../callers/http-limits.ts';
+import type { Slots } from '../platform/slots.ts';
 
 /** The commands of one HTTP request. */
 export interface Job {

@@ -1,7 +1,7 @@
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
 import { toJson } from '@kimberlite/wire';
-import { type Answer, type ErrorReport, notApplied, reportOf, retryHeaders, statusOf } from './answers.ts';
-import { responseBytesMax, rowReserveBytes, smallResponseBytes } from './limits.ts';
+import { type Answer, type ErrorReport, notApplied, reportOf, retryHeaders, statusOf } from '../callers/answers.ts';
+import { responseBytesMax, rowReserveBytes, smallResponseBytes } from '../callers/http-limits.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
 export const tooManyResponses = notApplied(

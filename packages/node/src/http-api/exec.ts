@@ -1,12 +1,20 @@
 import { err, ok, type Result, type Role } from '@kimberlite/base';
 import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, errorAnswer, type ErrorReport, notApplied, refusal, reportOf, statusOf } from './answers.ts';
+import {
+  type Answer,
+  errorAnswer,
+  type ErrorReport,
+  notApplied,
+  refusal,
+  reportOf,
+  statusOf,
+} from '../callers/answers.ts';
 import type { CommandQueue } from './command-queue.ts';
 import { ExecResponse, tooManyResponses } from './exec-response.ts';
 import { claimsOf, keyOf, withId } from './idempotency-key.ts';
 import { largeLengthOf } from './large-json.ts';
-import { commandsMax } from './limits.ts';
+import { commandsMax } from '../callers/http-limits.ts';
 import { parseBody, roleProblem, sizeProblem, tooManyCommands } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 

@@ -5,7 +5,7 @@ import { defaultTiming } from '@kimberlite/client';
 import { returnHome } from '@kimberlite/client/embedded';
 import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
-import type { NodeMetrics } from '../admin/metrics.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { accountOf, type InputAccount, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
@@ -14,7 +14,7 @@ import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import { vouchFor } from '../security/relay.ts';
+import { vouchFor } from '../fleet/relay.ts';
 import {
   type Answer,
   endpointsHeader,
@@ -24,21 +24,21 @@ import {
   nameEndpoints,
   refusal,
   stoppingMessage,
-} from './answers.ts';
+} from '../callers/answers.ts';
 import { call, callPath, type CallTarget, callTargetOf, invokeWith } from './call.ts';
 import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
 import type { Job } from './command-queue.ts';
 import { exec } from './exec.ts';
-import { HttpCallers, type HttpCallersOptions, type Identity } from './http-callers.ts';
-import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
+import { HttpCallers, type HttpCallersOptions, type Identity } from '../callers/http-callers.ts';
+import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from '../callers/http-limits.ts';
 import { runInLanes } from './moved-commands.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
 import { serveRoute } from './routes.ts';
-import { type Share, shareMax } from './subject-quotas.ts';
+import { type Share, shareMax } from '../callers/subject-quotas.ts';
 
 export interface HttpApiOptions extends ClientPoolOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;

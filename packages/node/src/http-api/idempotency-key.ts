@@ -11,9 +11,9 @@ import {
   windowTenant,
 } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, refusal } from './answers.ts';
+import { type Answer, refusal } from '../callers/answers.ts';
 import { largeLengthOf } from './large-json.ts';
-import { commandsMax } from './limits.ts';
+import { commandsMax } from '../callers/http-limits.ts';
 import { sizeProblem } from './read-body.ts';
 
 // A single command takes the `Idempotency-Key` as its id. For an array, a ClaimKey with a fingerprint of the whole body

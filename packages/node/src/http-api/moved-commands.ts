@@ -1,7 +1,7 @@
 import type { Result } from '@kimberlite/base';
 import type { EncodedCommand } from '@kimberlite/client/embedded';
 import type { Fleet } from '../fleet/fleet.ts';
-import { type ErrorReport, notApplied } from './answers.ts';
+import { type ErrorReport, notApplied } from '../callers/answers.ts';
 import type { Lease } from './client-pool.ts';
 import { type CommandQueue, type Job, timedOut } from './command-queue.ts';
 

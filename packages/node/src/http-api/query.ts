@@ -2,7 +2,15 @@ import { isNatural, type Role } from '@kimberlite/base';
 import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
 import { isRecord } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, errorAnswer, type ErrorReport, jsonAnswer, lengthOf, refusal, reportOf } from './answers.ts';
+import {
+  type Answer,
+  errorAnswer,
+  type ErrorReport,
+  jsonAnswer,
+  lengthOf,
+  refusal,
+  reportOf,
+} from '../callers/answers.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { largeLengthOf } from './large-json.ts';
 import { parseBody, roleProblem, sizeProblem } from './read-body.ts';

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { err, ok, requestBodyBytesMax, type Result, type Role } from '@kimberlite/base';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, type ErrorReport, notApplied, refusal } from './answers.ts';
+import { type Answer, type ErrorReport, notApplied, refusal } from '../callers/answers.ts';
 import {
   bytesAtLeast,
   exceedsCompactly,
@@ -10,7 +10,7 @@ import {
   parseJsonOrLinesInSteps,
   valuesAtLeast,
 } from './large-json.ts';
-import { bodyBytesMax, commandsMax } from './limits.ts';
+import { bodyBytesMax, commandsMax } from '../callers/http-limits.ts';
 
 const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
 

@@ -1,4 +1,4 @@
-import { smallResponseBytes } from './limits.ts';
+import { smallResponseBytes } from '../callers/http-limits.ts';
 
 /** The share of the budget that large responses may take. The rest is for commands that have returned little so far. */
 const largeShare = 0.75;

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { err, type Result } from '@kimberlite/base';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
-import type { HeaderList, ResponsePart, RouteRequest } from '../actions/messages.ts';
-import type { NodeMetrics } from '../admin/metrics.ts';
+import type { HeaderList, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import { type Fleet, proofHeader } from '../fleet/fleet.ts';
 import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
 import type { RequestForwarder } from '../fleet/request-forwarder.ts';
@@ -12,7 +12,7 @@ import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import type { Visitors } from '../security/visitors.ts';
-import { type Answer, errorAnswer, refusal, reportOf } from './answers.ts';
+import { type Answer, errorAnswer, refusal, reportOf } from '../callers/answers.ts';
 import { readBody } from './read-body.ts';
 
 // Serves the application's routes: every path of the client port outside /v1/.

@@ -6,8 +6,8 @@ import { noteApplicationFile } from '../containment/places.ts';
 import { type LoadedModule, loadAs, loadModule } from '../modules/load-module.ts';
 import { isTypeScript } from '../modules/resolve-import.ts';
 import { nodeHasher } from '../platform/checksums.ts';
-import { StartError } from '../start-error.ts';
-import { version } from '../version.ts';
+import { StartError } from '../platform/start-error.ts';
+import { version } from '../platform/version.ts';
 import { guard, installPurityGuard, temporaryGuard } from './purity-guard.ts';
 import { type CodeVersions, versionField } from './state-mark-file.ts';
 

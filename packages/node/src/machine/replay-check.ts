@@ -6,7 +6,7 @@ import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine
 import { marksInLog, replayLog } from '@kimberlite/replay';
 import { decodeDurableState, ReplayMismatch } from '@kimberlite/vsr';
 import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../platform/start-error.ts';
 import type { LoadedMachine } from './load-machine.ts';
 import { type CodeVersions, type RecordedMark, stateMarksFile } from './state-mark-file.ts';
 

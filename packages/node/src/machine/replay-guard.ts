@@ -3,7 +3,7 @@ import { MemoryDamage, Preview, ReplayMismatch } from '@kimberlite/vsr';
 import { nextTermination } from '../containment/contain-application.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { LoadedMachine } from './load-machine.ts';
-import { readMachineMarker } from './machine-marker.ts';
+import { readMachineMarker } from '../storage/machine-marker.ts';
 import { checkReplay, explainMismatch } from './replay-check.ts';
 import { readStateMarks, type RecordedMark } from './state-mark-file.ts';
 import { StateRecorder } from './state-recorder.ts';

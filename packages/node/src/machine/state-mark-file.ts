@@ -14,8 +14,8 @@ import { promisify } from 'node:util';
 import type { Checksum, Op } from '@kimberlite/base';
 import type { StateMark } from '@kimberlite/vsr';
 import { nodeCrc32 } from '../platform/checksums.ts';
-import { StartError } from '../start-error.ts';
-import { syncDirectory } from './machine-marker.ts';
+import { StartError } from '../platform/start-error.ts';
+import { syncDirectory } from '../storage/machine-marker.ts';
 
 // The file has a line of fixed length for each slot: CRC, sequence, op, prepare id, state hash, sessions hash, and the
 // versions of the module, zod, Node and Kimberlite. Every mark is true by itself, so a lost or torn line only checks less.

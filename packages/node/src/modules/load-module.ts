@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { Logger } from '@kimberlite/host';
 import { Owner, runAs } from '../containment/application-code.ts';
 import { nodeHasher } from '../platform/checksums.ts';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../platform/start-error.ts';
 import { isFile } from './resolve-import.ts';
 
 /** The real path and the text of each of a module's own files, by the path under which it was found. */

@@ -1,5 +1,5 @@
 import type { Server } from 'node:http';
-import { type Address, formatAddress } from './address.ts';
+import { type Address, formatAddress } from '../config/address.ts';
 import { flagOf, variableOf } from '../config/config-keys.ts';
 
 /** A port could not be opened. The message names the key and the fix. */

@@ -3,7 +3,7 @@ import { replicaId, withTls } from '@kimberlite/base';
 import { type Group, membersOf } from '@kimberlite/vsr';
 import type { MemberAddress, PeerHello } from '@kimberlite/wire';
 import { OriginCheck } from './origin-check.ts';
-import { type Address, formatAddress, isWildcard, reachable } from './address.ts';
+import { type Address, formatAddress, isWildcard, reachable } from '../config/address.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
 import { tlsModeOf } from '../config/security-config.ts';

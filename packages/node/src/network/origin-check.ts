@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { isLoopback } from './address.ts';
+import { isLoopback } from '../config/address.ts';
 
 // A browser lets any web page connect to any address, including loopback. Two headers that a page cannot forge identify
 // untrusted pages. `Origin` names the page. `Host` names the target, which exposes a page whose own name was made to

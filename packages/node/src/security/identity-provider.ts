@@ -6,7 +6,7 @@ import { type FetchedKeys, type Provider, ProviderKeys } from '@kimberlite/auth/
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { z } from 'zod';
-import type { NodeMetrics } from '../admin/metrics.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
 
 export interface IdentityProviderOptions {

@@ -6,7 +6,7 @@ import type { StatusWarning } from '@kimberlite/wire';
 import type { ConfigProblem } from '../config/config-problem.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf, exposures, securityErrors } from '../config/security-config.ts';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../platform/start-error.ts';
 import { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
 import { type Certificates, certificateSource, peerNameOf } from './certificates.ts';
 import { IdentityProvider, type IdentityProviderOptions } from './identity-provider.ts';

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { decodeTextFile } from '../platform/text-file.ts';
 import { err, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { StartError } from '../start-error.ts';
+import { StartError } from '../platform/start-error.ts';
 
 /** Some files that make up one value. */
 export interface FileSource<T> {

@@ -1,4 +1,4 @@
-import { WipedPeerCheck } from '../network/peer/wiped-peer-check.ts';
+import { WipedPeerCheck } from '../peers/wiped-peer-check.ts';
 
 /** The number of voters that a data directory's cluster was created with. Null if its peer history does not say. */
 export const foundingSizeOf = (directory: string): number | null =>

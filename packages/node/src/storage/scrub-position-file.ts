@@ -1,6 +1,6 @@
 import type { Logger, ScrubPositions } from '@kimberlite/host';
 import { parseScrubPosition, type ScrubPosition } from '@kimberlite/log';
-import { SavedFile } from '../network/peer/saved-file.ts';
+import { SavedFile } from '../platform/saved-file.ts';
 
 /** The most scrubbing that a crash repeats. Each save costs a sync. */
 const saveIntervalMs = 30_000;

@@ -10,7 +10,7 @@ import { membersOf } from '@kimberlite/vsr';
 import { type ZoneProfile, zonesMax } from '@kimberlite/wire';
 import type { TransferAnswer } from '../admin/admin-actions.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
-import type { PeerNetwork } from '../network/peer/peer-network.ts';
+import type { PeerNetwork } from '../peers/peer-network.ts';
 
 export interface ZoneKeeperOptions {
   readonly settings: LiveSettings;

@@ -2,7 +2,7 @@ import { unreachable } from '@kimberlite/base';
 import type { Action, Functions } from '@kimberlite/functions';
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
 import { describeThrown } from '../../containment/places.ts';
-import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../messages.ts';
+import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../protocol/messages.ts';
 import { RouteExchange } from './route-exchange.ts';
 import { RunContext } from './run-context.ts';
 

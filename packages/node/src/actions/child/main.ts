@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { assert } from '@kimberlite/base';
 import { loadFunctions } from '../../functions/load-functions.ts';
-import { heartbeatMs } from '../limits.ts';
-import type { FromChild, Load, ToExecutor } from '../messages.ts';
+import { heartbeatMs } from '../protocol/limits.ts';
+import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
 

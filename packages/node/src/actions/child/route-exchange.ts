@@ -1,6 +1,6 @@
 import { validateHeaderValue } from 'node:http';
-import { chunkBytesMax, responseHeaderBytesMax } from '../limits.ts';
-import type { HeaderList, ResponsePart, RouteRequest } from '../messages.ts';
+import { chunkBytesMax, responseHeaderBytesMax } from '../protocol/limits.ts';
+import type { HeaderList, ResponsePart, RouteRequest } from '../protocol/messages.ts';
 
 /** The node frames the response itself. A wrong length from a handler would corrupt the next response on the connection. */
 const framingHeaders = ['connection', 'content-length', 'keep-alive', 'trailer', 'transfer-encoding', 'upgrade'];

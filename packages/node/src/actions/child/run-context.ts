@@ -3,9 +3,9 @@ import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
 import { encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
-import { Slots } from '../../http-api/slots.ts';
-import { callsPerRunMax } from '../limits.ts';
-import type { CallReply, FromExecutor, Job, Question, Reply, Seen } from '../messages.ts';
+import { Slots } from '../../platform/slots.ts';
+import { callsPerRunMax } from '../protocol/limits.ts';
+import type { CallReply, FromExecutor, Job, Question, Reply, Seen } from '../protocol/messages.ts';
 
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 

@@ -1,0 +1,109 @@
+import type { Result } from '@kimberlite/base';
+import type { CallFailure } from '@kimberlite/client';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { CallerOrVisitor, SignTokenOptions } from '@kimberlite/functions';
+import type { ModuleTexts } from '../../modules/load-module.ts';
+
+// What a node and the executor of its actions send each other. Both run the same release, so this is not a format.
+
+export type HeaderList = [name: string, value: string][];
+
+export interface RouteRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: HeaderList;
+  readonly body: Uint8Array;
+  readonly params: Readonly<Record<string, string>>;
+}
+
+/** One run of an action or a route. */
+export interface Job {
+  readonly name: string;
+  readonly tenantId: number;
+  readonly caller: CallerOrVisitor;
+  /** Where the call came from. Absent for a started action. */
+  readonly address?: string;
+  readonly runId: string;
+  readonly attempt: number;
+  /** Whether another run may have the same `runId`. Its mutations then get idempotency keys. */
+  readonly mayRepeat: boolean;
+  /** An action's encoded input, or a route's request. */
+  readonly input: string | RouteRequest;
+}
+
+export interface Thrown {
+  readonly message: string;
+  readonly stack?: string | undefined;
+}
+
+/** The latest position that a run's calls have seen, and its time. Zero without a call. */
+export interface Seen {
+  readonly position: number;
+  readonly timestamp: number;
+}
+
+export type RunEnd =
+  | { readonly type: 'ok'; readonly json: string; readonly seen: Seen }
+  | { readonly type: 'rejected'; readonly json: string; readonly seen: Seen; readonly mayHaveWritten: boolean }
+  /** The input does not match the schema. */
+  | { readonly type: 'refused'; readonly message: string; readonly fields: unknown }
+  /** With `isShared`, its process has ended with other runs in it, any of which may be the cause. */
+  | ({ readonly type: 'failed'; readonly isShared?: boolean } & Thrown)
+  /** The node has ended the run, through no fault of the application. */
+  | { readonly type: 'interrupted'; readonly message: string }
+  /** The handler was never called. */
+  | { readonly type: 'notRun'; readonly message: string; readonly code?: 'Unauthenticated' };
+
+/** What a handler asks of the node. */
+export type Question =
+  | {
+      readonly type: 'call';
+      readonly name: string;
+      readonly input: string;
+      readonly idempotencyKey: string | undefined;
+      /** Empty for a visitor, and undefined for the run's own caller. */
+      readonly token: string | undefined;
+    }
+  | { readonly type: 'sign'; readonly options: SignTokenOptions };
+
+export interface CallReply {
+  readonly result: CallResult;
+  readonly isQuery: boolean;
+}
+
+/** The end of a call, or a token. */
+export type Reply = Result<CallReply | string, CallFailure>;
+
+/** The executor sends a further chunk only after `more`. */
+export type ResponsePart =
+  | { readonly type: 'head'; readonly status: number; readonly headers: HeaderList }
+  | { readonly type: 'chunk'; readonly bytes: Uint8Array };
+
+export type ToExecutor = { readonly run: number } & (
+  | { readonly type: 'run'; readonly job: Job }
+  | { readonly type: 'reply'; readonly question: number; readonly reply: Reply }
+  | { readonly type: 'abort'; readonly message: string }
+  | { readonly type: 'more' }
+  /** The caller of a route has closed its connection. */
+  | { readonly type: 'left' }
+);
+
+export type FromExecutor = { readonly run: number } & (
+  | { readonly type: 'ask'; readonly question: number; readonly asked: Question }
+  | { readonly type: 'ended'; readonly end: RunEnd }
+  | ResponsePart
+);
+
+/** The first message to a child. It has the texts that the node loaded, because the files may have changed since. */
+export interface Load {
+  readonly type: 'load';
+  readonly path: string;
+  readonly texts: ModuleTexts;
+}
+
+export type FromChild =
+  | FromExecutor
+  /** The first one reports that the module has loaded. */
+  | { readonly type: 'heartbeat' }
+  | { readonly type: 'unloadable'; readonly message: string }
+  | { readonly type: 'uncaught'; readonly error: Thrown };

@@ -1,0 +1,110 @@
+import type { Caller } from '@kimberlite/base';
+import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { Visitors } from '../security/visitors.ts';
+import { type Answer, errorAnswer, notApplied } from './answers.ts';
+import { bodyBytesTotalMax, requestsMax } from './http-limits.ts';
+
+export interface SubjectQuotasOptions {
+  readonly subjectLimits: () => SubjectLimits;
+  /** The wait that this node's replica imposes on a subject, for its calls over all connections. */
+  readonly callWaitMs: (caller: Caller) => number;
+  readonly visitors: Visitors;
+  readonly metrics: NodeMetrics;
+}
+
+/** What a running request holds of its subject's quota. */
+export interface Share {
+  /** Counts bytes of the body. Returns a refusal if they are too many, or null. */
+  readonly reserve: (bytes: number) => Answer | null;
+  /** The request turned out to hold this many calls. */
+  readonly counted: (calls: number) => void;
+  readonly end: () => void;
+}
+
+/** The part of a node's running requests and their bodies that a limited subject may take, and all visitors together. */
+export const shareMax = 1 / 4;
+/** One address may take half of the visitors' part of the bodies. */
+const addressBytesMax = (shareMax * bodyBytesTotalMax) / 2;
+const busyRetryMs = 1_000;
+
+const unlimited: Share = { reserve: () => null, counted: () => {}, end: () => {} };
+
+const tooMany = (message: string, retryAfterMs: number): Answer =>
+  errorAnswer({ ...notApplied('QuotaExceeded', message, true), scope: 'rate', retryAfterMs });
+
+const tooBusy = (): Answer =>
+  tooMany("this token's subject has too many running requests on this node; wait for some to end", busyRetryMs);
+
+/**
+ * Refuses the HTTP requests of a subject that is over its limits. The replica that serves a call counts it too, but that
+ * may be another node, and its refusal would only make the request wait.
+ */
+export class SubjectQuotas {
+  private readonly options: SubjectQuotasOptions;
+  private readonly rates: CallRates;
+  /** Of the limited subjects that have running requests. */
+  private readonly running = new Map<string, { requests: number; bytes: number }>();
+  private readonly allVisitors = { requests: 0, bytes: 0 };
+
+  constructor(options: SubjectQuotasOptions) {
+    this.options = options;
+    this.rates = new CallRates(options.subjectLimits, () => performance.now() * 1000);
+  }
+
+  /** Counts a request as one call, or returns its refusal. */
+  admit(caller: Caller | undefined): Answer | null {
+    const { subjectLimits, callWaitMs, metrics, visitors } = this.options;
+    if (caller === undefined || !isLimited(subjectLimits(), caller)) return null;
+    const waitMs = Math.max(this.rates.waitMs(caller), callWaitMs(caller));
+    if (waitMs > 0) {
+      metrics.count(caller.isVisitor === true ? 'visitor_refusals_total' : 'subject_rate_refusals_total', 1);
+      return tooMany(rateMessage(subjectLimits(), caller), waitMs);
+    }
+    this.rates.charge(caller, 1);
+    const requests = this.running.get(subjectKey(caller))?.requests ?? 0;
+    if (caller.isVisitor !== true) return requests < shareMax * requestsMax ? null : tooBusy();
+    const hasSpace = requests < visitors.connectionsPerAddress && this.allVisitors.requests < shareMax * requestsMax;
+    return hasSpace ? null : this.refuseVisitor();
+  }
+
+  private refuseVisitor(): Answer {
+    this.options.metrics.count('visitor_refusals_total', 1);
+    return tooMany(
+      'too many requests without a token are running on this node; try again shortly, or sign in',
+      busyRetryMs,
+    );
+  }
+
+  begin(caller: Caller | undefined): Share {
+    if (caller === undefined || !isLimited(this.options.subjectLimits(), caller)) return unlimited;
+    const key = subjectKey(caller);
+    const use = this.running.get(key) ?? { requests: 0, bytes: 0 };
+    this.running.set(key, use);
+    const all = caller.isVisitor === true ? this.allVisitors : null;
+    use.requests += 1;
+    if (all !== null) all.requests += 1;
+    let ownBytes = 0;
+    return {
+      reserve: (bytes) => {
+        ownBytes += bytes;
+        use.bytes += bytes;
+        if (all === null) return use.bytes <= shareMax * bodyBytesTotalMax ? null : tooBusy();
+        all.bytes += bytes;
+        this.rates.charge(
+          caller,
+          Math.floor(ownBytes / visitorCallBytes) - Math.floor((ownBytes - bytes) / visitorCallBytes),
+        );
+        return use.bytes <= addressBytesMax && all.bytes <= shareMax * bodyBytesTotalMax ? null : this.refuseVisitor();
+      },
+      counted: (calls) => this.rates.charge(caller, Math.max(0, calls - 1)),
+      end: () => {
+        use.bytes -= ownBytes;
+        if (--use.requests === 0) this.running.delete(key);
+        if (all === null) return;
+        all.bytes -= ownBytes;
+        all.requests -= 1;
+      },
+    };
+  }
+}

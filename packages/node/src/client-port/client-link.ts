@@ -1,0 +1,169 @@
+import type { Duplex } from 'node:stream';
+import type { ConnectionId } from '@kimberlite/host';
+import { WebSocket } from 'ws';
+import type { ActionConnection } from '../actions/action-connection.ts';
+import type { Login } from '../security/authenticator.ts';
+import { closeReason } from '../network/close-codes.ts';
+import { cork } from '../network/cork-socket.ts';
+import { plainBytes } from '../peers/peer-link.ts';
+import { clientSilentTicksMax, closeGraceMs, controlFramesMax, unhandledBytesMax } from '../network/socket-limits.ts';
+import type { Source } from '../network/client/source.ts';
+import { copiedBytesMax, webSocketFrame } from './websocket-frame.ts';
+
+export interface ClientLinkEvents {
+  readonly frame: (link: ClientLink, frame: Uint8Array) => void;
+  readonly ended: (link: ClientLink) => void;
+  readonly badFrame: (link: ClientLink, what: string) => void;
+  /** Called after each read from the socket. */
+  readonly read?: () => void;
+}
+
+const policyViolation = 1008;
+/** Bytes of memory that a waiting frame takes beside its content. */
+const frameOverheadBytes = 512;
+
+/**
+ * One client's connection. Once its unread output exceeds a quarter of the limit, reading pauses, so that it can
+ * request no more. Above the limit, the owner closes it. Reading also pauses while too many of its frames wait.
+ */
+export class ClientLink {
+  readonly id: ConnectionId;
+  hasSentFrame = false;
+  /** Null until the token in its first frame, or the lack of one, is accepted. */
+  login: Login | null = null;
+  /** Set if the connection carries calls to the application's actions. The host then sees none of its frames. */
+  actions: ActionConnection | null = null;
+  readonly source: Source;
+  readonly socket: WebSocket;
+  readonly raw: Duplex;
+  private readonly queueBytesMax: number;
+  private sentBytes = 0;
+  private drainedBytes = 0;
+  private unhandledBytes = 0;
+  private controlFrames = 0;
+  private silentTicks = 0;
+  private closing = false;
+
+  constructor(options: {
+    readonly id: ConnectionId;
+    readonly socket: WebSocket;
+    readonly raw: Duplex;
+    readonly source: Source;
+    readonly queueBytesMax: number;
+    readonly events: ClientLinkEvents;
+  }) {
+    const { socket, events } = options;
+    this.id = options.id;
+    this.socket = socket;
+    this.raw = options.raw;
+    this.source = options.source;
+    this.queueBytesMax = options.queueBytesMax;
+    socket.on('message', (data: Buffer, isBinary: boolean) => {
+      if (this.closing) return;
+      this.hasSentFrame = true;
+      if (isBinary) events.frame(this, plainBytes(data));
+      else events.badFrame(this, 'received a text frame; send binary frames');
+    });
+    const countControlFrame = (): void => {
+      if (++this.controlFrames !== controlFramesMax + 1) return;
+      events.badFrame(this, `received more than ${controlFramesMax} pings and pongs at once`);
+      this.terminate();
+    };
+    socket.on('ping', countControlFrame).on('pong', countControlFrame);
+    // Oversized or malformed frames end here; `close` follows.
+    socket.on('error', (error) => events.badFrame(this, error.message));
+    socket.on('close', () => events.ended(this));
+    // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
+    this.raw.on('data', () => {
+      this.silentTicks = 0;
+      events.read?.();
+    });
+    this.raw.on('drain', () => this.readAgain());
+  }
+
+  get isVisitor(): boolean {
+    return this.login?.credentials?.caller.isVisitor === true;
+  }
+
+  get isClosing(): boolean {
+    return this.closing;
+  }
+
+  get waitingBytes(): number {
+    return this.socket.bufferedAmount;
+  }
+
+  /** Counts a frame that waits to be handled, until `handled`. */
+  waits(frame: Uint8Array): void {
+    this.unhandledBytes += frame.length + frameOverheadBytes;
+  }
+
+  handled(frame: Uint8Array): void {
+    this.unhandledBytes -= frame.length + frameOverheadBytes;
+    this.readAgain();
+  }
+
+  /** Stops reading while too many frames wait. */
+  holdIfBehind(): void {
+    if (this.isBehind && !this.closing) this.socket.pause();
+  }
+
+  private get isBehind(): boolean {
+    return this.unhandledBytes > unhandledBytesMax;
+  }
+
+  /** Returns false and sends nothing if the queue already exceeds its limit. */
+  send(frame: Uint8Array): boolean {
+    if (this.closing || this.socket.readyState !== WebSocket.OPEN) return true;
+    const waiting = this.socket.bufferedAmount;
+    if (waiting > this.queueBytesMax) return false;
+    cork(this.raw);
+    this.sentBytes += frame.length;
+    // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
+    if (frame.length <= copiedBytesMax) this.raw.write(webSocketFrame(frame));
+    else this.socket.send(frame);
+    if (waiting + frame.length > this.queueBytesMax / 4) this.socket.pause();
+    return true;
+  }
+
+  /**
+   * Sends the reason in the close frame. The socket is destroyed after `closeGraceMs` if the client does not respond.
+   */
+  close(reason: string): void {
+    if (this.closing) return;
+    this.closing = true;
+    // Resume reading, to receive the client's close frame.
+    this.socket.resume();
+    this.socket.close(policyViolation, closeReason(reason));
+    setTimeout(() => this.socket.terminate(), closeGraceMs).unref();
+  }
+
+  terminate(): void {
+    this.closing = true;
+    this.socket.terminate();
+  }
+
+  /** Call it periodically. Returns false after too many ticks without a sign of life. */
+  tick(): boolean {
+    // A connection with traffic in both directions needs no ping.
+    const isBusy = this.silentTicks === 0 && this.sentBytes > this.drainedBytes && this.waitingBytes === 0;
+    const drained = this.sentBytes - this.socket.bufferedAmount;
+    this.controlFrames = 0;
+    // A connection that is not being read cannot show a sign of life.
+    if (this.isBehind) this.silentTicks = 0;
+    if (drained > this.drainedBytes) {
+      this.drainedBytes = drained;
+      this.silentTicks = 0;
+    }
+    this.readAgain();
+    this.silentTicks += 1;
+    if (this.silentTicks > clientSilentTicksMax) return false;
+    if (!isBusy) this.socket.ping();
+    return true;
+  }
+
+  private readAgain(): void {
+    if (this.closing || !this.socket.isPaused || this.isBehind) return;
+    if (this.socket.bufferedAmount <= this.queueBytesMax / 4) this.socket.resume();
+  }
+}

@@ -1,0 +1,497 @@
+import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { ReplicaId } from '@kimberlite/base';
+import { actionsPath } from '@kimberlite/client/internal';
+import {
+  type Clients,
+  type ConnectionId,
+  type Credentials,
+  WorkSlices,
+  type Logger,
+  type TokenCheck,
+} from '@kimberlite/host';
+import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
+import { type WebSocket, WebSocketServer } from 'ws';
+import type { ActionCallers } from '../actions/action-callers.ts';
+import { ActionConnection, readActionLogin } from '../actions/action-connection.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import type { OriginCheck } from '../network/origin-check.ts';
+import { type Act, actionPath, serveAction } from '../admin/action-socket.ts';
+import type { Address } from '../config/address.ts';
+import { actionHeader } from '../admin/admin-actions.ts';
+import { ClientLink } from './client-link.ts';
+import type { AdminAccess } from '../admin/admin-access.ts';
+import type { Authenticator, Login } from '../security/authenticator.ts';
+import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
+import { CallTokenChecker } from './call-token-checker.ts';
+import { ownRelayKey } from '../fleet/relay.ts';
+import type { Visitors } from '../security/visitors.ts';
+import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
+import { accountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
+import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
+import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
+import { listenOn } from '../network/listen.ts';
+import { limitPipelining } from '../network/pipelining.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { PeerForwarding } from '../peers/peer-forwarding.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import {
+  clientServerOptions,
+  upgradesPerIteration,
+  closeGraceMs,
+  handshakeTimeoutMs,
+  livenessTickMs,
+  pingSliceMs,
+  pingsPerSlice,
+  pipelinedMax,
+  serverSocketOptions,
+} from '../network/socket-limits.ts';
+import { refuseUpgrade, type Upgrade, WebSocketOrPlainRequest } from '../network/websocket-upgrade.ts';
+
+export interface ClientNetworkOptions {
+  readonly replica: ReplicaId;
+  readonly access: OriginCheck;
+  readonly codec: Pick<Codec, 'encodeServerFrame' | 'decodeClientFrame'>;
+  readonly tls: NodeTls | undefined;
+  readonly authenticator: Authenticator;
+  readonly visitors: Visitors;
+  readonly fleet: Fleet;
+  readonly authorize: AdminAccess;
+  /** Connections that this node serves. It forwards at most as many again. */
+  readonly connectionsMax: number;
+  /** File descriptors that those may hold. The rest of the budget is for handshakes and refusals. */
+  readonly descriptorsMax: number;
+  readonly budget: SocketBudget;
+  readonly forwarding: Pick<PeerForwarding, 'open'>;
+  /** The primary of the latest view that this node knows. Undefined if that is this node, and it does not act as one yet. */
+  readonly primary: () => number | undefined;
+  readonly allowsActions: () => boolean;
+  readonly act: Act;
+  readonly actionCallers: ActionCallers;
+  /** Answers the HTTP requests that are not WebSocket upgrades. */
+  readonly request: RequestListener;
+  /** For one connection. */
+  readonly queueBytesMax: number;
+  /** Over all connections. */
+  readonly queueBytesTotalMax: number;
+  readonly opened: (connection: ConnectionId) => void;
+  /** Called before the first `receive` of a connection that has a token. */
+  readonly authenticated: (connection: ConnectionId, credentials: Credentials) => void;
+  /** Returns the steps that handle a frame. */
+  readonly receive: (connection: ConnectionId, frame: Uint8Array) => Iterable<number | TokenCheck>;
+  readonly inputs: InputScheduler;
+  /** Called while sockets are being read, which alone can delay timers. */
+  readonly congested?: () => void;
+  /** Called for each TCP connection. */
+  readonly accepted?: () => void;
+  readonly closed: (connection: ConnectionId) => void;
+  readonly logger: Logger;
+  readonly metrics: NodeMetrics;
+}
+
+/**
+ * A queue above this size is large. The total is recomputed only after this many bytes were added to large queues:
+ * summing 1,000 queues for each of 1,000 notifications would take a third of a second.
+ */
+const largeQueueBytes = 262_144;
+
+const isActionUpgrade = ({ request }: Upgrade): boolean => request.url?.split('?', 1)[0] === actionPath;
+
+/** The client port and its connections. Connection ids are never reused. */
+export class ClientNetwork implements Clients {
+  private readonly options: ClientNetworkOptions;
+  private readonly server: Server;
+  private readonly sockets = new WebSocketServer(serverSocketOptions);
+  private readonly links = new Map<ConnectionId, ClientLink>();
+  /** The sockets that count towards `connectionsMax`. Where tokens are required, that starts with the login. */
+  private readonly served = new Set<Duplex>();
+  /** The client sockets that this node forwards to another replica. */
+  private readonly tunnels = new Set<Duplex>();
+  private readonly actions = new Set<WebSocket>();
+  /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
+  private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
+  private readonly refusalThrottle = new LogThrottle();
+  private readonly callTokens: CallTokenChecker;
+  private lastId = 0;
+  /** Bytes added to large queues since the total was last computed. */
+  private uncountedBytes = 0;
+  private liveness: NodeJS.Timeout | undefined;
+  private nextPings: NodeJS.Timeout | undefined;
+  private stopped = false;
+
+  constructor(options: ClientNetworkOptions) {
+    this.options = options;
+    this.callTokens = new CallTokenChecker(options.authenticator, options.fleet);
+    const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
+    options.tls?.protect(server, 'client', options.budget);
+    options.budget.guard(server);
+    limitPipelining(server, pipelinedMax.client, options.congested);
+    server.on('connection', () => options.accepted?.());
+    server.on('request', options.request);
+    server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
+    this.server = server;
+  }
+
+  /** Rejects with a `ListenError`. */
+  async listen(address: Address): Promise<Address> {
+    const bound = await listenOn(this.server, address, 'client');
+    this.liveness = setInterval(() => this.tick(), livenessTickMs);
+    return bound;
+  }
+
+  get count(): number {
+    return this.links.size;
+  }
+
+  readonly send = (connection: ConnectionId, frame: Uint8Array): void => {
+    const link = this.links.get(connection);
+    if (link === undefined || !this.keepsLogin(link)) return;
+    if (!link.send(frame)) return this.dropSlow(link);
+    this.options.metrics.count('client_frames_sent_total', 1);
+    this.options.metrics.count('client_bytes_sent_total', frame.length);
+    if (link.waitingBytes <= largeQueueBytes) return;
+    this.uncountedBytes += frame.length;
+    if (this.uncountedBytes > largeQueueBytes) this.boundTotal();
+  };
+
+  readonly waitingBytes = (connection: ConnectionId): number => this.links.get(connection)?.waitingBytes ?? 0;
+
+  readonly close = (connection: ConnectionId, reason: string): void => {
+    const link = this.links.get(connection);
+    if (link === undefined) return;
+    this.options.metrics.countReason('client_refusals_total', 'closed-by-host');
+    if (this.refusalThrottle.shouldLog(reason))
+      this.options.logger.write('warn', 'closed a client connection', { connection, reason });
+    link.close(reason);
+  };
+
+  /** Opens a client connection from within this process. It is served or forwarded like any other. */
+  readonly openLocal = createLocalPort((upgrade) => this.enqueue(upgrade.socket, () => this.route(upgrade)));
+
+  /** Serves a connection that another node forwarded. It is never forwarded again, so there are no loops. */
+  acceptForwarded(upgrade: Upgrade): void {
+    this.options.budget.add(upgrade.socket);
+    this.enqueue(upgrade.socket, () => this.serve(upgrade, forwardedSource(upgrade.request)));
+  }
+
+  /** Refuses new connections, and keeps the existing ones. */
+  refuseNew(): void {
+    this.stopped = true;
+    this.server.close();
+  }
+
+  /** Notifies every client, and closes the port. */
+  async stop(): Promise<void> {
+    this.stopped = true;
+    clearInterval(this.liveness);
+    clearTimeout(this.nextPings);
+    for (const link of this.links.values()) this.disconnect(link, 'stopping', 'this node is stopping; use another one');
+    for (const socket of this.tunnels) socket.destroy();
+    for (const socket of this.actions) socket.terminate();
+    await new Promise<void>((resolve) => {
+      this.server.close(() => resolve());
+      this.server.closeIdleConnections();
+      setTimeout(() => this.server.closeAllConnections(), closeGraceMs).unref();
+    });
+  }
+
+  private enqueue(socket: Duplex, handle: () => void): void {
+    // The client may leave while it waits, and the socket has no other listener yet.
+    socket.on('error', () => socket.destroy());
+    this.pendingUpgrades.add(() => {
+      if (!socket.destroyed) handle();
+    });
+  }
+
+  private route(upgrade: Upgrade): void {
+    const { headers, socket, url = '/' } = upgrade.request;
+    const { access, replica } = this.options;
+    // The HTTP API has checked the request for which it opens a local connection.
+    const untrusted = isLocal(socket) ? null : access.problem(headers, socket.localAddress, isEncrypted(socket));
+    if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
+    const wanted = replicaOfUrl(url);
+    if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
+    const source = this.sourceOf(upgrade.request);
+    if (wanted.value === null || wanted.value === replica) this.serve(upgrade, source);
+    else this.forward(wanted.value, upgrade, source);
+  }
+
+  private sourceOf(request: IncomingMessage): Source {
+    if (isLocalRelay(request.socket)) return relaySource(ownRelayKey);
+    const node = this.options.fleet.senderOf(request);
+    if (node?.relayKey !== undefined) return relaySource(node.relayKey, node.cluster);
+    return { address: this.options.visitors.addressOf(request) };
+  }
+
+  private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
+    const { metrics, logger } = this.options;
+    const { origin, host } = request.headers;
+    metrics.countReason('client_refusals_total', reason);
+    if (this.refusalThrottle.shouldLog(why)) logger.write('warn', 'refused a client connection', { why, origin, host });
+    refuseUpgrade(socket, status, why);
+  }
+
+  /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
+  private admit(upgrade: Upgrade, forwardTo?: ReplicaId): boolean {
+    const full = this.capacityProblem(forwardTo);
+    // HTTP requests that are still running need local connections to reach the next primary.
+    if (this.stopped && !isLocal(upgrade.socket))
+      this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
+    else if (isActionUpgrade(upgrade) && !this.options.allowsActions()) {
+      const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
+      this.refuse(upgrade, 403, 'action-denied', why);
+    } else if (full !== null) this.refuse(upgrade, 503, 'too-many', full);
+    else return true;
+    return false;
+  }
+
+  /** Why there is no capacity to serve one more connection, or to forward it to a replica. Null if there is. */
+  capacityProblem(forwardTo?: ReplicaId): string | null {
+    const { connectionsMax, descriptorsMax, replica, visitors } = this.options;
+    const primary = this.options.primary() ?? null;
+    const served = this.served.size + (forwardTo === undefined ? 1 : 0);
+    const forwarded = this.tunnels.size + (forwardTo === undefined ? 0 : 1);
+    // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first connection.
+    // Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that cannot write.
+    const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
+    // Only its target knows whether a forwarded client has logged in, and applies both limits to it.
+    if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
+      return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
+    }
+    if (served + visitors.connections + 2 * forwarded + reserve <= descriptorsMax) return null;
+    return `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
+  }
+
+  private takeSlot(socket: Duplex): void {
+    if (socket.destroyed || this.served.has(socket)) return;
+    this.options.budget.established(socket);
+    this.served.add(socket);
+    socket.once('close', () => this.served.delete(socket));
+  }
+
+  private forward(to: ReplicaId, upgrade: Upgrade, source: Source): void {
+    if (!this.admit(upgrade, to)) return;
+    const { budget, forwarding, metrics } = this.options;
+    const { socket } = upgrade;
+    const target = forwarding.open(to, upgrade, formatSource(source));
+    if (!target.ok) {
+      // Not logged: clients try this whenever a replica is down, which the peer network already reports.
+      metrics.countReason('client_refusals_total', 'no-route');
+      return refuseUpgrade(socket, 502, target.error);
+    }
+    budget.established(socket);
+    budget.add(target.value);
+    budget.established(target.value);
+    this.tunnels.add(socket);
+    metrics.gauge('client_connections_forwarded', this.tunnels.size);
+    socket.once('close', () => {
+      this.tunnels.delete(socket);
+      metrics.gauge('client_connections_forwarded', this.tunnels.size);
+    });
+  }
+
+  private serve(upgrade: Upgrade, source: Source): void {
+    const { request, socket, head } = upgrade;
+    const isAction = isActionUpgrade(upgrade);
+    const cluster = request.headers[actionHeader];
+    if (isAction && cluster === undefined) {
+      return this.refuse(upgrade, 403, 'bad-url', `${actionPath} is for the kimberlite command; connect clients to /`);
+    }
+    if (!this.admit(upgrade)) return;
+    this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      if (!this.options.authenticator.isRequired) this.takeSlot(socket);
+      if (isAction) this.addAction(webSocket, request);
+      else this.addLink(webSocket, request, source);
+    });
+  }
+
+  private addAction(webSocket: WebSocket, request: IncomingMessage): void {
+    this.actions.add(webSocket);
+    webSocket.once('close', () => this.actions.delete(webSocket));
+    limitUntilLogin(request.socket);
+    serveAction(webSocket, request.headers[actionHeader], async (route, cluster) => {
+      const refusal = await this.options.authorize(request, route, 'admin');
+      if (refusal !== null) return refusal;
+      this.takeSlot(request.socket);
+      return this.options.act(route, cluster);
+    });
+  }
+
+  private addLink(webSocket: WebSocket, { socket, url }: IncomingMessage, source: Source): void {
+    const { metrics, authenticator, codec, visitors } = this.options;
+    const login = new ClientLogin({
+      authenticator,
+      tokenOf: (frame) => (link.actions === null ? helloToken(codec, frame) : readActionLogin(frame)),
+      socket,
+      source,
+      visitors,
+      accepted: (result, frames) => this.onLogin(link, result, frames),
+      refused: (code, message) => this.disconnect(link, code, message),
+    });
+    this.lastId += 1;
+    const link: ClientLink = new ClientLink({
+      id: this.lastId,
+      socket: webSocket,
+      raw: socket,
+      source,
+      queueBytesMax: this.options.queueBytesMax,
+      events: {
+        frame: (from, frame) => {
+          metrics.count('client_frames_received_total', 1);
+          if (from.login === null) login.receive(frame);
+          else this.schedule(from, frame);
+        },
+        read: () => this.options.congested?.(),
+        badFrame: (from, what) => this.onBadFrame(from, what),
+        ended: (from) => this.onEnded(from),
+      },
+    });
+    // A proxy may leave its prefix in the path.
+    if (url?.endsWith(actionsPath) === true) link.actions = this.actionsOf(link);
+    this.links.set(link.id, link);
+    metrics.gauge('client_connections', this.links.size);
+    // Read the sockets first, so that a hello that arrived while this process was stalled still counts.
+    setTimeout(() => setImmediate(() => this.expectHello(link)), handshakeTimeoutMs).unref();
+    this.options.opened(link.id);
+  }
+
+  private actionsOf(link: ClientLink): ActionConnection {
+    return new ActionConnection({
+      callers: this.options.actionCallers,
+      address: link.source.address,
+      credentials: () => link.login?.credentials,
+      send: (frame) => this.send(link.id, frame),
+      badFrame: (what) => this.onBadFrame(link, what),
+    });
+  }
+
+  private onLogin(link: ClientLink, login: Login, frames: readonly Uint8Array[]): void {
+    if (!this.links.has(link.id)) return;
+    const full = this.takeCapacity(link, login);
+    if (full !== null) return this.disconnect(link, 'too-many', full);
+    link.login = login;
+    if (login.credentials !== undefined) this.options.authenticated(link.id, login.credentials);
+    for (const frame of frames) this.schedule(link, frame);
+  }
+
+  /** Returns why there is none, or null. A visitor takes no slot of `connectionsMax`. */
+  private takeCapacity({ raw, socket, source }: ClientLink, { credentials }: Login): string | null {
+    const { visitors, budget } = this.options;
+    if (this.served.has(raw)) return null;
+    const isVisitor = credentials?.caller.isVisitor === true;
+    const full = this.capacityProblem() ?? (isVisitor ? visitors.connect(source.address, raw) : null);
+    if (full !== null) return full;
+    budget.established(raw);
+    if (isVisitor) visitors.limitPartialFrames(socket, raw);
+    else this.takeSlot(raw);
+    return null;
+  }
+
+  private schedule(link: ClientLink, frame: Uint8Array): void {
+    const account = accountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
+    link.waits(frame);
+    // The first step decodes the frame, at a cost that its number of messages bounds.
+    this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));
+    link.holdIfBehind();
+  }
+
+  private *handle(link: ClientLink, frame: Uint8Array): Generator<Step, void> {
+    if (this.links.has(link.id) && this.keepsLogin(link)) {
+      if (link.actions !== null) yield* link.actions.receive(frame);
+      else {
+        for (const step of this.options.receive(link.id, frame)) {
+          if (typeof step === 'number') yield step;
+          else yield* this.callTokens.check(step, link.source);
+        }
+      }
+    }
+    link.handled(frame);
+  }
+
+  /** Closes the connection and returns false if its token has expired or its signing key was removed. */
+  private keepsLogin(link: ClientLink): boolean {
+    // A running action still delivers its result.
+    if (link.actions?.isIdle === false) return true;
+    const reason = link.login?.lapsed?.() ?? null;
+    if (reason !== null && !link.isClosing) this.disconnect(link, 'unauthenticated', reason);
+    return reason === null;
+  }
+
+  private expectHello(link: ClientLink): void {
+    if (link.hasSentFrame || !this.links.has(link.id)) return;
+    this.disconnect(link, 'not-greeted', `no hello received within ${handshakeTimeoutMs} ms`);
+  }
+
+  private onBadFrame(link: ClientLink, what: string): void {
+    if (!this.links.has(link.id)) return;
+    this.disconnect(link, /max payload/i.test(what) ? 'too-large' : 'bad-frame', what);
+  }
+
+  private onEnded(link: ClientLink): void {
+    if (!this.links.delete(link.id)) return;
+    this.options.metrics.gauge('client_connections', this.links.size);
+    link.actions?.close();
+    this.options.closed(link.id);
+  }
+
+  private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {
+    const { metrics, logger, codec } = this.options;
+    metrics.countReason('client_refusals_total', code);
+    // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
+    const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
+    if (!isRoutine && ((link.login !== null && !link.isVisitor) || this.refusalThrottle.shouldLog(code)))
+      logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
+    link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
+    link.close(`${code}: ${message}`);
+  }
+
+  /** Frees the queue at once, without a close handshake that the client would not read. */
+  private dropSlow(link: ClientLink): void {
+    const { metrics, logger } = this.options;
+    metrics.countReason('client_refusals_total', 'slow-reader');
+    logger.write('warn', 'disconnected a client that is not reading its replies', {
+      connection: link.id,
+      waitingBytes: link.waitingBytes,
+    });
+    link.terminate();
+  }
+
+  private boundTotal(): void {
+    this.uncountedBytes = 0;
+    let total = 0;
+    let worst: ClientLink | undefined;
+    for (const link of this.links.values()) {
+      total += link.waitingBytes;
+      if (worst === undefined || link.waitingBytes > worst.waitingBytes) worst = link;
+    }
+    if (total <= this.options.queueBytesTotalMax) return;
+    // Visitors give up their queues first, the largest ones before the others.
+    const visitors = [...this.links.values()].filter((link) => link.isVisitor && link.waitingBytes > 0);
+    for (const link of visitors.sort((a, b) => b.waitingBytes - a.waitingBytes)) {
+      total -= link.waitingBytes;
+      this.dropSlow(link);
+      if (total <= this.options.queueBytesTotalMax) return;
+    }
+    if (worst?.isVisitor === false) this.dropSlow(worst);
+  }
+
+  private tick(): void {
+    if (this.nextPings === undefined) this.ping([...this.links.values()]);
+  }
+
+  /** Checks the links a slice at a time. With thousands of clients, one round spans several ticks. */
+  private ping(due: ClientLink[]): void {
+    const slice = due.splice(0, pingsPerSlice);
+    this.nextPings = due.length === 0 ? undefined : setTimeout(() => this.ping(due), pingSliceMs);
+    for (const link of slice) {
+      if (!this.links.has(link.id) || !this.keepsLogin(link)) continue;
+      if (link.tick()) continue;
+      if (link.waitingBytes > largeQueueBytes) this.dropSlow(link);
+      else {
+        this.options.metrics.countReason('client_refusals_total', 'silent');
+        link.terminate();
+      }
+    }
+  }
+}

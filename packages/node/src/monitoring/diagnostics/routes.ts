@@ -1,0 +1,32 @@
+import type { LoadedCredentials } from '../../security/loaded-credentials.ts';
+import { type AdminRoute, replyJson } from '../../admin/admin-route.ts';
+import type { NodeParts } from '../node-parts.ts';
+import { describeInstallation } from './installation.ts';
+import { describeSystem } from './system.ts';
+
+/** Also an action on the client port, which any node forwards. */
+export const credentialsPath = '/credentials';
+
+export function loadedCredentials({ config, security }: Pick<NodeParts, 'config' | 'security'>): LoadedCredentials {
+  return { cluster: config.clusterId, replica: config.replica, ...security.loaded() };
+}
+
+/** The routes behind `kimberlite sysdump` and `rotate`. */
+export function diagnosticRoutes(parts: NodeParts): readonly AdminRoute[] {
+  const { settings, directory } = parts;
+  const serve: AdminRoute['serve'] = async (_, response) => {
+    const installation = await describeInstallation(settings.current, directory.path);
+    replyJson(response, 200, {
+      system: describeSystem(),
+      uptimeSeconds: Math.round(process.uptime()),
+      ...installation,
+    });
+  };
+  const serveCredentials: AdminRoute['serve'] = (_, response) => replyJson(response, 200, loadedCredentials(parts));
+  return [
+    // Only `read`, because a lagging node admits no `admin`, and may be the one that needs a bug report.
+    { path: '/diagnostics', method: 'GET', role: 'read', serve },
+    // It names the holders of tokens.
+    { path: credentialsPath, method: 'GET', role: 'admin', serve: serveCredentials },
+  ];
+}

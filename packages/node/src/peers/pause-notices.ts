@@ -1,0 +1,64 @@
+import type { ReplicaId } from '@kimberlite/base';
+import type { NodeTimers } from '../platform/timers.ts';
+
+// A valid request of a million tiny values takes longer to decode and apply than the failure timeout, and neither can be
+// interrupted. A node therefore warns its peers before it handles a large input. A notice only delays timeouts, so it
+// cannot affect safety. It travels as the payload of a WebSocket ping, which every release answers and otherwise ignores.
+
+/** The smallest input that is announced. */
+const announcedBytesMin = 65_536;
+/** The pause allowed for each byte: more than the costliest content takes on a slow host. */
+const pauseMsPerByte = 2 / 1024;
+/** Below the three seconds after which a peer closes a silent connection. */
+const pauseMsMax = 2_000;
+/** How long a notice holds. The request may wait in the queue before it is applied. */
+export const noticeMs = 3_000;
+/** A notice is repeated after this time, if large inputs still arrive. */
+const repeatMs = 500;
+
+const prefix = 'pause ';
+
+export const encodePauseNotice = (pauseMs: number): string => `${prefix}${pauseMs}`;
+
+/** The announced milliseconds, or null for any other ping. */
+export function decodePauseNotice(payload: string): number | null {
+  const digits = payload.startsWith(prefix) ? payload.slice(prefix.length) : '';
+  return /^\d{1,9}$/.test(digits) ? Math.min(pauseMsMax, Number(digits)) : null;
+}
+
+export interface PauseNoticesOptions {
+  readonly timers: Pick<NodeTimers, 'allowDelay'>;
+  /** Sends a notice to every peer at once. */
+  readonly broadcast: (pauseMs: number) => void;
+  readonly primary: () => number | undefined;
+}
+
+/** Announces that this node may pause, and extends the failure timeouts for a peer that has done so. */
+export class PauseNotices {
+  private readonly options: PauseNoticesOptions;
+  private latest = { pauseMs: 0, atMs: 0 };
+
+  constructor(options: PauseNoticesOptions) {
+    this.options = options;
+  }
+
+  /** Call it before handling this many bytes of a client's input at once. */
+  announceInput(bytes: number): void {
+    if (bytes >= announcedBytesMin) this.announce(bytes * pauseMsPerByte);
+  }
+
+  /** Call it before work that may block the event loop for this long. */
+  announce(blockedMs: number): void {
+    const [pauseMs, nowMs] = [Math.min(pauseMsMax, Math.ceil(blockedMs)), performance.now()];
+    if (pauseMs <= this.latest.pauseMs && nowMs - this.latest.atMs < repeatMs) return;
+    this.latest = { pauseMs, atMs: nowMs };
+    this.options.broadcast(pauseMs);
+    // The backups will apply the same request, and cannot answer meanwhile.
+    this.options.timers.allowDelay('abdicate', pauseMs, noticeMs);
+  }
+
+  received(from: ReplicaId, pauseMs: number): void {
+    const { timers, primary } = this.options;
+    timers.allowDelay(from === primary() ? 'heartbeat-timeout' : 'abdicate', pauseMs, noticeMs);
+  }
+}

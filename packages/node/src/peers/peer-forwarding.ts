@@ -1,0 +1,188 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import { err, isInForce, ok, type ReplicaId, type Result } from '@kimberlite/base';
+import type { Logger } from '@kimberlite/host';
+import { type Address, formatAddress } from '../config/address.ts';
+import { actionHeader } from '../admin/admin-actions.ts';
+import { sourceHeader } from '../network/client/source.ts';
+import type { NodeTls } from '../security/node-tls.ts';
+import type { PeerNames } from './peer-names.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
+import { handshakeTimeoutMs } from '../network/socket-limits.ts';
+import { closeTogether, joinSockets } from '../network/tunnel.ts';
+import type { Upgrade } from '../network/websocket-upgrade.ts';
+
+/** A replica to which this node has an accepted peer connection. */
+export interface ConnectedPeer {
+  /** Where its peer port may be. There are two candidates when the log and the configuration disagree. */
+  readonly addresses: () => readonly Address[];
+  readonly version: number;
+  /** Derived in the handshake of that connection, and known to its two ends. */
+  readonly key: Uint8Array;
+}
+
+interface Route {
+  readonly peer: ConnectedPeer;
+  /** The node-to-node sockets of tunnels in both directions. */
+  readonly tunnels: Set<Duplex>;
+  /** Index of the address that tunnels dial. */
+  choice: number;
+}
+
+const fromHeader = 'x-kimberlite-forwarded-by';
+const proofHeader = 'x-kimberlite-forwarding-proof';
+/** The client's headers that the target needs. `Host` and `Origin` are checked by the node that the client dialled. */
+const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', 'authorization', actionHeader] as const;
+
+export const isForwarded = (request: IncomingMessage): boolean => request.headers[fromHeader] !== undefined;
+
+const proofOf = (
+  key: Uint8Array,
+  from: number,
+  { url, headers }: IncomingMessage,
+  source: string | undefined,
+): string =>
+  createHmac('sha256', key)
+    .update(
+      JSON.stringify([
+        from,
+        url,
+        ...copiedHeaders.map((name) => headers[name]),
+        ...(source === undefined ? [] : [source]),
+      ]),
+    )
+    .digest('hex');
+
+/**
+ * Carries client connections between nodes. Each tunnel is a TCP connection of its own to the target's peer port, so
+ * client traffic never queues ahead of a heartbeat. Tunnels exist only while the two nodes have a peer connection: its
+ * handshake authenticates them, and its failure detection ends them.
+ */
+export class PeerForwarding {
+  private readonly replica: ReplicaId;
+  private readonly names: PeerNames;
+  private readonly logger: Logger;
+  private readonly tls: NodeTls | undefined;
+  private readonly routes = new Map<number, Route>();
+  private readonly logged = new LogThrottle();
+
+  constructor(replica: ReplicaId, names: PeerNames, logger: Logger, tls?: NodeTls) {
+    this.tls = tls;
+    this.replica = replica;
+    this.names = names;
+    this.logger = logger;
+  }
+
+  connected(replica: ReplicaId, peer: ConnectedPeer): void {
+    this.disconnected(replica);
+    this.routes.set(replica, { peer, tunnels: new Set(), choice: 0 });
+    // Only the higher id dials a peer connection. Resolve now, so that a failover does not wait for a first lookup.
+    if (replica > this.replica) for (const { host } of peer.addresses()) this.names.resolve(host, () => {});
+  }
+
+  disconnected(replica: ReplicaId): void {
+    for (const socket of this.routes.get(replica)?.tunnels ?? []) socket.destroy();
+    this.routes.delete(replica);
+  }
+
+  /** Forwards a client's upgrade and all that follows it. Returns the socket to the target, or why there is no route. */
+  open(to: ReplicaId, upgrade: Upgrade, source?: string): Result<Duplex, string> {
+    const problem = (cause: string): string => `replica ${this.replica} cannot forward to replica ${to}: ${cause}`;
+    const route = this.routes.get(to);
+    if (route === undefined) return err(problem('they have no peer connection'));
+    const { choice, peer } = route;
+    if (!isInForce('forwarding', peer.version)) return err(problem('it runs an older release; upgrade it'));
+    const addresses = peer.addresses();
+    const address = addresses[choice % addresses.length];
+    if (address === undefined) return err(problem('its peer address is not known yet'));
+    if (this.names.isStalled(address.host)) return err(problem(`waiting for the DNS lookup of ${address.host}`));
+    const target = this.dial(address, upgrade.socket, () => {
+      target.write(
+        this.requestHead(peer, address, upgrade.request, isInForce('callers', peer.version) ? source : undefined),
+        'latin1',
+      );
+      target.write(upgrade.head);
+      joinSockets(upgrade.socket, target);
+    });
+    track(route, target);
+    // Assume the address is wrong until it has upgraded a connection.
+    let isUpgraded = false;
+    target.once('data', (response: Buffer) => {
+      isUpgraded = response.toString('latin1', 0, 12) === 'HTTP/1.1 101';
+    });
+    target.once('close', () => {
+      if (!isUpgraded && route.choice === choice) route.choice += 1;
+    });
+    closeTogether(upgrade.socket, target, (cause) => this.warn(problem(`${cause} at ${formatAddress(address)}`)));
+    return ok(target);
+  }
+
+  /** Whether a forwarded upgrade comes from a connected peer. If so, its socket closes with that peer's connection. */
+  accept({ request, socket }: Upgrade): boolean {
+    const from = Number(request.headers[fromHeader]);
+    const route = this.routes.get(from);
+    if (route === undefined) return false;
+    const expected = Buffer.from(proofOf(route.peer.key, from, request, request.headers[sourceHeader]?.toString()));
+    const given = Buffer.from(String(request.headers[proofHeader]));
+    if (given.length !== expected.length || !timingSafeEqual(given, expected)) return false;
+    track(route, socket);
+    return true;
+  }
+
+  /** With TLS, `connected` is called only after the peer's certificate has been verified. */
+  private dial(address: Address, client: Duplex, connected: () => void): Socket {
+    let deadline: NodeJS.Timeout | undefined;
+    const startDeadline = (): void => {
+      const late = (): void => void target.destroy(new Error(`no answer within ${handshakeTimeoutMs} ms`));
+      deadline = setTimeout(late, handshakeTimeoutMs).unref();
+    };
+    const lookup: LookupFunction = (host, options, done) =>
+      this.names.resolve(host, (resolved) => {
+        if (!resolved.ok) return process.nextTick(done, new Error(resolved.error), []);
+        startDeadline();
+        resolved.value.lookup?.(host, options, done);
+      });
+    if (isIP(address.host) !== 0) startDeadline();
+    const ready = (): void => {
+      clearTimeout(deadline);
+      connected();
+    };
+    const tls = this.tls?.dialOptions(client);
+    const target = tls ? connectTls({ ...address, ...tls, lookup }, ready) : connect({ ...address, lookup }, ready);
+    return target.setNoDelay();
+  }
+
+  /** The HTTP parser has already rejected line breaks in the URL and in header values. */
+  private requestHead(
+    { key }: ConnectedPeer,
+    address: Address,
+    request: IncomingMessage,
+    source: string | undefined,
+  ): string {
+    const copied = copiedHeaders.filter((name) => request.headers[name] !== undefined);
+    const lines = [
+      `${request.method} ${request.url} HTTP/1.1`,
+      `host: ${formatAddress(address)}`,
+      'connection: upgrade',
+      `${fromHeader}: ${this.replica}`,
+      `${proofHeader}: ${proofOf(key, this.replica, request, source)}`,
+      ...(source === undefined ? [] : [`${sourceHeader}: ${source}`]),
+      ...copied.map((name) => `${name}: ${request.headers[name]}`),
+    ];
+    return `${lines.join('\r\n')}\r\n\r\n`;
+  }
+
+  private warn(problem: string): string {
+    const message = `${problem}; if it is running, check that this node may dial its peer port`;
+    if (this.logged.shouldLog(message)) this.logger.write('warn', message, {});
+    return message;
+  }
+}
+
+function track({ tunnels }: Route, socket: Duplex): void {
+  tunnels.add(socket);
+  socket.once('close', () => tunnels.delete(socket));
+}

@@ -1,0 +1,10 @@
+import { readFileSync } from 'node:fs';
+
+function readVersion(): string {
+  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+  const { version } = JSON.parse(text) as { readonly version?: unknown };
+  return typeof version === 'string' ? version : '0.0.0';
+}
+
+/** The release version, shown in status rows and by `--version`. */
+export const version: string = readVersion();
