@@ -32,7 +32,7 @@ export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
-export type { Reloaded } from './assembly/running-node.ts';
+export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
@@ -45,4 +45,4 @@ export { type LoadedFunctions, loadFunctions } from './functions/load-functions.
 export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
-export { foundingSizeOf } from './storage/founding-size.ts';
+export { foundingSizeOf } from './peers/wiped-peer-check.ts';

@@ -19,7 +19,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
   const program = options.machine ?? (config.machine === undefined ? null : await loadMachine(config.machine));
-  const functions = await functionSourceOf(options);
+  const functions = await functionSourceOf(options.config.functions, options.functions);
   if (!inMemory) refuseUnfinishedRestore(config.dataDir);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new NodeAssembly(options, directory, securityFiles, program, functions);

@@ -5,6 +5,7 @@ import type { Pages } from '../admin/admin-http.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { RereadConfig } from '../config/live-settings.ts';
 import type { LateFault } from '../containment/contain-application.ts';
+import type { Reloaded } from '../functions/node-functions.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
 import type { Address } from '../config/address.ts';
 
@@ -46,16 +47,6 @@ export interface StartOptions {
   readonly clock?: Clock;
   /** Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants, and adds those that actions sign. */
   readonly issuedTokens?: Map<string, Caller>;
-}
-
-/** The result of reloading the module of functions. */
-export interface Reloaded {
-  /** The hash of the module that is now in use. */
-  readonly hash: string;
-  /** Why the files on disk are not in use; null if they are. */
-  readonly problem: string | null;
-  /** The paths to watch for the next change. */
-  readonly files: readonly string[];
 }
 
 /** A node whose ports are open. Await `opened` for its replica to start. */

@@ -6,6 +6,8 @@ export interface Address {
   readonly port: number;
 }
 
+export type PortKey = 'client' | 'peer' | 'admin';
+
 const hostName = /^(?=.{1,253}$)[a-z0-9_]([a-z0-9_-]{0,62}[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]{0,62}[a-z0-9_])?)*\.?$/i;
 const ipv6 = /^[0-9a-f:.]+$/i;
 

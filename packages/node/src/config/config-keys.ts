@@ -1,6 +1,5 @@
 import { frameBytesMax, roles } from '@kimberlite/base';
 import { scrubSecondsDefault, subjectLimitsDefault } from '@kimberlite/host';
-import { actionMemoryBytesMin } from '../actions/protocol/limits.ts';
 import { type Address, formatAddress } from './address.ts';
 import { failureTimeoutMsDefault } from './failure-timing.ts';
 import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
@@ -10,6 +9,8 @@ const mebibyte = 1_048_576;
 const gibibyte = 1024 * mebibyte;
 /** A few pages. It is far too little for production, but lets a test run on data that is not cached. */
 const cacheBytesMin = 65_536;
+/** Node itself and a small module take about half of this. */
+const actionMemoryBytesMin = 192 * mebibyte;
 const yearSeconds = 31_536_000;
 const queueBytes = type.integer('bytes', frameBytesMax, gibibyte);
 const loopback = (port: number): Address => ({ host: '127.0.0.1', port });

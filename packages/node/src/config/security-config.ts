@@ -1,5 +1,4 @@
-import { formatAddress, isLoopback } from './address.ts';
-import type { PortKey } from '../network/listen.ts';
+import { formatAddress, isLoopback, type PortKey } from './address.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import type { NodeConfig } from './config.ts';
 

@@ -8,7 +8,6 @@ import type { Refusals } from '../containment/refusals.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
-import type { Reloaded, StartOptions } from '../assembly/running-node.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';
 import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
@@ -18,9 +17,19 @@ export type FunctionSource =
   | (LoadedFunctions & { readonly path: string })
   | { readonly functions: Functions | undefined };
 
-export async function functionSourceOf({ functions, config }: StartOptions): Promise<FunctionSource> {
-  if (functions !== undefined || config.functions === undefined) return { functions };
-  return { path: config.functions, ...(await loadFunctions(config.functions)) };
+export async function functionSourceOf(path: string | undefined, functions?: Functions): Promise<FunctionSource> {
+  if (functions !== undefined || path === undefined) return { functions };
+  return { path, ...(await loadFunctions(path)) };
+}
+
+/** The result of reloading the module of functions. */
+export interface Reloaded {
+  /** The hash of the module that is now in use. */
+  readonly hash: string;
+  /** Why the files on disk are not in use; null if they are. */
+  readonly problem: string | null;
+  /** The paths to watch for the next change. */
+  readonly files: readonly string[];
 }
 
 const code = 'functions-reload-failed';

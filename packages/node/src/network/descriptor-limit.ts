@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { replicasMax } from '@kimberlite/base';
 import type { ConfigProblem } from '../config/config-problem.ts';
-import type { PortKey } from './listen.ts';
+import type { PortKey } from '../config/address.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 
 // A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is

@@ -1,13 +1,11 @@
 import type { Server } from 'node:http';
-import { type Address, formatAddress } from '../config/address.ts';
+import { type Address, formatAddress, type PortKey } from '../config/address.ts';
 import { flagOf, variableOf } from '../config/config-keys.ts';
 
 /** A port could not be opened. The message names the key and the fix. */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 }
-
-export type PortKey = 'client' | 'peer' | 'admin';
 
 function explain(error: NodeJS.ErrnoException, address: Address, key: PortKey): string {
   const where = `the ${key} port ${formatAddress(address)}`;

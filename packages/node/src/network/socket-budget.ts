@@ -1,7 +1,7 @@
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '@kimberlite/host';
-import type { PortKey } from './listen.ts';
+import type { PortKey } from '../config/address.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import { idleAnonymousMax, idleKnownMax } from './socket-limits.ts';
 

@@ -144,3 +144,7 @@ function parse(contents: unknown): PeerHistory {
   const parsed = stored.safeParse(contents);
   return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : emptyHistory;
 }
+
+/** The number of voters that a data directory's cluster was created with. Null if its peer history does not say. */
+export const foundingSizeOf = (directory: string): number | null =>
+  new WipedPeerCheck(directory, { write: () => {} }, 0).founded || null;

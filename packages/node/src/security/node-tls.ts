@@ -6,7 +6,7 @@ import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSoc
 import type { Logger } from '@kimberlite/host';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
-import type { PortKey } from '../network/listen.ts';
+import type { PortKey } from '../config/address.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { refuseUpgrade } from '../network/websocket-upgrade.ts';
 import { type Certificates, hasName } from './certificates.ts';

@@ -4,8 +4,6 @@ const mebibyte = 1_048_576;
 export const actionsMaxDefault = 2048;
 /** The resident memory of the child process. */
 export const actionMemoryBytesDefault = 512 * mebibyte;
-/** Node itself and a small module take about half of this. */
-export const actionMemoryBytesMin = 192 * mebibyte;
 
 /** Bytes of the inputs and request bodies of all waiting and running runs. */
 export const heldBytesMax = 128 * mebibyte;
