@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { AdminGuard } from '../admin/admin-access.ts';
@@ -10,7 +10,6 @@ import { backupMetrics } from './metrics.ts';
 import { profileOf } from './profile.ts';
 import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
 import { rootPins } from './root-pins.ts';
-import { readSegmentNames } from './segment-names.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
 import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
 import { streamTenant } from './tenant-stream.ts';
@@ -132,4 +131,19 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
       return null;
     }),
   ];
+}
+
+const nameLength = 32;
+
+/** The names in the body of a request for segments, or null if it is invalid. The admin port limits the time to send it. */
+async function readSegmentNames(request: IncomingMessage): Promise<readonly Checksum[] | null> {
+  const lengthMax = segmentNamesMax * nameLength;
+  let text = '';
+  // Leaving the loop early would close the connection before the refusal is sent.
+  for await (const chunk of request) if (text.length <= lengthMax) text += (chunk as Buffer).toString('latin1');
+  if (text.length > lengthMax || text.length % nameLength !== 0 || !/^[\da-f]+$/.test(text)) return null;
+  return Array.from(
+    { length: text.length / nameLength },
+    (_, i) => text.slice(i * nameLength, (i + 1) * nameLength) as Checksum,
+  );
 }

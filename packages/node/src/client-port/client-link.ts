@@ -2,13 +2,12 @@ import type { Duplex } from 'node:stream';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
 import type { ActionConnection } from '../actions/action-connection.ts';
-import type { Login } from '../security/authenticator.ts';
+import type { Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
 import { cork } from '../network/cork-socket.ts';
-import { plainBytes } from '../peers/peer-link.ts';
 import { clientSilentTicksMax, closeGraceMs, controlFramesMax, unhandledBytesMax } from '../network/socket-limits.ts';
-import type { Source } from '../network/client/source.ts';
-import { copiedBytesMax, webSocketFrame } from './websocket-frame.ts';
+import { plainBytes } from '../peers/peer-link.ts';
+import type { Login } from '../security/authenticator.ts';
 
 export interface ClientLinkEvents {
   readonly frame: (link: ClientLink, frame: Uint8Array) => void;
@@ -166,4 +165,27 @@ export class ClientLink {
     if (this.closing || !this.socket.isPaused || this.isBehind) return;
     if (this.socket.bufferedAmount <= this.queueBytesMax / 4) this.socket.resume();
   }
+}
+
+/** Bytes up to which copying a payload after its header costs less than writing the two separately. */
+const copiedBytesMax = 16_384;
+
+const finalBinary = 0x82;
+/** From this length on, the length follows in 16 bits. */
+const extendedLength = 126;
+
+let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
+
+/** A server's binary WebSocket frame (RFC 6455, 5.2) in one buffer. A payload that goes to many clients in a row is framed once. */
+function webSocketFrame(payload: Uint8Array): Buffer {
+  if (last?.payload === payload) return last.frame;
+  const { length } = payload;
+  const headerBytes = length < extendedLength ? 2 : 4;
+  const frame = Buffer.allocUnsafe(headerBytes + length);
+  frame[0] = finalBinary;
+  frame[1] = Math.min(length, extendedLength);
+  if (length >= extendedLength) frame.writeUInt16BE(length, 2);
+  frame.set(payload, headerBytes);
+  last = { payload, frame };
+  return frame;
 }

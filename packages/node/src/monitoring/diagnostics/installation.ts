@@ -1,7 +1,7 @@
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type ConfigKeyName, type ConfigValues, keyDefinitions, keyNames } from '../../config/config-keys.ts';
 import type { NodeConfig } from '../../config/config.ts';
-import { shareableConfig } from './shareable-config.ts';
 
 /** Files that are listed. The rest are counted. */
 const filesMax = 10_000;
@@ -41,3 +41,11 @@ async function describeDirectory(path: string): Promise<object> {
 export async function describeInstallation(config: NodeConfig, dataDir = config.dataDir): Promise<object> {
   return { config: shareableConfig(config), dataDirectory: await describeDirectory(dataDir) };
 }
+
+function show<Key extends ConfigKeyName>(key: Key, value: ConfigValues[Key] | undefined): unknown {
+  return value === null || value === undefined ? null : keyDefinitions[key].report(value);
+}
+
+/** The configuration without secrets, for a bug report. A key that is not set is null. */
+const shareableConfig = (config: NodeConfig): Readonly<Record<string, unknown>> =>
+  Object.fromEntries(keyNames.map((key) => [key, show(key, config[key])]));
