@@ -43,7 +43,7 @@ export {
 } from './client/commands.ts';
 export { ByteReader } from './compact/byte-reader.ts';
 export { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from './compact/shaped-calls.ts';
-export { encodeCompactCommand, encodeCompactGet } from './version-2/encode-calls.ts';
+export { encodeCompactCommand, encodeCompactGet } from './legacy/encode-compact-calls.ts';
 export { unpack, unpackViews } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';
 export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.ts';
@@ -61,4 +61,4 @@ export { encodeQueryCall, hasCallToken, type QueryCall, readQueryCall } from './
 export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';
 export { listedDefault, needsStringDefaults } from './client/listed-default.ts';
-export * from './released-names.ts';
+export * from './legacy/released-names.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ServerMessage, StatusRow } from '../src/client/client-message.ts';
 import { describeModuleDifference } from '../src/client/module-agreement.ts';
-import { toVersion } from '../src/client/older-messages.ts';
+import { toVersion } from '../src/legacy/older-messages.ts';
 
 const rows = (...hashes: (string | undefined)[]): StatusRow[] =>
   hashes.map((functionsHash, replica) => ({ replica, functionsHash }) as StatusRow);

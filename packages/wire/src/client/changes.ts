@@ -2,7 +2,7 @@ import { isNatural, ok, type Result } from '@kimberlite/base';
 import type { Change, ChangeFilter, ColumnType, Row, Value } from '@kimberlite/language';
 import { isColumnType } from '@kimberlite/language/values';
 import { isList, isTextList } from './answers.ts';
-import { sentType } from './sent-type.ts';
+import { sentType } from '../legacy/sent-type.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';

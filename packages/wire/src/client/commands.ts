@@ -24,7 +24,7 @@ import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from 
 import { chainedCall, expandedBytes, isShaped, readShapedQuery } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/marker.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
-import { readCompactGet } from '../version-2/read-calls.ts';
+import { readCompactGet } from '../legacy/read-compact-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { chainPacked, joinPacked } from './function-bodies.ts';
 import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';

@@ -11,7 +11,7 @@ import type { ClientMessage, ServerMessage } from './client-message.ts';
 import { clientHandshakeSchema, clientMessageSchema } from './client-schemas.ts';
 import { fieldsBytesMax, groupByWeight, spread } from './message-lists.ts';
 import { gatherAnswers, spreadQueries } from './query-batches.ts';
-import { toVersion } from './older-messages.ts';
+import { toVersion } from '../legacy/older-messages.ts';
 
 /** The node's end of a client connection: the counterpart of `ClientCodec`, with the same rules. */
 export interface ServerCodec {

@@ -2,7 +2,7 @@ import { commandsPerRequestMax, features, ok, type Result } from '@kimberlite/ba
 import { CallReader, type PreparedShape } from '@kimberlite/language/shapes';
 import type { ParsedCommand } from '@kimberlite/language';
 import { unpackViews } from '../encoding/msgpack.ts';
-import { type Heading, readHeading, readRowCommand } from '../version-2/read-calls.ts';
+import { type Heading, readHeading, readRowCommand } from '../legacy/read-compact-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
 import {

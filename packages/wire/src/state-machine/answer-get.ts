@@ -10,7 +10,7 @@ import {
   type PackedRowRead,
   type RowView,
 } from '@kimberlite/kernel';
-import { sentType } from '../client/sent-type.ts';
+import { sentType } from '../legacy/sent-type.ts';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import { compactMarker } from '../compact/marker.ts';
 import { SlabWriter } from '../compact/slab-writer.ts';

@@ -67,7 +67,7 @@ import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
-import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
+import { encodeVersion1Outcomes } from '../legacy/version-1-outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
 import { requestLoad, tenantOf } from './request-load.ts';

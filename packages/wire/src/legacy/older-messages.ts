@@ -1,5 +1,5 @@
-import { toVersion1 } from '../version-1/server-messages.ts';
-import type { ServerMessage } from './client-message.ts';
+import { toVersion1 } from './server-messages.ts';
+import type { ServerMessage } from '../client/client-message.ts';
 
 /** Removes what later versions added: clients parse strictly and close the connection on an unknown field. */
 export function toVersion(version: number, messages: readonly ServerMessage[]): readonly ServerMessage[] {

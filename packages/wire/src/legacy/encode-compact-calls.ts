@@ -3,7 +3,7 @@ import { type Cell, checkRow, validate } from '@kimberlite/kernel';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import { compactMarker } from '../compact/marker.ts';
 import { SlabWriter } from '../compact/slab-writer.ts';
-import { kinds, optionNames, readCompactGet } from './read-calls.ts';
+import { kinds, optionNames, readCompactGet } from './read-compact-calls.ts';
 
 // Released exports, with which tests and the simulator stand in for older clients. The SDK does not use them. Both return null for
 // a call that is invalid or has no compact form.
