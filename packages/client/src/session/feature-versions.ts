@@ -11,7 +11,6 @@ export const machinesVersion: Since['machines'] = 2;
 export const functionsVersion: Since['functions'] = 3;
 export const shapedCallsVersion: Since['shaped-calls'] = 3;
 export const watchProgressVersion: Since['watch-progress'] = 3;
-export const codedRefusalsVersion: Since['coded-refusals'] = 4;
 export const definitionsVersion: Since['definitions'] = 4;
 export const leadingStatusVersion: Since['leading-status'] = 4;
 export const liveRoundsVersion: Since['live-rounds'] = 4;

@@ -4,7 +4,7 @@ import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimbe
 import type { Call } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { functionsVersion, watchProgressVersion } from './feature-versions.ts';
-import { awaitsUpgrade, isVersion1ColumnProblem } from './released-wording.ts';
+import { awaitsUpgrade, isVersion1ColumnProblem } from './legacy/released-wording.ts';
 
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes
 // these rejections and names the release that is needed. The error's code stays.

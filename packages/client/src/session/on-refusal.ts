@@ -5,7 +5,7 @@ import { type CallFailure, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
 import { withMissingFeature } from './missing-feature.ts';
 import { diskFullText, type Refusal, type Reply } from './refusals.ts';
-import { refusedCommand } from './released-wording.ts';
+import { refusedCommand } from './legacy/released-wording.ts';
 import { certainlyNotAdmitted } from './request.ts';
 import { restartSending, type SessionState } from './session-state.ts';
 

@@ -1,7 +1,9 @@
-import { codedRefusalsVersion } from './feature-versions.ts';
+import type { features } from '@kimberlite/base';
 
 // Released nodes give these facts only in a message. Their wording can no longer change, so matching it is safe. Nothing else in
 // the SDK may decide by a node's message.
+
+const codedRefusalsVersion: (typeof features)['coded-refusals'] = 4;
 
 /** The index of the command for which a node refused a batch. */
 export function refusedCommand(message: string, nodeVersion: number): number | undefined {
