@@ -1,5 +1,3 @@
-import { connect, KimberliteError } from '@kimberlite/client';
-
 const tickMs = 2;
 
 /** Latencies in milliseconds as a sorted array's percentiles. */
@@ -58,58 +56,4 @@ export async function offerLoad(call, { opsPerSecond, seconds, inFlightMax = 20_
     unanswered: inFlight,
     ...latencyFigures(latencies.slice(0, answered)),
   };
-}
-
-/**
- * Load at a fixed rate, whatever the answers do: a call is made when its time has come, and its latency counts from
- * that time, so that a cluster that stalls cannot slow down the asking and look good.
- */
-export class OfferedLoad {
-  #clients = [];
-  #tables = [];
-  #value;
-
-  static async join({ endpoints, connections = 10, valueBytes = 256, tenantId = 7 }) {
-    const load = new OfferedLoad();
-    load.#value = new Uint8Array(valueBytes).fill(0x61);
-    for (let i = 0; i < connections; i++) load.#clients.push(await connect({ endpoints }));
-    const [db] = load.#clients;
-    const exists = (error) => {
-      if (!(error instanceof KimberliteError && error.code.endsWith('AlreadyExists'))) throw error;
-    };
-    await db.createTenant({ tenantId, name: 'offered load' }).catch(exists);
-    await db
-      .tenant(tenantId)
-      .createTable('load', { columns: { id: 'int', value: 'bytes' }, primaryKey: ['id'] })
-      .catch(exists);
-    load.#tables = load.#clients.map((client) => client.tenant(tenantId).table('load'));
-    return load;
-  }
-
-  /** As fast as it goes with that many calls in flight; operations per second. */
-  async maximum({ seconds, concurrency = 1000 }) {
-    const endAt = performance.now() + seconds * 1000;
-    let done = 0;
-    const lane = async (i) => {
-      for (let turn = i; performance.now() < endAt; turn += concurrency) {
-        await this.#call(turn);
-        done += 1;
-      }
-    };
-    await Promise.all(Array.from({ length: concurrency }, (_, i) => lane(i)));
-    return done / seconds;
-  }
-
-  /** Writes at that rate for that long. Latencies in milliseconds; `throughput` counts what was acknowledged in time. */
-  offer(options) {
-    return offerLoad((turn) => this.#call(turn), options);
-  }
-
-  close() {
-    return Promise.all(this.#clients.map((client) => client.close()));
-  }
-
-  #call(turn) {
-    return this.#tables[turn % this.#tables.length].upsert({ id: (turn * 7919) % 10_000, value: this.#value });
-  }
 }
