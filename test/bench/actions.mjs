@@ -1,6 +1,6 @@
 // How long many actions take that each wait a second and then call a mutation, on three nodes.
 //
-//   node test/bench/actions.mjs [--actions 1000] [--rounds 3] [--json]
+//   npm run bench -- actions [--actions 1000] [--rounds 3] [--json]
 //
 // `started` has one mutation start each action, and ends when `$actions` is empty. `awaited` has one client await them all.
 import assert from 'node:assert/strict';

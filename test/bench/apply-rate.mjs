@@ -1,7 +1,7 @@
 // Commands per CPU second on a backup: it decodes, validates and applies each request, and encodes the reply. The mix
 // `range` answers queries for ten rows instead.
 //
-//   node test/bench/apply-rate.mjs [--against BUILT_CHECKOUT] [--mixes transfer,upsert] [--per-request 100] [--rounds 5]
+//   npm run bench -- apply-rate [--against BUILT_CHECKOUT] [--mixes transfer,upsert] [--per-request 100] [--rounds 5]
 //
 // Each build encodes the commands as its SDK would. With --against, the two builds alternate, each in a process of its own.
 import { execFileSync } from 'node:child_process';

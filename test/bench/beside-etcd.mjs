@@ -1,7 +1,7 @@
 // Kimberlite, etcd and the bare pipeline under the same load, in turn, on the same machine and disk. The bare pipeline
 // (bare-pipeline-node.mjs) shows what the platform allows; its reads ask no quorum.
 //
-//   node test/bench/beside-etcd.mjs [--rounds 3] [--seconds 5] [--warm-up 10] [--levels 1,10,100,1000]
+//   npm run bench -- beside-etcd [--rounds 3] [--seconds 5] [--warm-up 10] [--levels 1,10,100,1000]
 //     [--connections 10] [--etcd-load /path/to/etcd-load] [--directory /where/all/keep/their/data] [--json]
 //     [--release BUILT_CHECKOUT]
 //

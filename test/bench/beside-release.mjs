@@ -1,6 +1,6 @@
 // Linearizable reads by key, and upserts, on three nodes of this checkout and of other builds, each with its own SDK. Linux only.
 //
-//   node test/bench/beside-release.mjs --against BUILT_CHECKOUT[,ANOTHER] [--modes read,write] [--rounds 40] [--seconds 0.5]
+//   npm run bench -- beside-release --against BUILT_CHECKOUT[,ANOTHER] [--modes read,write] [--rounds 40] [--seconds 0.5]
 //     [--warm-up 6] [--callers 1000] [--connections 10] [--directory DIR]
 //
 // The load is that of `kimberlite bench` in beside-etcd.mjs: 10,000 rows with 256-byte values. Clusters and clients start once, so

@@ -1,6 +1,6 @@
 // Calls on a table of several times the cache, on three nodes. Linux only.
 //
-//   node test/bench/cache.mjs [--loads skewed,uuid] [--cache-mib 64] [--times 8] [--row-bytes 400] [--rounds 4] [--seconds 5]
+//   npm run bench -- cache [--loads skewed,uuid] [--cache-mib 64] [--times 8] [--row-bytes 400] [--rounds 4] [--seconds 5]
 //     [--callers 256] [--directory DIR]
 //
 //   skewed  Reads and updates in equal parts, nine in ten on a range of half the cache. Beside a cache that holds everything.

@@ -1,8 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { startCpuMeter } from './cpu-time.mjs';
 import { latencyFigures } from './offered-load.mjs';
 
-/** Each caller waits for `call(lane, step)` before it starts the next. A call that resolves to false does not count. */
-export async function closedLoop(call, { callers, warmUp, seconds }) {
+/**
+ * Each caller waits for `call(lane, step)` before it starts the next. A call that resolves to false does not count.
+ * With `processes`, the figures include their CPU time per call.
+ */
+export async function closedLoop(call, { callers, warmUp, seconds }, processes) {
   let isRunning = true;
   const latencies = [];
   const lanes = Array.from({ length: callers }, async (_, lane) => {
@@ -15,6 +19,7 @@ export async function closedLoop(call, { callers, warmUp, seconds }) {
     }
   });
   await sleep(warmUp * 1000);
+  const cpuPerCall = processes && startCpuMeter(await processes());
   latencies.length = 0;
   const beganMs = performance.now();
   let worstSecond = Number.POSITIVE_INFINITY;
@@ -25,7 +30,8 @@ export async function closedLoop(call, { callers, warmUp, seconds }) {
   }
   isRunning = false;
   const perSecond = Math.round((1000 * latencies.length) / (performance.now() - beganMs));
+  const cpu = cpuPerCall?.(latencies.length);
   const { p50Ms, p99Ms } = latencyFigures(Float64Array.from(latencies));
   await Promise.all(lanes);
-  return { perSecond, worstSecond, p50Ms, p99Ms };
+  return { perSecond, worstSecond, p50Ms, p99Ms, ...cpu };
 }

@@ -1,6 +1,6 @@
 // What contention costs writes that need no retry loop, on three nodes.
 //
-//   node test/bench/contention.mjs [--writers 50] [--seconds 2] [--rounds 5] [--workers 10] [--jobs 300] [--json]
+//   npm run bench -- contention [--writers 50] [--seconds 2] [--rounds 5] [--workers 10] [--jobs 300] [--json]
 //
 // Each writer has its own client and one Increment in flight. Rounds alternate between one shared row and a row for each writer,
 // so both see the same machine. Then workers claim jobs with UpdateWhere. Nothing is retried: any rejection, wrong total or job

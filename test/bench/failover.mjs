@@ -1,7 +1,7 @@
 // How long writes pause when the primary changes, beside a released build and etcd, and how many view changes a
 // flapping link causes.
 //
-//   node test/bench/failover.mjs [--release /path/to/a/built/checkout] [--rounds 7] [--nodes 3] [--flap-seconds 4]
+//   npm run bench -- failover [--release /path/to/a/built/checkout] [--rounds 7] [--nodes 3] [--flap-seconds 4]
 //     [--without-etcd] [--directory /where/all/keep/their/data] [--json]
 //
 // All clusters run throughout with default settings, and take turns under load. The load is one write every 5 ms, so

@@ -1,6 +1,6 @@
 // What it takes to tell one write to many watchers, each with a socket of its own.
 //
-//   node test/bench/fan-out.mjs [--watchers 1000] [--writes 100] [--idle-ms 5000] [--topic] [--json]
+//   npm run bench -- fan-out [--watchers 1000] [--writes 100] [--idle-ms 5000] [--topic] [--json]
 //
 // A row is inserted, and the next one when every watcher has heard of it. Latencies begin with the call of the insert: until it
 // is acknowledged, until each watcher has the change, until the last one has. All watchers live in this one process, so what they

@@ -1,6 +1,6 @@
 // The processor time of a three-node cluster that no client uses. Linux only.
 //
-//   node test/bench/idle.mjs [--rows 0] [--settle 15] [--seconds 10] [--json]
+//   npm run bench -- idle [--rows 0] [--settle 15] [--seconds 10] [--json]
 //
 // --rows first fills a table, which gives the memory audit and the scrub more to check.
 // The default --settle outlasts the scrub's first pause and the garbage collections that follow a start.

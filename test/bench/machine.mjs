@@ -1,6 +1,6 @@
 // A counter machine beside table upserts, each on its own three nodes.
 //
-//   node test/bench/machine.mjs [--window 1000] [--keys 10000] [--seconds 2] [--rounds 5] [--json]
+//   npm run bench -- machine [--window 1000] [--keys 10000] [--seconds 2] [--rounds 5] [--json]
 //
 // One client keeps `window` calls in flight. Rounds alternate between the clusters, so both see the same computer. CPU time
 // is that of the three nodes and the client together.

@@ -1,6 +1,6 @@
 // Adds a column to a table in use, backfills it and makes it required, and kills the primary halfway through the backfill.
 //
-//   node test/bench/migration.mjs [--rows 2000000] [--writes-per-second 1000] [--directory DIR] [--json]
+//   npm run bench -- migration [--rows 2000000] [--writes-per-second 1000] [--directory DIR] [--json]
 //
 // The writers are an older version of the application: they update rows, and insert rows without the new column all over the key range
 // until that is rejected. They run in a thread of their own, on a fixed schedule. The failover lasts from the kill until a write that

@@ -1,6 +1,6 @@
 // Moves a tenant under load between two secure clusters of three nodes, with `kimberlite tenant move`. Linux only.
 //
-//   node test/bench/move.mjs [--rows 2000000] [--rate 1000] [--live 1000] [--clients 4] [--timers 20] [--other-rate 20]
+//   npm run bench -- move [--rows 2000000] [--rate 1000] [--live 1000] [--clients 4] [--timers 20] [--other-rate 20]
 //     [--warm-up 20] [--after 10] [--directory DIR] [--keep]
 //
 // The clients share the calls and the live queries, and know only the old cluster. Each timer calls a mutation every second. Each

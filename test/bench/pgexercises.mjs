@@ -1,6 +1,6 @@
 // Answers the PostgreSQL Exercises, and compares the rows with PostgreSQL's. Needs `sqlite3` on PATH, to read the CSV files.
 //
-//   node test/bench/pgexercises.mjs DIRECTORY
+//   npm run bench -- pgexercises DIRECTORY
 //
 // The directory has `facilities.csv`, `members.csv` and `bookings.csv` with headers, and `expected.json`. That maps names such as
 // `basic/where` to `{ sorted, rows }`: the result of the published answer, or the table after a write, as lists of text and nulls.

@@ -1,7 +1,7 @@
 // Where the nodes spend their processor time under load.
 //
-//   node test/bench/profile.mjs [--clients 1000] [--connections 10] [--seconds 8] [--mode write] [--top 15]
-//   node test/bench/profile.mjs --read some.cpuprofile
+//   npm run bench -- profile [--clients 1000] [--connections 10] [--seconds 8] [--mode write] [--top 15]
+//   npm run bench -- profile --read some.cpuprofile
 import { mkdtempSync, readFileSync, rmSync, existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';

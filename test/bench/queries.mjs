@@ -1,6 +1,6 @@
 // Times ordinary queries on three nodes beside in-memory SQLite, and writes beside those queries. Needs `sqlite3` on PATH.
 //
-//   node test/bench/queries.mjs [--rows 200000,2000000] [--repeats 9] [--json]
+//   npm run bench -- queries [--rows 200000,2000000] [--repeats 9] [--json]
 //
 // Both hold the same rows and indexes, and must give the same answers. Times are medians of alternating runs. Kimberlite's is a
 // linearizable query through the SDK. SQLite's is the time for its shell to answer, less that for `select 1`. `ratio` is

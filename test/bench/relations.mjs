@@ -1,7 +1,7 @@
 // Times queries of related tables on three nodes beside in-memory SQLite, and inserts with and without constraints. Needs
 // `sqlite3` on PATH.
 //
-//   node test/bench/relations.mjs [--lines 1000000] [--repeats 9] [--inserts 20000] [--json]
+//   npm run bench -- relations [--lines 1000000] [--repeats 9] [--inserts 20000] [--json]
 //
 // An order has 5 lines and a customer 10 orders. Both databases hold the same rows and indexes, and must give the same answers.
 // Money is a decimal in Kimberlite and whole cents in SQLite. Times are medians of alternating runs. Kimberlite's is a

@@ -33,7 +33,8 @@ export function startClient(name, script, options) {
   const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-bench-'));
   const settings = JSON.stringify({ ...options, directory });
   const child = fork(fileURLToPath(new URL(script, import.meta.url)), [settings]);
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill());
+  const kill = () => child.kill();
+  process.on('SIGINT', kill).on('SIGTERM', kill);
   const exited = once(child, 'exit').then(() => []);
   return {
     name,
@@ -43,9 +44,17 @@ export function startClient(name, script, options) {
       if (answer === undefined) throw new Error(`the run of ${name} did not finish`);
       return answer;
     },
+    /** Has the script check its data. Reports the calls that have failed, and then sets the exit code. */
+    async check() {
+      for (const [kind, count] of Object.entries(await this.ask('check'))) {
+        process.stderr.write(`${name}: ${count} calls failed: ${kind}\n`);
+        process.exitCode = 1;
+      }
+    },
     async stop() {
-      child.kill();
+      kill();
       await exited;
+      process.off('SIGINT', kill).off('SIGTERM', kill);
       rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
     },
   };

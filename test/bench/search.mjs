@@ -1,6 +1,6 @@
 // Times text searches on one node beside FTS5 in an in-memory SQLite. Needs `sqlite3` on PATH.
 //
-//   node test/bench/search.mjs [--rows 1000000] [--repeats 15] [--nodes 1] [--json]
+//   npm run bench -- search [--rows 1000000] [--repeats 15] [--nodes 1] [--json]
 //
 // A text has 5 to 11 words out of 50,000, whose frequencies follow Zipf's law. The rows are written through the SDK into a table
 // that already has its index. Both databases must find the same rows, and each returns its best 20 with their texts.

@@ -1,6 +1,6 @@
 // Throughput with TLS and tokens, against plain text, on three nodes.
 //
-//   node test/bench/secure.mjs [--rounds 3] [--seconds 5] [--levels 1,100,1000]
+//   npm run bench -- secure [--rounds 3] [--seconds 5] [--levels 1,100,1000]
 //
 // Both clusters run throughout and are loaded in turn, in alternating order. The result is the median of the rounds' ratios.
 import { spawn, spawnSync } from 'node:child_process';

@@ -7,14 +7,20 @@ import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { serverProcesses } from './cpu-time.mjs';
 
 export const host = '127.0.0.1';
 const patient = { timeoutMs: 60_000 };
 export const range = (length) => Array.from({ length }, (_, i) => i);
 export const requireFromWorkingDirectory = createRequire(resolve('package.json'));
 
+const servedPids = [];
+/** The servers that `serve` has started, of which the first counts as the primary. */
+export const servedProcesses = () => serverProcesses(servedPids);
+
 export function serve(command, args, { stopSignal = 'SIGKILL', ...options } = {}) {
   const server = spawn(command, args.map(String), { stdio: 'ignore', ...options });
+  servedPids.push(server.pid);
   process.on('exit', () => server.kill(stopSignal));
 }
 

@@ -1,6 +1,6 @@
 // Three nodes under mixed load and faults, with several times more data than cache. Linux only.
 //
-//   node test/bench/soak.mjs [--minutes 60] [--cache-mib 16] [--times 8] [--fault-seconds 90] [--directory DIR]
+//   npm run bench -- soak [--minutes 60] [--cache-mib 16] [--times 8] [--fault-seconds 90] [--directory DIR]
 //
 // The amount of data is constant, so memory and disk use must be too: after the first third of the run, their peaks in the last
 // third may exceed those in the second by a tenth, plus one log file on disk. Node 0 is never restarted, so that a leak would show.

@@ -1,6 +1,6 @@
 // Time from the start of one node to its first write, by the number of rows and beside other builds. Linux only.
 //
-//   node test/bench/start.mjs [--rows 0,10000000] [--row-bytes 100] [--cache-mib MIB] [--checkout DIR,DIR] [--rounds 3]
+//   npm run bench -- start [--rows 0,10000000] [--row-bytes 100] [--cache-mib MIB] [--checkout DIR,DIR] [--rounds 3]
 //     [--history-mib MIB] [--binary] [--replay] [--directory DIR]
 //
 // A client inserts the rows and takes a checkpoint; with --replay, the node is killed after the last insert instead. Each round starts

@@ -1,6 +1,6 @@
 // What a small tenant, a call and a connected user cost a secure cluster. Linux only.
 //
-//   node test/bench/tenants.mjs [--tenants 1000] [--calls 5000] [--users 200] [--user-calls 2000] [--user-callers 10]
+//   npm run bench -- tenants [--tenants 1000] [--calls 5000] [--users 200] [--user-calls 2000] [--user-callers 10]
 //     [--nodes 3] [--directory DIR]
 //
 // Each tenant has the four tables, four indexes, 50 rows and one timer of tenant-functions.mjs. Of the calls, four in five

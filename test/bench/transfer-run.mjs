@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { startCpuMeter } from './cpu-time.mjs';
 import { latencyFigures, offerLoad } from './offered-load.mjs';
+import { servedProcesses } from './servers.mjs';
 import { accounts, kimberliteSystems, openingBalance, otherSystems } from './transfer-systems.mjs';
 
 const options = JSON.parse(process.argv[2]);
@@ -47,17 +49,12 @@ function transfer(lane) {
 
 /** Adds the processor time per transfer, and the checkpoints, to the figures that `load` returns. */
 async function withCosts(seconds, load) {
-  const before = system.counters?.();
-  const cpuBefore = process.cpuUsage();
+  const cpuPerCall = startCpuMeter(await (system.processes ?? servedProcesses)());
+  const checkpoints = system.checkpoints?.();
   const loaded = await load();
-  const cpu = process.cpuUsage(cpuBefore);
-  const after = system.counters?.();
-  const count = loaded.perSecond * seconds;
-  assert.ok(count > 0, 'a transfer was acknowledged');
-  const clientUs = (cpu.user + cpu.system) / count;
-  if (after === undefined) return { ...loaded, clientUs };
-  const nodesUs = (1e6 * (after.cpuSeconds - before.cpuSeconds)) / count;
-  return { ...loaded, clientUs, nodesUs, checkpoints: after.checkpoints - before.checkpoints };
+  assert.ok(seconds === 0 || loaded.perSecond > 0, 'a transfer was acknowledged');
+  const figures = { ...loaded, ...cpuPerCall(loaded.perSecond * seconds) };
+  return checkpoints === undefined ? figures : { ...figures, checkpoints: system.checkpoints() - checkpoints };
 }
 
 /** Each caller waits for its transfer before it starts the next. A failed call ends the run. */

@@ -1,11 +1,11 @@
 // The systems of transfers.mjs. Each starts three replicas on loopback and opens the accounts. It returns
-// `transfer(lane, from, to)`, `total()` and, for Kimberlite, `counters()`. Its servers stop when this process exits.
+// `transfer(lane, from, to)`, `total()` and, for Kimberlite, `processes()` and `checkpoints()`. Its servers stop when this process exits.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { cpuSeconds } from '../e2e/fuzz/processes.mjs';
+import { clusterProcesses } from './cpu-time.mjs';
 import {
   host,
   range,
@@ -76,10 +76,8 @@ async function kimberlite({ checkout, directory, connections }, transfer, functi
   return {
     transfer: (lane, from, to) => transfer(banks[lane % connections], from, to),
     total: async () => Number((await table.query({ aggregates: { total: { sum: 'balance' } } })).rows[0].total),
-    counters: () => ({
-      cpuSeconds: sum(cluster.members.map(({ replica }) => cpuSeconds(cluster.pid(replica)))),
-      checkpoints: checkpointOps.size,
-    }),
+    processes: () => clusterProcesses(cluster),
+    checkpoints: () => checkpointOps.size,
   };
 }
 

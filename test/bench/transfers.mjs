@@ -1,6 +1,6 @@
 // Transfers between 100,000 accounts on three replicas, each acknowledged once it is synced on two. Linux only.
 //
-//   node test/bench/transfers.mjs [--systems increment,valkey,postgres] [--checkout DIR,DIR] [--rounds 3] [--seconds 6]
+//   npm run bench -- transfers [--systems increment,valkey,postgres] [--checkout DIR,DIR] [--rounds 3] [--seconds 6]
 //     [--warm-up 4] [--callers 1000] [--connections 10] [--skew 0] [--rate 0] [--directory DIR] [--json]
 //
 //   increment    Kimberlite: a transaction of two increments, the first guarded by the balance
@@ -93,8 +93,8 @@ function summarize({ name, runs }) {
     p50Ratio: ratio('p50Ms'),
     p99Ms: middle('p99Ms'),
     slowestMs: rounded(Math.max(...all('maxMs'))),
-    clientUs: middle('clientUs'),
-    ...('nodesUs' in runs[0] ? { nodesUs: middle('nodesUs'), checkpoints: sum('checkpoints') } : {}),
+    ...Object.fromEntries(['clientUs', 'primaryUs', 'backup1Us', 'backup2Us'].map((cpu) => [cpu, middle(cpu)])),
+    ...('checkpoints' in runs[0] ? { checkpoints: sum('checkpoints') } : {}),
     failed: sum('failed'),
   };
 }

@@ -1,6 +1,6 @@
 // What many watchers cost a three-node cluster, and how current they stay. Linux only.
 //
-//   node test/bench/watchers.mjs [--subscriptions 100000] [--live 10000] [--rate 200] [--seconds 15] [--per-client 1000]
+//   npm run bench -- watchers [--subscriptions 100000] [--live 10000] [--rate 200] [--seconds 15] [--per-client 1000]
 //
 // 1. Opens idle inboxes, and measures the nodes while the cluster is idle and while their tenant writes rows.
 // 2. Opens one live query per row, updates random rows, and measures the time from calling `update` to the live result.

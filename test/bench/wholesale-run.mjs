@@ -15,12 +15,12 @@ const upTo = (max) => 1 + Math.floor(Math.random() * max);
 /** TPC-C's non-uniform choice. */
 const skewed = (span, max) => (((upTo(span) - 1) | (upTo(max) - 1)) % max) + 1;
 
-const { call, sum, pause, resume } = await systems[options.system](options);
+const { call, sum, processes, pause, resume } = await systems[options.system](options);
 const failures = {};
 let orders = 0;
 for await (const [message] of messages) {
   await resume?.();
-  const answer = await (message === 'check' ? check() : closedLoop(callNext, message));
+  const answer = await (message === 'check' ? check() : closedLoop(callNext, message, processes));
   pause?.();
   process.send(answer);
 }

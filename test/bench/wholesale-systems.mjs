@@ -1,7 +1,8 @@
-// The systems of wholesale.mjs. Each starts and loads its tables. It returns `call(name, input)`, `sum(table, column)` and, for
-// Kimberlite, `pause()` and `resume()`. Key columns: w warehouse, d district, c customer, o order, i item, n serial number.
+// The systems of wholesale.mjs. Each starts and loads its tables. It returns `call(name, input)`, `sum(table, column)`, `processes()` and,
+// for Kimberlite, `pause()` and `resume()`. Key columns: w warehouse, d district, c customer, o order, i item, n serial number.
 import { readFileSync } from 'node:fs';
-import { range, startKimberlite, startPostgres } from './servers.mjs';
+import { clusterProcesses } from './cpu-time.mjs';
+import { range, servedProcesses, startKimberlite, startPostgres } from './servers.mjs';
 
 export const warehouses = 2;
 export const districts = 10;
@@ -39,7 +40,10 @@ function tables({ items, customers }) {
 }
 
 async function kimberlite(options) {
-  const { connect, pause, resume } = await startKimberlite({ functions: 'wholesale-functions.mjs', ...options });
+  const { cluster, connect, pause, resume } = await startKimberlite({
+    functions: 'wholesale-functions.mjs',
+    ...options,
+  });
   const db = await connect();
   await db.createTenant({ tenantId: 1, name: 'wholesale' });
   const tenant = db.tenant(1);
@@ -61,6 +65,7 @@ async function kimberlite(options) {
     call: (name, input) => api[name](input),
     sum: async (name, column) =>
       Number((await tenant.table(name).query({ aggregates: { total: { sum: column } } })).rows[0].total),
+    processes: () => clusterProcesses(cluster),
     pause,
     resume,
   };
@@ -82,5 +87,6 @@ async function postgres(options) {
       return pool.query({ name, text: `select ${name}(${values.map((_, i) => `$${i + 1}`)})`, values });
     },
     sum: async (name, column) => Number((await pool.query(`select sum(${column}) from ${name}`)).rows[0].sum),
+    processes: servedProcesses,
   };
 }

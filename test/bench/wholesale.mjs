@@ -1,7 +1,7 @@
 // The five transactions and the mix of TPC-C on two warehouses. It has no think times and narrower rows, so its results are not
 // tpmC figures. Each system has three replicas, and answers once two have synced. Linux only.
 //
-//   node test/bench/wholesale.mjs [--systems kimberlite,postgres] [--checkout DIR,DIR] [--callers 32,256] [--rounds 3]
+//   npm run bench -- wholesale [--systems kimberlite,postgres] [--checkout DIR,DIR] [--callers 32,256] [--rounds 3]
 //     [--seconds 8] [--warm-up 20] [--items 100000] [--customers 3000] [--directory DIR] [--json]
 //
 //   kimberlite   Functions, called on one connection
@@ -54,12 +54,7 @@ try {
   }
   if (options.json) process.stdout.write(`${JSON.stringify(report)}\n`);
   else console.table(report);
-  for (const { name, ask } of systems) {
-    for (const [kind, count] of Object.entries(await ask('check'))) {
-      process.stderr.write(`${name}: ${count} calls failed: ${kind}\n`);
-      process.exitCode = 1;
-    }
-  }
+  for (const system of systems) await system.check();
 } finally {
   await Promise.all(systems.map(({ stop }) => stop()));
 }

@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { inject } from 'vitest';
 import { repository } from '../../support/files.ts';
+import { buildCommit } from './build-commit.mjs';
 import type { Release } from './releases.ts';
 
 /** The modules that these tests load from a build, typed as they are in the working tree. */
@@ -45,20 +45,7 @@ export const currentBuild: Build = buildAt(repository);
  * Builds a release in the directory of `builds-directory.ts`, unless its subdirectory there already holds a finished build.
  */
 export function buildRelease({ id, commit }: Release): Build {
-  const root = resolve(inject('releaseBuilds'), id);
-  const unfinished = `${root}.tar`;
-  if (existsSync(join(root, 'packages/cli/dist')) && !existsSync(unfinished)) return buildAt(root);
-  mkdirSync(root, { recursive: true });
-  try {
-    execFileSync('git', ['archive', '--output', unfinished, commit], { cwd: repository });
-  } catch (cause) {
-    throw new Error(`cannot read commit ${commit}; in a shallow clone, run \`git fetch --unshallow\``, { cause });
-  }
-  execFileSync('tar', ['-xf', unfinished, '-C', root]);
-  const env = { ...process.env, NODE_PATH: undefined };
-  execFileSync('npm', ['run', 'build'], { cwd: root, env, stdio: 'inherit' });
-  rmSync(unfinished);
-  return buildAt(root);
+  return buildAt(buildCommit(commit, resolve(inject('releaseBuilds'), id)));
 }
 
 /** Where earlier releases keep internal modules that have moved since. */

@@ -1,0 +1,190 @@
+// This build beside a release, on three nodes each, in alternating rounds. Linux only.
+//
+//   npm run bench -- [--workloads NAME,NAME] [--against COMMIT|DIR|none] [--peers] [--rounds 6] [--seconds 2] [--warm-up 20]
+//     [--small] [--directory DIR] [--json]
+//
+//   wholesale              The transactions of TPC-C as functions, from 32 callers
+//   transfers-many         Two increments in a transaction, from 1,000 callers on ten connections
+//   transfers-connections  The same with a connection for each caller
+//   transfers-one          The same from one caller
+//   list-route, add-route  An author's 20 newest posts, and adding a post, on 64 HTTP connections: a route that calls a function
+//   list-call, add-call    The same through POST /v1/call
+//
+// --workloads  Names, or their first words, such as `transfers`. Default: all.
+// --against    A commit to build, or a built checkout. Default: the newest release. Building needs the registry; set
+//              RELEASE_BUILDS to a directory that keeps the build.
+// --peers      Adds PostgreSQL and Valkey. Needs `postgres`, `initdb`, `pg_basebackup` and `valkey-server` on PATH, and pg and
+//              iovalkey in the working directory's node_modules or on NODE_PATH.
+// --warm-up    Seconds of load before the rounds. The HTTP workloads share a cluster, so all but the first get half.
+// --small      Uses few rows and callers, to try the command. Its figures mean nothing.
+//
+// Figures are medians over the rounds. `ratio` divides this build's rate by the row's, round by round. Columns that end in `Us`
+// are a process's CPU microseconds per call; `app` runs the routes. Exits with 1 if a call or a check of the data fails.
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildCommit } from '../compat/release/build-commit.mjs';
+import { readArguments } from '../e2e/fuzz/processes.mjs';
+import { compareInRounds, startClient } from './rounds.mjs';
+import { requireFromWorkingDirectory } from './servers.mjs';
+
+/**
+ * Workloads that share their servers.
+ * @typedef {object} Suite
+ * @property {string} script Starts one system, and measures each load that it is sent.
+ * @property {object} settings The script's options for Kimberlite.
+ * @property {string[]} peers
+ * @property {Record<string, object>} loads By the workload's name.
+ * @property {number} settleSeconds Load before each round's measurement, in which the queues fill.
+ */
+
+const repository = fileURLToPath(new URL('../..', import.meta.url));
+const releases = readFileSync(join(repository, 'test/compat/release/releases.ts'), 'utf8').match(/\b[\da-f]{40}\b/g);
+const options = readArguments({
+  workloads: 'wholesale,transfers,list,add',
+  against: releases.at(-1),
+  peers: false,
+  rounds: 6,
+  seconds: 2,
+  warmUp: 20,
+  small: false,
+  directory: tmpdir(),
+  json: false,
+});
+
+/** @type {(count: number) => number} */
+const sized = (count) => (options.small ? Math.ceil(count / 50) : count);
+
+/** @type {(name: string, callers: number, connections: number, peers: string[]) => Suite} */
+const transfers = (name, callers, connections, peers) => ({
+  script: 'transfer-run.mjs',
+  settings: { system: 'increment', callers: sized(callers), connections, rate: 0, skew: 0 },
+  peers,
+  loads: { [name]: {} },
+  settleSeconds: 0.3,
+});
+
+/** @type {Suite[]} */
+const suites = [
+  {
+    script: 'wholesale-run.mjs',
+    settings: { system: 'kimberlite', items: sized(100_000), customers: sized(3000) },
+    peers: ['postgres'],
+    loads: { wholesale: { callers: sized(32) } },
+    settleSeconds: 1,
+  },
+  transfers('transfers-many', 1000, 10, ['valkey', 'postgres']),
+  transfers('transfers-connections', 1000, 1000, ['valkey']),
+  transfers('transfers-one', 1, 1, ['postgres']),
+  {
+    script: 'web-run.mjs',
+    settings: { system: 'kimberlite', authors: sized(2000), callers: sized(64) },
+    peers: ['postgres'],
+    // The lists come first, so that every system reads the same rows.
+    loads: {
+      'list-route': { request: 'list', prefix: '' },
+      'list-call': { request: 'list', prefix: '/v1/call' },
+      'add-route': { request: 'add', prefix: '' },
+      'add-call': { request: 'add', prefix: '/v1/call' },
+    },
+    settleSeconds: 0.3,
+  },
+];
+const peerNeeds = {
+  postgres: { library: 'pg', programs: ['postgres', 'initdb', 'pg_basebackup'] },
+  valkey: { library: 'iovalkey', programs: ['valkey-server'] },
+};
+
+if (!(options.rounds >= 1 && options.seconds > 0 && options.warmUp >= 0))
+  refuse('--rounds must be at least 1, --seconds above 0, and --warm-up at least 0');
+const chosen = chooseSuites(options.workloads.split(','));
+for (const peer of new Set(chosen.flatMap(({ peers }) => peers))) requirePeer(peer);
+const builds = [{ name: 'this build', checkout: repository }];
+if (options.against !== 'none') builds.push(otherBuild(options.against));
+
+const report = [];
+try {
+  for (const suite of chosen) await measure(suite);
+} finally {
+  const columns = 'workload system perSecond ratio range p50Ms p99Ms clientUs primaryUs backup1Us backup2Us appUs';
+  if (options.json) process.stdout.write(`${JSON.stringify(report)}\n`);
+  else console.table(report, columns.split(' '));
+}
+
+/** @type {(problem: string) => never} */
+function refuse(problem) {
+  process.stderr.write(`${problem}\n`);
+  process.exit(2);
+}
+
+/** @type {(words: string[]) => Suite[]} */
+function chooseSuites(words) {
+  const known = suites.flatMap(({ loads }) => Object.keys(loads));
+  const names = words.flatMap((word) => {
+    const found = known.filter((name) => name === word || name.startsWith(`${word}-`));
+    return found.length > 0 ? found : refuse(`unknown workload ${word}; known: ${known.join(', ')}`);
+  });
+  return suites.flatMap((suite) => {
+    const loads = Object.entries(suite.loads).filter(([name]) => names.includes(name));
+    if (loads.length === 0) return [];
+    return { ...suite, loads: Object.fromEntries(loads), peers: options.peers ? suite.peers : [] };
+  });
+}
+
+/** @type {(peer: string) => void} */
+function requirePeer(peer) {
+  const { library, programs } = peerNeeds[peer];
+  for (const program of programs) {
+    if (spawnSync(program, ['--version']).status !== 0) refuse(`--peers needs ${program}; put it on PATH`);
+  }
+  try {
+    requireFromWorkingDirectory.resolve(library);
+  } catch {
+    refuse(`--peers needs ${library}; install it in any directory, and set NODE_PATH to its node_modules`);
+  }
+}
+
+/** @type {(against: string) => { name: string, checkout: string }} */
+function otherBuild(against) {
+  if (existsSync(join(against, 'packages/cli/dist'))) return { name: against, checkout: resolve(against) };
+  const found = spawnSync('git', ['rev-parse', '--verify', `${against}^{commit}`], {
+    cwd: repository,
+    encoding: 'utf8',
+  });
+  if (found.status !== 0)
+    refuse(`${against} is neither a built checkout nor a commit; in a shallow clone, run \`git fetch --unshallow\``);
+  const kept = process.env.RELEASE_BUILDS;
+  const directory = kept ?? mkdtempSync(join(tmpdir(), 'kimberlite-releases-'));
+  if (kept === undefined) process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const name = found.stdout.slice(0, 7);
+  return { name, checkout: buildCommit(found.stdout.trim(), resolve(directory, name)) };
+}
+
+/**
+ * Adds a row to the report for each workload and system.
+ * @type {(suite: Suite) => Promise<void>}
+ */
+async function measure({ script, settings, peers, loads, settleSeconds }) {
+  const { directory, rounds, seconds } = options;
+  const systems = [...builds, ...peers.map((system) => ({ name: system, system }))];
+  const clients = [];
+  try {
+    for (const [workload, load] of Object.entries(loads)) {
+      process.stderr.write(`${workload}\n`);
+      const warmUp = clients.length === 0 ? options.warmUp : options.warmUp / 2;
+      for (const [i, system] of systems.entries()) {
+        clients[i] ??= startClient(system.name, script, { directory, ...settings, ...system });
+        await clients[i].ask({ warmUp, seconds: 0, ...load });
+      }
+      const rows = await compareInRounds(clients, rounds, ({ ask }) =>
+        ask({ warmUp: settleSeconds, seconds, ...load }),
+      );
+      report.push(...rows.map((row) => ({ workload, ...row, perSecond: Math.round(row.perSecond) })));
+    }
+    for (const client of clients) await client.check();
+  } finally {
+    await Promise.all(clients.map(({ stop }) => stop()));
+  }
+}
