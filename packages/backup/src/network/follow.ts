@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { backupProtocol } from '@kimberlite/node';
-import { CliFailure, reportOf } from '@kimberlite/tooling';
+import { CliFailure, fail, reportOf } from '@kimberlite/tooling';
 import { ArchiveDamage } from '../archive/archive-files.ts';
-import { ArchiveWriter } from './archive-writer.ts';
-import { expectMachineOf, rangeRows, type RangeRow, timeText } from '../archive/archive.ts';
+import { expectMachineOf, type RangeRow, rangeRows, timeText } from '../archive/archive.ts';
 import { hasCatalog, lastLog, type LogFile, logFileName, type State } from '../archive/catalog.ts';
-import { type FetchedBase, fetchBase, verifyBase } from './fetch-base.ts';
+import { failedWith, isStoreProblem } from '../objects/object-store.ts';
+import { isDiskFull, Workspace } from '../segments/workspace.ts';
+import { cleanStore, tryToClean } from '../store/clean-store.ts';
+import type { Spool } from '../store/spool.ts';
+import { firstOf } from '../store/tasks.ts';
+import { ArchiveWriter } from './archive-writer.ts';
+import { fetchBase, type FetchedBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from './retention.ts';
-import { isDiskFull, Workspace } from '../segments/workspace.ts';
-import { cleanStore } from '../store/clean-store.ts';
-import { failedWith, isStoreProblem } from '../objects/object-store.ts';
-import { keepShipping, shipRest } from './ship-archive.ts';
 import { Sources } from './sources.ts';
 import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
-import { firstOf } from '../store/tasks.ts';
 
 const dayMs = 86_400_000;
 const retainMsDefault = 7 * dayMs;
@@ -226,5 +226,63 @@ export async function follow(options: FollowOptions): Promise<never> {
       onEvent({ event: 'problem', message: reportOf(later).message });
     });
     throw error;
+  }
+}
+
+const shipPollMs = 50;
+/** An idle archive is still written this often, to record that it is complete and to notice a failed store. */
+const idleEveryMs = 30_000;
+/** How long an archiver that is ending waits for the store. Kubernetes allows 30 seconds. */
+const lastUploadMsMax = 20_000;
+
+interface Shipping {
+  readonly writer: ArchiveWriter;
+  readonly spool: Spool;
+  readonly metrics: MetricsReporter;
+}
+
+/** Uploads the archive, and only then counts its successes. */
+async function shipArchive({ writer, spool, metrics }: Shipping, signal: AbortSignal): Promise<void> {
+  const success = metrics.localSuccess();
+  await spool.ship(writer.catalog, signal);
+  metrics.noteStored(success);
+}
+
+/** Uploads each change, at most once per `uploadEveryMs`. */
+async function keepShipping(shipping: Shipping, uploadEveryMs: number, signal: AbortSignal): Promise<never> {
+  const { writer, metrics } = shipping;
+  const news = (): string => {
+    const { ranges, ...settings } = writer.catalog;
+    const { verifiedAtMs, currentAtMs } = metrics.localSuccess();
+    const { end, state } = writer.log;
+    return JSON.stringify([settings, ranges.length, end.op, state?.op, verifiedAtMs, currentAtMs === null]);
+  };
+  for (;;) {
+    const [shipped, startMs] = [news(), performance.now()];
+    await shipArchive(shipping, signal);
+    const isDue = (sinceMs: number): boolean =>
+      sinceMs >= uploadEveryMs && (sinceMs >= idleEveryMs || news() !== shipped);
+    while (!isDue(performance.now() - startMs)) await sleep(shipPollMs, undefined, { signal });
+  }
+}
+
+/** The upload of an archiver that is ending. */
+async function shipRest(
+  { catalog, log }: ArchiveWriter,
+  spool: Spool,
+  signal = AbortSignal.timeout(lastUploadMsMax),
+): Promise<void> {
+  const { store, spoolPath, warn } = spool.destination;
+  try {
+    await spool.ship(catalog, signal, { isLast: true });
+    await tryToClean(async () => (await spool.writer(signal)).removeGarbage(signal), warn);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    if (spool.storedOp === log.end.op) return;
+    throw fail(
+      'StoreUnavailable',
+      `${store.location} may lack ops up to op ${log.end.op}. They remain in ${spoolPath}.`,
+      'Start the archiver again with the same --spool-dir to upload them.',
+    );
   }
 }
