@@ -11,6 +11,8 @@ export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
   /** Transmits buffered frames now, because reads may block the process for long. Omit it if `send` buffers nothing. */
   readonly flush?: () => void;
+  /** Asks the peers to extend their failure timeouts, because this process may block. */
+  readonly expectPause?: () => void;
   /** Reports the durable incarnation and view of a message's sender. Omit it if no peer history is kept. */
   readonly heard?: (from: ReplicaId, incarnation: number, view: number) => void;
   /**

@@ -76,6 +76,17 @@ test.each([1, 3])(
   },
 );
 
+test('the primary warns its peers when it measures a bulk write, but not a small one', () => {
+  const { hosts, exec } = filled();
+  const noticesOf = (command) => {
+    hosts.flushed.length = 0;
+    expect(exec({ ...table, ...command })).toMatchObject({ ok: true });
+    return hosts.flushed.join();
+  };
+  expect(noticesOf({ type: 'Delete', key: { id: 1 } })).not.toContain('pause');
+  expect(noticesOf({ type: 'DeleteWhere', where: { kind: 0 } })).toMatch(/(\d) pause,\1 heartbeat/);
+});
+
 test('a transaction that the disks cannot store is refused without effect, and smaller ones continue', () => {
   const { hosts, exec, rows } = filled();
   const remove = (limit) => ({

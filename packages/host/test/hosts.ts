@@ -44,7 +44,7 @@ export class Hosts {
   readonly primary: number;
   readonly backups: readonly number[];
   readonly disks: SimDisk[] = [];
-  /** The types of the messages that each `flush` of a network followed. */
+  /** The types of the messages that each `flush` of a network followed, and its notices of pauses. */
   readonly flushed: string[] = [];
   /** How far a blocking read advances its host's monotonic clock. */
   usPerRead = 0;
@@ -207,6 +207,7 @@ export class Hosts {
         createSimDisk({ schedule: (_, work) => diskWork(work), random: seedRandom(replica + 1) }),
       network: {
         versionTo: (to) => (old.includes(to) || old.includes(replica) ? 1 : ownVersions.newest),
+        expectPause: () => void this.flushed.push(`${replica} pause`),
         flush: () => void this.flushed.push(`${replica} ${lastSent}`),
         send: (to, frame) => {
           const message = codec.decodePeerMessage(frame);

@@ -17,7 +17,7 @@ const coldForUs = 10_000_000;
 
 export interface HostSegmentsOptions<State> {
   readonly host: Pick<HostOptions<State>, 'cacheBytes' | 'hasher' | 'stateMachine'> & {
-    readonly ports: Pick<Ports, 'clock' | 'timers' | 'metrics'>;
+    readonly ports: Pick<Ports, 'clock' | 'timers' | 'metrics' | 'network'>;
   };
   /** These two are undefined until the replica has booted. */
   readonly reader: () => Pick<SegmentReader, 'read' | 'readNow'> | undefined;
@@ -67,6 +67,10 @@ export class HostSegments<State> implements SegmentSource {
       create: () => segmented.call(stateMachine, { source: this, hasher, cacheBytes: this.cacheBytes }),
       readUs: () => this.readUs,
       isSlow: () => (this.options.replica()?.now ?? 0) < this.slowUntilUs,
+      expectPause: () => {
+        this.options.host.ports.network.expectPause?.();
+        this.options.keepAlive();
+      },
     };
   }
 

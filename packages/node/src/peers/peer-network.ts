@@ -194,9 +194,11 @@ export class PeerNetwork implements Network {
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
     this.options.wipedPeerCheck.record(from, { incarnation, view });
 
+  readonly expectPause = (): void => this.options.mayFallSilent?.();
+
   /** A TLS socket transmits only one write per event-loop iteration, so heartbeats cannot leave during a long one. */
   readonly flush = (): void => {
-    if (this.peers.some(({ link }) => link?.isEncrypted === true)) this.options.mayFallSilent?.();
+    if (this.peers.some(({ link }) => link?.isEncrypted === true)) this.expectPause();
     flushCorked();
   };
 

@@ -73,6 +73,8 @@ export interface ReplicaSegments<State> {
   readUs(): number;
   /** Whether reads have lately waited for the device, so that reading ahead is worth its cost. */
   isSlow(): boolean;
+  /** Called within a step, before work that may block for longer than the peers' failure timeouts. */
+  expectPause?(): void;
 }
 
 /** Names in one `request-segments`. Segments of the usual size then fill one answer. */

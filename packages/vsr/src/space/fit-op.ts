@@ -44,7 +44,19 @@ export interface Fitted {
   readonly excess?: Excess;
 }
 
+/**
+ * A measured bulk write is executed, undone and executed again, which the limits of work do not allow for. Without notice, the
+ * backups would replace each primary that tries it.
+ */
 function dryRun<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[], rowsMax?: number): Fitted {
+  const port = r.intake.queue.some(({ load }) => load?.isBulk) ? r.segments.port : null;
+  port?.expectPause?.();
+  const fitted = measure(r, timestamp, requests, rowsMax);
+  port?.expectPause?.();
+  return fitted;
+}
+
+function measure<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[], rowsMax?: number): Fitted {
   const { machine, segments } = r;
   const op = { op: toOp(r.head + 1), timestamp: timestamp as Timestamp, version: r.versions.inForce, rowsMax };
   const limitBytes = Math.max(r.space.limitBytes, checkpointBytes(r));
