@@ -16,8 +16,8 @@ import {
   takeMessages,
 } from '@kimberlite/vsr';
 import { WorkSlices } from './clients/work-slices.ts';
-import type { HostContext } from './host-context.ts';
-import type { MembersChanged, Replaced } from './host-options.ts';
+import type { HostContext } from './context/host-context.ts';
+import type { MembersChanged, Replaced } from './context/host-options.ts';
 import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
 import { readForPeer } from './segments/read-for-peer.ts';

@@ -23,13 +23,13 @@ import { AccessGuard } from './clients/access-guard.ts';
 import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import { EffectRunner } from './effect-runner.ts';
-import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
+import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './context/host-options.ts';
 import type { SpareSpace } from './memory/spare-space.ts';
 import { Monitors } from './monitors/monitors.ts';
 import { type Loading, loadingOf, operatorProblem } from './monitors/progress-log.ts';
 import { statusRow } from './monitors/status-row.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
-import type { ConnectionId, HostTimer, Ports } from './ports.ts';
+import type { ConnectionId, HostTimer, Ports } from './context/ports.ts';
 import { HostSegments } from './segments/host-segments.ts';
 
 /** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */

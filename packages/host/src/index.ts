@@ -5,20 +5,19 @@ export {
 } from './clients/work-slices.ts';
 export { heapPerBudgetByte } from './memory/heap-meter.ts';
 export { besideCacheBytes } from './memory/resident-meter.ts';
-export type * from './host-options.ts';
-export type * from './actions/action-port.ts';
+export type * from './context/host-options.ts';
+export type * from './context/action-port.ts';
 export * from './host.ts';
-export type * from './ports.ts';
+export type * from './context/ports.ts';
 export { isFitForPrimary } from './placement/fitness.ts';
 export { placementTickMs, PrimaryPlacement } from './placement/primary-placement.ts';
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
-export { type ScrubPositions, scrubSecondsDefault } from './monitors/scrub-schedule.ts';
+export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
 export { upgradeWaitMessage, upgradeWaitUs } from './clients/premature-requests.ts';
 export {
   CallRates,
   isLimited,
   rateMessage,
-  type SubjectLimits,
   subjectLimitsDefault,
   visitorLimitsDefault,
 } from './clients/subject-limits.ts';

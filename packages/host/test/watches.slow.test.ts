@@ -14,7 +14,7 @@ import {
   type ServerMessage,
 } from '@kimberlite/wire';
 import { beforeEach, expect, test } from 'vitest';
-import type { HostTimer } from '../src/ports.ts';
+import type { HostTimer } from '../src/context/ports.ts';
 import { Watches } from '../src/clients/watches.ts';
 
 const machine = createKernelStateMachine();

@@ -1,7 +1,7 @@
 import { logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
 import type { ActionQueue } from '@kimberlite/wire';
-import type { HostContext } from '../host-context.ts';
-import type { Ports } from '../ports.ts';
+import type { HostContext } from '../context/host-context.ts';
+import type { Ports } from '../context/ports.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { unlessLost } from './unless-lost.ts';
 

@@ -1,7 +1,7 @@
 import { type Account, FairQueue, type Lane } from '@kimberlite/base/internal';
 import type { ActionQueue } from '@kimberlite/wire';
-import type { Logger } from '../ports.ts';
-import type { ActionPort } from './action-port.ts';
+import type { Logger } from '../context/ports.ts';
+import type { ActionPort } from '../context/action-port.ts';
 import type { Leases, Proposal } from './leases.ts';
 import { unlessLost } from './unless-lost.ts';
 

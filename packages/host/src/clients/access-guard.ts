@@ -20,8 +20,8 @@ import {
   type StatusRow,
   visibleOutcomes,
 } from '@kimberlite/wire';
-import type { HostOptions } from '../host-options.ts';
-import type { ConnectionId } from '../ports.ts';
+import type { HostOptions } from '../context/host-options.ts';
+import type { ConnectionId } from '../context/ports.ts';
 import { AuditLog } from './audit-log.ts';
 import type { CallDenial } from './call-tokens.ts';
 import { notPublicMessage } from './visitors.ts';

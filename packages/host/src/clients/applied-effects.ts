@@ -1,6 +1,6 @@
 import type { ClientId } from '@kimberlite/base';
 import type { Messages, ServerMessage } from '@kimberlite/wire';
-import type { AppliedEffects, AppliedOp, ConnectionId } from '../ports.ts';
+import type { AppliedEffects, AppliedOp, ConnectionId } from '../context/ports.ts';
 
 export interface AppliedEffectsOptions {
   /** Extracts client messages from the effects, which only the state machine can interpret. */

@@ -1,5 +1,5 @@
 import { type Caller, callerFields } from '@kimberlite/base';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 // Per caller and second, so that one caller can neither flood the log nor hide another's entries.
 const denialsMax = 20;

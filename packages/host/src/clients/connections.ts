@@ -1,6 +1,6 @@
 import type { ClientId, RequestNumber, SessionNumber } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire';
-import type { ConnectionId } from '../ports.ts';
+import type { ConnectionId } from '../context/ports.ts';
 
 interface Connection {
   readonly id: ConnectionId;

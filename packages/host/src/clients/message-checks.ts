@@ -8,8 +8,8 @@ import {
   readQueryCall,
   type WatchRequest,
 } from '@kimberlite/wire';
-import type { HostOptions } from '../host-options.ts';
-import type { ConnectionId } from '../ports.ts';
+import type { HostOptions, SubjectLimits } from '../context/host-options.ts';
+import type { ConnectionId } from '../context/ports.ts';
 import type { AccessGuard } from './access-guard.ts';
 import { furtherQueries } from './batch-size.ts';
 import { type CallDenial, gatherVerdicts, type TokenCheck, type TokenVerdict } from './call-tokens.ts';
@@ -20,7 +20,6 @@ import {
   limitsOf,
   liveQueriesMessage,
   rateMessage,
-  type SubjectLimits,
   subjectLimitsDefault,
 } from './subject-limits.ts';
 import { admitsVisitorQuery, admitsVisitorRequest, crowdedMessage, visitorCallBytes } from './visitors.ts';

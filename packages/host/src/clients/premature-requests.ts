@@ -1,6 +1,6 @@
 import { offeredVersion, type Replica } from '@kimberlite/vsr';
-import type { HostOptions } from '../host-options.ts';
-import type { Logger } from '../ports.ts';
+import type { HostOptions } from '../context/host-options.ts';
+import type { Logger } from '../context/ports.ts';
 
 /**
  * How long a command waits for a new cluster's members to connect and upgrade. It is then rejected with an explanation.

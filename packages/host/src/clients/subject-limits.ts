@@ -1,22 +1,6 @@
-import type { Caller, Role } from '@kimberlite/base';
+import type { Caller } from '@kimberlite/base';
 import { subjectKey } from '@kimberlite/base/internal';
-
-/** What one subject of a tenant may do on a node, over all its connections. */
-export interface SubjectLimits {
-  /** Commands, queries, calls to functions and new watches. */
-  readonly callsPerSecond: number;
-  readonly liveQueries: number;
-  /** Tokens with another role, or without a subject, have no limits. */
-  readonly roles: readonly Role[];
-  /** @default visitorLimitsDefault */
-  readonly visitors?: VisitorLimits;
-}
-
-/** The same for the visitors of one address. */
-export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
-  /** Of all addresses together. */
-  readonly callsPerSecondTotal: number;
-}
+import type { SubjectLimits, VisitorLimits } from '../context/host-options.ts';
 
 /** An address has enough for an office of readers. All visitors together get the rate of one subject. */
 export const visitorLimitsDefault: VisitorLimits = {

@@ -8,7 +8,7 @@ import type {
   WatchRequest,
   Working,
 } from '@kimberlite/wire';
-import type { ConnectionId, Ports } from '../ports.ts';
+import type { ConnectionId, Ports } from '../context/ports.ts';
 import type { LivePorts } from '../live/live-member.ts';
 import { LiveSets } from '../live/live-sets.ts';
 import { ProgressReport } from '../watches/progress.ts';

@@ -1,6 +1,6 @@
 import type { TimeShares } from '@kimberlite/base';
 import type { ChangeReader, LiveCall, ServerMessage } from '@kimberlite/wire';
-import type { ConnectionId } from '../ports.ts';
+import type { ConnectionId } from '../context/ports.ts';
 import type { Watch } from '../watches/watch.ts';
 
 /** A live call in its set. Times are on the monotonic clock. */

@@ -2,7 +2,7 @@ import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable } from '@kimber
 import type { Account } from '@kimberlite/base/internal';
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
-import type { ConnectionId } from '../ports.ts';
+import type { ConnectionId } from '../context/ports.ts';
 import { LiveBases } from './live-bases.ts';
 import type { LiveMember, LivePorts } from './live-member.ts';
 import { LiveRound } from './live-round.ts';

@@ -1,7 +1,7 @@
 import { type Caller, callerKey } from '@kimberlite/base';
 import { Share, subjectKey } from '@kimberlite/base/internal';
 import type { LiveCall, RanHandler, WatchRequest } from '@kimberlite/wire';
-import type { ConnectionId } from '../ports.ts';
+import type { ConnectionId } from '../context/ports.ts';
 import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
 import { LiveQueue } from './live-queue.ts';
 import type { LiveRound } from './live-round.ts';

@@ -1,6 +1,6 @@
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
-import type { Clock, Heap } from '../ports.ts';
+import type { Clock, Heap } from '../context/ports.ts';
 import {
   isPaged,
   knowsBudget,

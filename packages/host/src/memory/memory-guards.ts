@@ -1,6 +1,6 @@
 import type { ClientRequest, Event, Refusal, Replica } from '@kimberlite/vsr';
 import type { HeapModel, StatusWarning } from '@kimberlite/wire';
-import type { Clock, Heap } from '../ports.ts';
+import type { Clock, Heap } from '../context/ports.ts';
 import { BulkPacer } from './bulk-pacer.ts';
 import { GrowthGuard } from './growth-guard.ts';
 import { HeapMeter } from './heap-meter.ts';

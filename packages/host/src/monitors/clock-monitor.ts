@@ -1,6 +1,6 @@
 import { type ClockProblem, clockProblem, clockStepUsMax, type Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 const page = 'docs/operations/clocks.md';
 /** A gap between the newest op and the clock at startup that is logged. A time zone mistake is at least this large. */

@@ -1,6 +1,6 @@
 import type { Log } from '@kimberlite/log';
 import type { Message } from '@kimberlite/vsr';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 /**
  * The pause between checks for free space doubles within these bounds. A check may cost as much as writing a log file.

@@ -1,6 +1,6 @@
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import { describeDivergence } from '@kimberlite/wire';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 /** Logs the start, progress and end of a quarantine. */
 export class DivergenceLog {

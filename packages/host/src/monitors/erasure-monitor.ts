@@ -1,6 +1,6 @@
 import type { Log } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 /** The pause between attempts doubles within these bounds. Most wait only for a write, a few for a repair. */
 const retryUsMin = 10_000;

@@ -1,7 +1,7 @@
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusWarning } from '@kimberlite/wire';
-import type { HostContext } from '../host-context.ts';
-import type { DiskStatus, HostPhase } from '../host-options.ts';
+import type { HostContext } from '../context/host-context.ts';
+import type { DiskStatus, HostPhase } from '../context/host-options.ts';
 import { MemoryGuards } from '../memory/memory-guards.ts';
 import { SpareSpace } from '../memory/spare-space.ts';
 import type { HostSegments } from '../segments/host-segments.ts';

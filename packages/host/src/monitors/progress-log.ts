@@ -1,6 +1,6 @@
 import { checkpointParts } from '@kimberlite/base';
 import { type Group, type Replica, replicaStatus } from '@kimberlite/vsr';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 /** The progress of loading a checkpoint: `done` of its `parts` are decoded. */
 export interface Loading {

@@ -10,7 +10,7 @@ import {
   type Vitals,
 } from '@kimberlite/vsr';
 import { lagOpsMax, type ReplicaHealth } from '@kimberlite/wire';
-import type { HostOptions } from '../host-options.ts';
+import type { HostOptions } from '../context/host-options.ts';
 import type { SpareSpace } from '../memory/spare-space.ts';
 import { toleratedLosses } from './tolerated-losses.ts';
 

@@ -1,6 +1,6 @@
 import { requestQueueMax, unreachable } from '@kimberlite/base';
 import type { ClientReply } from '@kimberlite/vsr';
-import type { Clock, ConnectionId, RequestKind } from '../ports.ts';
+import type { Clock, ConnectionId, RequestKind } from '../context/ports.ts';
 
 /** Unanswered requests of one kind that are timed per connection: as many as a primary queues for all clients. */
 export const timedRequestsMax = requestQueueMax;

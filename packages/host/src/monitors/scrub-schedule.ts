@@ -1,7 +1,8 @@
 import { type CheckpointRef, type Checksum, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
-import type { Found, ScrubPosition, ScrubStep } from '@kimberlite/log';
+import type { Found, ScrubStep } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
-import type { HostContext } from '../host-context.ts';
+import type { HostContext } from '../context/host-context.ts';
+import type { DamageStatus } from '../context/host-options.ts';
 
 /** The default time for one scrub, in seconds. Small directories finish sooner. */
 export const scrubSecondsDefault = 86_400;
@@ -28,20 +29,6 @@ const firstPauseMs = 10_000;
  */
 function unusedAbove<State>(replica: Replica<State> | undefined): number {
   return replica?.status === 'normal' && replica.durable.logView === replica.view ? replica.head : Infinity;
-}
-
-export interface DamageStatus {
-  /** Damaged items found since the process started, including while opening the log. */
-  readonly damageFound: number;
-  /** How many of those were repaired, from local redundancy or from peers. */
-  readonly damageRepaired: number;
-}
-
-/** Keeps the scrub's position across restarts. */
-export interface ScrubPositions {
-  readonly load: () => ScrubPosition | null;
-  /** Called after every step. It may delay or drop the write. */
-  readonly save: (position: ScrubPosition | null) => void;
 }
 
 /** Paces the background scrub, and counts the damage that it or any other reader finds, and the repairs. */

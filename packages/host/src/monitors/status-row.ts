@@ -1,7 +1,7 @@
 import { replicaId } from '@kimberlite/base';
 import { type Group, offeredVersion, type Replica, replicaStatus, reportsToSend } from '@kimberlite/vsr';
 import type { StatusRow } from '@kimberlite/wire';
-import type { DiskStatus, HostOptions } from '../host-options.ts';
+import type { DiskStatus, HostOptions } from '../context/host-options.ts';
 
 type Identity<S> = Pick<HostOptions<S>, 'cluster' | 'replica' | 'describe' | 'members' | 'codec'>;
 

@@ -1,6 +1,6 @@
 import type { Replica } from '@kimberlite/vsr';
 import type { StatusRow } from '@kimberlite/wire';
-import type { Ports } from '../ports.ts';
+import type { Ports } from '../context/ports.ts';
 
 const logIntervalUs = 10_000_000;
 

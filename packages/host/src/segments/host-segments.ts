@@ -1,8 +1,8 @@
 import { assert, type Checksum, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
 import type { SegmentReader } from '@kimberlite/log';
 import { type CacheStatus, holdState, type ReplicaSegments, type ReplicaState } from '@kimberlite/vsr';
-import type { HostOptions } from '../host-options.ts';
-import type { Ports } from '../ports.ts';
+import type { HostOptions } from '../context/host-options.ts';
+import type { Ports } from '../context/ports.ts';
 import { ReadAhead } from './read-ahead.ts';
 
 const cacheBytesDefault = 268_435_456;

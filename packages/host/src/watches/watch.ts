@@ -1,6 +1,6 @@
 import type { Checksum } from '@kimberlite/base';
 import type { ChangePlace, ChangeReader, ChangesGone, LiveCall } from '@kimberlite/wire';
-import type { ConnectionId } from '../ports.ts';
+import type { ConnectionId } from '../context/ports.ts';
 
 /** All that a replica keeps for a watcher. Unsent changes stay in the state, so a slow watcher costs no more memory. */
 export interface Watch<State> {

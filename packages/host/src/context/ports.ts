@@ -1,7 +1,7 @@
 import type { ReplicaId } from '@kimberlite/base';
 import type { Disk, LogMark } from '@kimberlite/log';
 import type { ClockReading, Effect, ReplicaMark, TimerName } from '@kimberlite/vsr';
-import type { ActionPort } from './actions/action-port.ts';
+import type { ActionPort } from './action-port.ts';
 
 /** Identifies a client connection. Ids are never reused. */
 export type ConnectionId = number;

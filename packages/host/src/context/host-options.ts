@@ -1,4 +1,5 @@
-import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kimberlite/base';
+import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result, Role } from '@kimberlite/base';
+import type { ScrubPosition } from '@kimberlite/log';
 import type { Effect, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
 import type {
   AccessPolicy,
@@ -10,9 +11,7 @@ import type {
   StatusRow,
   StatusWarning,
 } from '@kimberlite/wire';
-import type { SubjectLimits } from './clients/subject-limits.ts';
 import type { Ports } from './ports.ts';
-import type { DamageStatus, ScrubPositions } from './monitors/scrub-schedule.ts';
 
 /** Options for `Host`. */
 export interface HostOptions<State> {
@@ -116,3 +115,34 @@ export type Replaced = Extract<Effect, { readonly type: 'member-replaced' }>['re
 export type MembersChanged = Extract<Effect, { readonly type: 'members-changed' }>['result'];
 
 export type HostPhase = 'new' | 'opening' | 'running' | 'stopping' | 'stopped' | 'failed';
+
+/** What one subject of a tenant may do on a node, over all its connections. */
+export interface SubjectLimits {
+  /** Commands, queries, calls to functions and new watches. */
+  readonly callsPerSecond: number;
+  readonly liveQueries: number;
+  /** Tokens with another role, or without a subject, have no limits. */
+  readonly roles: readonly Role[];
+  /** @default visitorLimitsDefault */
+  readonly visitors?: VisitorLimits;
+}
+
+/** The same for the visitors of one address. */
+export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
+  /** Of all addresses together. */
+  readonly callsPerSecondTotal: number;
+}
+
+export interface DamageStatus {
+  /** Damaged items found since the process started, including while opening the log. */
+  readonly damageFound: number;
+  /** How many of those were repaired, from local redundancy or from peers. */
+  readonly damageRepaired: number;
+}
+
+/** Keeps the scrub's position across restarts. */
+export interface ScrubPositions {
+  readonly load: () => ScrubPosition | null;
+  /** Called after every step. It may delay or drop the write. */
+  readonly save: (position: ScrubPosition | null) => void;
+}
