@@ -20,26 +20,7 @@ export type { BigintDatabase, BigintTenant } from './api/bigint-client.ts';
 export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './calls/write-types.ts';
 export type { CallTiming, CancelResult, ScheduleResult, Timing } from './calls/timer-types.ts';
 export type * from './functions/function-types.ts';
-export type {
-  Aggregates,
-  ChangeFilter,
-  ColumnInput,
-  CommandInput,
-  Condition,
-  FieldError,
-  JsonValue,
-  MomentInput,
-  Nulls,
-  OrderBy,
-  Plan,
-  Precondition,
-  QueryInput,
-  Quotas,
-  Row,
-  TextSearch,
-  Value,
-  Where,
-} from '@kimberlite/language';
+export type { FieldError } from '@kimberlite/language';
 export { LiveCall, type LiveCallSnapshot } from './functions/live-call.ts';
 export { LiveQuery } from './live/live-query.ts';
 export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';
@@ -74,7 +55,6 @@ export {
 export type { ConnectionOptions } from './driver/open-driver.ts';
 export type { CallOptions } from './driver/call-options.ts';
 export {
-  type CallFailure,
   type CallOutcome,
   type ClientErrorCode,
   type ErrorCode,
@@ -82,23 +62,31 @@ export {
 } from './session/failure.ts';
 export { Lock, type LockOptions } from './api/lock.ts';
 export { type ClientTiming, defaultTiming } from './session/limits.ts';
-export type {
-  CallId,
-  CallResult,
-  ClientSession,
-  ConnectionNumber,
-  Level,
-  Notice,
-  SessionInput,
-  SessionOptions,
-  SessionOutput,
-  SessionView,
-} from './session/session-types.ts';
+export type { Notice } from './session/session-types.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { ReadingTable, ReadingTransaction } from './api/reading-transaction.ts';
 export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
 export type { Columns, ComputedInput, Found, RowInput, WhereInput, WithInput } from './calls/typed-rows.ts';
-/** Argument and result types, re-exported so that applications need not depend on the kernel. */
+/** Argument and result types, re-exported so that applications need not depend on another package. */
+export type {
+  Aggregates,
+  ChangeFilter,
+  ColumnInput,
+  CommandInput,
+  Condition,
+  JsonValue,
+  MomentInput,
+  Nulls,
+  OrderBy,
+  Plan,
+  Precondition,
+  QueryInput,
+  Quotas,
+  Row,
+  TextSearch,
+  Value,
+  Where,
+} from '@kimberlite/language';
 
 // For the CLI, the simulator and custom transports. They stay compatible, but the SDK reference leaves them out.
 
@@ -107,9 +95,21 @@ export { type Derived, isBuilding, untilBuilt } from './calls/await-build.ts';
 /** @internal */
 export type { Credential, Credentials } from './session/credentials.ts';
 /** @internal */
+export type { CallFailure } from './session/failure.ts';
 /** @internal */
 export { createClientSession } from './session/session.ts';
 /** @internal */
+export type {
+  CallId,
+  CallResult,
+  ClientSession,
+  ConnectionNumber,
+  Level,
+  SessionInput,
+  SessionOptions,
+  SessionOutput,
+  SessionView,
+} from './session/session-types.ts';
 /** @internal */
 export { WatchSession } from './session/watch-session.ts';
 /** @internal */

@@ -27,6 +27,7 @@ function withProject<T>(repository: string, use: (project: Project) => T): T {
     const paths = {
       '@kimberlite/wire/client': [join(repository, 'packages/wire/src/client/index.ts')],
       '@kimberlite/client/internal': [join(repository, 'packages/client/src/internal.ts')],
+      '@kimberlite/language/*': [join(repository, 'packages/language/src/*/index.ts')],
       '@kimberlite/*': [join(repository, 'packages/*/src/index.ts')],
     };
     const compilerOptions = { module: 'nodenext', lib: ['esnext', 'dom'], types: [], strict: true, paths };

@@ -1,4 +1,4 @@
-// `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
+// `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr or the kernel.
 export { answerDigest, withSqlNulls } from '@kimberlite/language/queries';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/language/validation';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
