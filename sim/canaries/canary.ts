@@ -53,6 +53,7 @@ const patchOf =
   (find: string, replace: string, inFileWith = ''): Patch => ({ directory, find, replace, inFileWith });
 
 export const base: ReturnType<typeof patchOf> = patchOf('packages/base');
+export const language: ReturnType<typeof patchOf> = patchOf('packages/language');
 export const kernel: ReturnType<typeof patchOf> = patchOf('packages/kernel');
 export const vsr: ReturnType<typeof patchOf> = patchOf('packages/vsr');
 export const log: ReturnType<typeof patchOf> = patchOf('packages/log');

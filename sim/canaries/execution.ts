@@ -5,6 +5,7 @@ import {
   faults,
   importing,
   kernel,
+  language,
   plain,
   rareSeedsMax,
   scenario,
@@ -51,10 +52,10 @@ const fewSessions: readonly Patch[] = [base('sessionsMax = 1024', 'sessionsMax =
  * Shrinks the change log, so that runs overflow it. A watch that gets Resync has ended correctly and is not awaited.
  */
 const shortHistory: readonly Patch[] = [
-  kernel('changeChunkBytes = 65_536', 'changeChunkBytes = 1_024'),
-  kernel('changeBytesPerTenantDefault = 16_777_216', 'changeBytesPerTenantDefault = 4_096'),
-  kernel('recentUs: 10_000_000', 'recentUs: 0'),
-  kernel('bytesPerDataByte: 4', 'bytesPerDataByte: 0'),
+  language('changeChunkBytes = 65_536', 'changeChunkBytes = 1_024'),
+  language('changeBytesPerTenantDefault = 16_777_216', 'changeBytesPerTenantDefault = 4_096'),
+  language('recentUs: 10_000_000', 'recentUs: 0'),
+  language('bytesPerDataByte: 4', 'bytesPerDataByte: 0'),
   sim(
     'failed(result.failure.message);',
     "result.failure.code === 'Resync' ? (this.through = Number.POSITIVE_INFINITY) : failed(result.failure.message);",
