@@ -76,15 +76,14 @@ test.each([1, 3])(
   },
 );
 
-test('the primary warns its peers when it measures a bulk write, but not a small one', () => {
-  const { hosts, exec } = filled();
-  const noticesOf = (command) => {
-    hosts.flushed.length = 0;
-    expect(exec({ ...table, ...command })).toMatchObject({ ok: true });
-    return hosts.flushed.join();
-  };
-  expect(noticesOf({ type: 'Delete', key: { id: 1 } })).not.toContain('pause');
-  expect(noticesOf({ type: 'DeleteWhere', where: { kind: 0 } })).toMatch(/(\d) pause,\1 heartbeat/);
+test.each([
+  ['warns its peers of pauses on full disks', {}, true],
+  ['gives no such warning with enough space', { diskBytes: 200 * MiB, rowsMax: 100 }, false],
+])('the primary %s', (_, options, warns) => {
+  const { hosts, exec } = filled(options);
+  hosts.flushed.length = 0;
+  expect(exec({ type: 'DeleteWhere', ...table, where: { kind: 0 } })).toMatchObject({ ok: true });
+  expect(hosts.flushed.some((each) => each.endsWith('pause'))).toBe(warns);
 });
 
 test('a transaction that the disks cannot store is refused without effect, and smaller ones continue', () => {

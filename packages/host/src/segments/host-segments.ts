@@ -38,7 +38,7 @@ export class HostSegments<State> implements SegmentSource {
   private cacheBytes: number;
   private readBytes = 0;
   private counted = { readUs: 0, reads: 0, readBytes: 0 };
-  /** The start of the first read in this iteration of the event loop, or the last sign of life since. */
+  /** The start of the first read or dry run in this iteration of the event loop, or the last sign of life since. */
   private silentSinceUs: number | null = null;
   private awaitsIterationEnd = false;
   private slowLead = 0;
@@ -68,8 +68,9 @@ export class HostSegments<State> implements SegmentSource {
       readUs: () => this.readUs,
       isSlow: () => (this.options.replica()?.now ?? 0) < this.slowUntilUs,
       expectPause: () => {
-        this.options.host.ports.network.expectPause?.();
-        this.options.keepAlive();
+        const { network, clock } = this.options.host.ports;
+        network.expectPause?.();
+        this.keepAliveIfDue((this.silentSinceUs ??= clock.read().monotonicUs));
       },
     };
   }

@@ -45,11 +45,11 @@ export interface Fitted {
 }
 
 /**
- * A measured bulk write is executed, undone and executed again, which the limits of work do not allow for. Without notice, the
- * backups would replace each primary that tries it.
+ * A measured write is executed, undone and executed again, which the limits of work do not allow for. Without notice, the
+ * backups would replace each primary that tries a large one. Any write may be large, because one delete can cascade.
  */
 function dryRun<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[], rowsMax?: number): Fitted {
-  const port = r.intake.queue.some(({ load }) => load?.isBulk) ? r.segments.port : null;
+  const { port } = r.segments;
   port?.expectPause?.();
   const fitted = measure(r, timestamp, requests, rowsMax);
   port?.expectPause?.();
