@@ -41,6 +41,6 @@ test('state sync fills a fast link with long round trips', () => {
 
 test('state sync builds no long queue on a slow link, and fetches nothing twice', () => {
   const { delayMsMax, repeated } = sync({ roundTripMs: 2, msPerAnswer: 40 });
-  expect(delayMsMax).toBeLessThan(450);
+  expect(delayMsMax).toBeLessThan(250);
   expect(repeated).toBe(0);
 });

@@ -17,6 +17,8 @@ const requestsUsual = 4;
 const extraRequestsMax = 28;
 /** What a prompt answer adds. The window then grows by a quarter per round trip, too slowly to overshoot into timeouts. */
 const extraPerAnswer = 1 / 4;
+/** The delay that the extra requests may add to a link: half of the shortest failure timeout. */
+const queuedUsMax = 100_000;
 /** The most answers that wait for the disk. They share its syncs. */
 const storingMax = 32;
 /** Names that a walk lists at once: enough to keep the requests and the disk busy. */
@@ -76,6 +78,8 @@ export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading:
   if (f.walk !== null) abandonWalk(r);
   const isOfBase = !isForLoading && root === r.segments.base?.root;
   f.walk = { ref, root, id: ++f.walks, isForLoading, isOfBase, phase: 'due', unobtainable: new Set() };
+  f.extraRequests = 0;
+  f.fastestUs = null;
   updateHeld(r);
 }
 
@@ -144,10 +148,12 @@ export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Want
   }
 }
 
-/** An answer that took over half of its timeout shows that requests queue, so more of them would only add delay. */
+/** An answer that is much slower than the fastest shows that requests queue, so more of them would only add delay. */
 export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const f = r.segments.fetch;
-  const isPrompt = r.now - request.sentUs <= timeoutsUs(r, requestTimeouts / 2);
+  const tookUs = r.now - request.sentUs;
+  f.fastestUs = Math.min(f.fastestUs ?? tookUs, tookUs);
+  const isPrompt = tookUs <= f.fastestUs + queuedUsMax;
   // Answers to a window that is not full say nothing about a larger one.
   const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
   if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);

@@ -64,8 +64,10 @@ export interface SegmentFetch {
   readonly needs: Map<Checksum, Need>;
   readonly wanted: Map<Checksum, Wanted>;
   requests: readonly SegmentRequest[];
-  /** How many more than usual may be in flight. It changes by fractions, and is 0 outside state sync. */
+  /** How many more than usual may be in flight during state sync. It changes by fractions. */
   extraRequests: number;
+  /** The shortest time from a request to its answer in this walk. */
+  fastestUs: number | null;
   /** The send time of each peer's latest request that timed out. */
   unanswered: TimesUs;
   /** When each peer last answered a request. */
@@ -154,6 +156,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     wanted: new Map(),
     requests: [],
     extraRequests: 0,
+    fastestUs: null,
     unanswered: [],
     answered: [],
     turn: 0,
