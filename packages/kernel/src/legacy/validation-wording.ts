@@ -1,7 +1,7 @@
 import { clip, type ProblemTexts } from '@kimberlite/language/rejections';
 import { kindOf } from '@kimberlite/language/values';
 
-// Frozen: protocol version 1 hashes these texts when an invalid command reaches the log. See wording.ts.
+// Frozen: protocol version 1 hashes these texts when an invalid command reaches the log. See version-1-wording.ts.
 
 /** Version 1 has no other column types. */
 export const typeTakes: Readonly<Record<string, string>> = {
