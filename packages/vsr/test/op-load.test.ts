@@ -116,7 +116,7 @@ test('a group cannot fill the queue by opening sessions', () => {
   const { node, send, commit } = primary({ ...loads, a: ordinary(2, 0.001) });
   send(clients.map((client) => client.repeat(500)).join('') + 'a'.repeat(requestQueueMax / 16));
   expect(commit().join('').replaceAll(/[^a]/g, '')).toHaveLength(requestQueueMax / 16);
-  expect(node.replica.intake.queuedByTenant.size).toBe(0);
+  expect(node.replica.intake.queuedByGroup.size).toBe(0);
 });
 
 test('the next bulk op waits for a system command that follows the gap, but not for a second one', () => {

@@ -162,9 +162,9 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'intake.queue': state,
   'intake.queuedCount': state,
   'intake.queuedBytes': state,
-  'intake.queuedByTenant': same('no world weighs requests'),
+  'intake.queuedByGroup': same('no world weighs requests'),
   'intake.prepared': same('no world weighs requests'),
-  'intake.lastTenant': same('no world weighs requests'),
+  'intake.lastGroup': same('no world weighs requests'),
   'intake.sharedUntilUs': same('no world weighs requests'),
   'intake.admissions': {
     kind: 'mutable',

@@ -105,7 +105,7 @@ export class HostSegments<State> implements SegmentSource {
   /** Whether this primary has prepared an op after `head` that may have thousands of misses. */
   expectsLongOp({ now, intake }: ReplicaState<State>, head: number): boolean {
     return (
-      now < this.coldUntilUs && intake.prepared.some(({ op, bulkTenants }) => op > head && bulkTenants !== undefined)
+      now < this.coldUntilUs && intake.prepared.some(({ op, bulkGroups }) => op > head && bulkGroups !== undefined)
     );
   }
 

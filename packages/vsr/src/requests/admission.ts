@@ -34,7 +34,7 @@ export function isQueueFull(total: IntakeState, request: WeighedRequest, session
   const exceeds = ({ queuedCount, queuedBytes }: Queued, multiple: number): boolean =>
     !fitsShare(queuedCount + 1, requestQueueMax - total.queuedCount, multiple) ||
     !fitsShare(queuedBytes + requestBytes(request), requestQueueBytesMax - total.queuedBytes, multiple);
-  const tenant = request.load && total.queuedByTenant.get(request.load.group);
+  const tenant = request.load && total.queuedByGroup.get(request.load.group);
   return exceeds(session, 1) || (tenant !== undefined && exceeds(tenant, tenantMultiple));
 }
 
@@ -70,15 +70,15 @@ function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedReq
 const sharedForUs = 2_000_000;
 
 function noteTenant<S>({ intake, now }: Replica<S>, tenant: number): void {
-  if (tenant === 0 || tenant === intake.lastTenant) return;
-  if (intake.lastTenant !== 0) intake.sharedUntilUs = now + sharedForUs;
-  intake.lastTenant = tenant;
+  if (tenant === 0 || tenant === intake.lastGroup) return;
+  if (intake.lastGroup !== 0) intake.sharedUntilUs = now + sharedForUs;
+  intake.lastGroup = tenant;
 }
 
-function countInTenant({ queuedByTenant }: IntakeState, tenant: number, count: number, bytes: number): void {
-  const { queuedCount, queuedBytes } = queuedByTenant.get(tenant) ?? nothingQueued;
-  if (queuedCount + count === 0) queuedByTenant.delete(tenant);
-  else queuedByTenant.set(tenant, { queuedCount: queuedCount + count, queuedBytes: queuedBytes + bytes });
+function countInTenant({ queuedByGroup }: IntakeState, tenant: number, count: number, bytes: number): void {
+  const { queuedCount, queuedBytes } = queuedByGroup.get(tenant) ?? nothingQueued;
+  if (queuedCount + count === 0) queuedByGroup.delete(tenant);
+  else queuedByGroup.set(tenant, { queuedCount: queuedCount + count, queuedBytes: queuedBytes + bytes });
 }
 
 function admissionOf<S>(r: Replica<S>, request: ClientRequest): Admission {

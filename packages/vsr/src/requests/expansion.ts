@@ -33,7 +33,7 @@ export const mayOverlap = <S>(r: Replica<S>): boolean =>
   isInForce('logged-runs', r.versions.inForce) &&
   !r.armed.has('go-on') &&
   !r.shares.hasSlowCallers &&
-  r.intake.queuedByTenant.size === 1;
+  r.intake.queuedByGroup.size === 1;
 
 /** Scheduled commands can be of any tenant, so together they count as one caller. */
 const scheduler: Sent = { client: systemClient };

@@ -45,7 +45,7 @@ function weighIfReadable<S>(r: Replica<S>, request: ClientRequest): WeighedReque
 
 /** Held requests do not drain, so their tenant gets only a session's share. The rest of the queue must admit the end of the fence. */
 function exceedsHeldShare<S>(r: Replica<S>, request: WeighedRequest): boolean {
-  const queued = request.load && r.intake.queuedByTenant.get(request.load.group);
+  const queued = request.load && r.intake.queuedByGroup.get(request.load.group);
   return queued !== undefined && isQueueFull(r.intake, request, queued) && isHeld(r, request, r.clock.timestamp);
 }
 

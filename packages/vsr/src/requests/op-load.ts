@@ -58,8 +58,8 @@ export class OpLoad {
     for (const { load } of queue) {
       if (load?.needsExpansion !== true) continue;
       const tenant = load.group;
-      const blocks = ({ isExpanded, ordinary, bulkTenants }: PreparedLoad): boolean =>
-        isExpanded === true || ordinary.has(tenant) || bulkTenants?.includes(tenant) === true;
+      const blocks = ({ isExpanded, ordinary, bulkGroups }: PreparedLoad): boolean =>
+        isExpanded === true || ordinary.has(tenant) || bulkGroups?.includes(tenant) === true;
       const isOwn = ({ isExpanded, ordinary, bulk }: PreparedLoad): boolean =>
         isExpanded === true && bulk === 'none' && ordinary.size === 1 && ordinary.has(tenant);
       if (this.pipeline.some(blocks) && !(mayOverlap && this.pipeline.every(isOwn))) this.held.add(tenant);
@@ -123,8 +123,8 @@ export class OpLoad {
           ? 'some'
           : 'none';
     if (bulk === 'none' && ordinary.size === 0 && !isExpanded) return pipeline;
-    const bulkTenants = this.bulk.size > 0 && { bulkTenants: [...this.bulk.keys()] };
-    return [...pipeline, { op, bulk, ordinary, ...bulkTenants, ...(isExpanded && { isExpanded }) }];
+    const bulkGroups = this.bulk.size > 0 && { bulkGroups: [...this.bulk.keys()] };
+    return [...pipeline, { op, bulk, ordinary, ...bulkGroups, ...(isExpanded && { isExpanded }) }];
   }
 
   private hasRoomFor(bulkWork: number): boolean {

@@ -14,7 +14,7 @@ export interface PreparedLoad {
   /** The work of the other requests, by tenant. */
   readonly ordinary: ReadonlyMap<number, number>;
   /** The tenants of its bulk requests. */
-  readonly bulkTenants?: readonly number[];
+  readonly bulkGroups?: readonly number[];
   /** Whether it has expanded requests. */
   readonly isExpanded?: true;
 }
@@ -54,9 +54,9 @@ export interface IntakeState {
   queuedCount: number;
   queuedBytes: number;
   /** The same for each tenant that has any. */
-  queuedByTenant: Map<number, Readonly<Queued>>;
+  queuedByGroup: Map<number, Readonly<Queued>>;
   /** The tenant of the latest request, and until when the cluster counts as shared because that tenant has changed. */
-  lastTenant: number;
+  lastGroup: number;
   sharedUntilUs: number;
   /** The ops with weighed requests. Those that have been applied are dropped with the next batch. */
   prepared: readonly PreparedLoad[];
@@ -75,8 +75,8 @@ export const createIntakeState = (): IntakeState => ({
   queue: [],
   queuedCount: 0,
   queuedBytes: 0,
-  queuedByTenant: new Map(),
-  lastTenant: 0,
+  queuedByGroup: new Map(),
+  lastGroup: 0,
   sharedUntilUs: 0,
   prepared: [],
   admissions: new Map(),
@@ -87,7 +87,7 @@ export const createIntakeState = (): IntakeState => ({
 export const cloneIntakeState = (intake: IntakeState): IntakeState => ({
   ...intake,
   queue: [...intake.queue],
-  queuedByTenant: new Map(intake.queuedByTenant),
+  queuedByGroup: new Map(intake.queuedByGroup),
   admissions: new Map(
     [...intake.admissions].map(([key, a]) => [
       key,

@@ -27,7 +27,7 @@ export function mayDefer<S>(r: Replica<S>, timestamp: number): boolean {
 
 const isInFlight = <S>(r: Replica<S>, group: number): boolean =>
   r.intake.prepared.some(
-    ({ op, ordinary, bulkTenants }) => op > r.applied && (ordinary.has(group) || bulkTenants?.includes(group) === true),
+    ({ op, ordinary, bulkGroups }) => op > r.applied && (ordinary.has(group) || bulkGroups?.includes(group) === true),
   );
 
 function forgetUnqueued<S>({ segments, intake }: Replica<S>): void {
