@@ -15,7 +15,7 @@ function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, before = [], ...opti
   const hosts = new Hosts(hostOptions);
   const exec = (...commands) => {
     hosts.send(commands);
-    for (let ms = 0; ms < 30_000; ms += 20) {
+    for (let ms = 0; ms < 120_000; ms += 20) {
       const [reply] = hosts.replies(20);
       if (reply?.type === 'refused') return reply.refusal;
       if (reply !== undefined) return decodeOutcomes(reply.body).value.at(-1);
@@ -84,6 +84,12 @@ test.each([
   hosts.flushed.length = 0;
   expect(exec({ type: 'DeleteWhere', ...table, where: { kind: 0 } })).toMatchObject({ ok: true });
   expect(hosts.flushed.some((each) => each.endsWith('pause'))).toBe(warns);
+});
+
+test('deletes wait for a slow disk that keeps freeing space, however long the cleanup takes', () => {
+  const { hosts, exec, rows } = filled({ count: 1, diskBytes: 40 * MiB });
+  hosts.msPerDiskCall = 150;
+  expect(sum(repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 1 } }))).toBe(rows / 4);
 });
 
 test('a transaction that the disks cannot store is refused without effect, and smaller ones continue', () => {

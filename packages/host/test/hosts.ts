@@ -48,6 +48,7 @@ export class Hosts {
   readonly flushed: string[] = [];
   /** How far a blocking read advances its host's monotonic clock. */
   usPerRead = 0;
+  msPerDiskCall = 0;
   readonly logged: string[] = [];
   drops: (from: number, to: number, type: MessageType) => boolean = () => false;
   delayMs: (type: MessageType) => number = () => 1;
@@ -197,7 +198,7 @@ export class Hosts {
     let lastSent = '';
     const timers = new Map<string, () => void>();
     const diskWork = (work: () => void): void =>
-      this.after(0, () =>
+      this.after(this.msPerDiskCall, () =>
         this.hungDisk === replica ? this.after(100, () => diskWork(work)) : this.diskCallsLeft-- > 0 && work(),
       );
     return {

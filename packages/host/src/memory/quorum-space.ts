@@ -9,7 +9,7 @@ const samplesMax = 256;
  * tolerates like any other failure.
  */
 const lackingUsMax = { idle: 3_000_000, freeing: 20_000_000 } as const;
-/** A voter that has been freeing space or lagging for this long may be stuck, so only a rise of its space counts as progress. */
+/** A voter that has been freeing space or lagging for this long without a change of its space may be stuck. */
 const busyUsMax = 20_000_000;
 
 /** The latest vitals of each other voter that is reachable. */
@@ -28,7 +28,8 @@ export class QuorumSpace<State> {
   private readonly peers: VoterVitals<State>;
   /** A report says what was left at some op. These tell how much has been changed since. */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
-  private readonly busySinceUs = new Map<number, number>();
+  /** Each busy voter's limit, and since when it has had that. Freeing lowers it first, so any change is progress. */
+  private readonly busy = new Map<number, { readonly limitBytes: number; readonly sinceUs: number }>();
   private readonly lackingSinceUs = new Map<number, number>();
 
   constructor(own: SpareSpace, peers: VoterVitals<State>) {
@@ -61,11 +62,13 @@ export class QuorumSpace<State> {
     const isBusy = (voter: VoterSpace): boolean =>
       voter.isFreeing || (voter === least && voter.op < replica.checkpoint);
     for (const voter of voters) {
-      if (!isBusy(voter)) this.busySinceUs.delete(voter.replica);
-      else if (!this.busySinceUs.has(voter.replica)) this.busySinceUs.set(voter.replica, replica.now);
+      const [known, limitBytes] = [this.busy.get(voter.replica), nowBytes + voter.bytes];
+      if (!isBusy(voter)) this.busy.delete(voter.replica);
+      else if (known === undefined || Math.abs(limitBytes - known.limitBytes) > mebibyte)
+        this.busy.set(voter.replica, { limitBytes, sinceUs: replica.now });
     }
     this.isFreeing = awaited.some(
-      (voter) => replica.now - (this.busySinceUs.get(voter.replica) ?? Number.NEGATIVE_INFINITY) < busyUsMax,
+      (voter) => replica.now - (this.busy.get(voter.replica)?.sinceUs ?? Number.NEGATIVE_INFINITY) < busyUsMax,
     );
   }
 
