@@ -1,6 +1,6 @@
 // An empty node joins a cluster that takes random updates: the number of state syncs, and their rate beside a plain copy of the packs.
 //
-//   node test/bench/join.mjs [--mib 2048] [--row-bytes 4000] [--cache-mib 64] [--updates 500] [--checkout DIR] [--directory DIR]
+//   npm run bench -- join [--mib 2048] [--row-bytes 4000] [--cache-mib 64] [--updates 500] [--checkout DIR] [--directory DIR]
 //
 // `--updates` is the offered rate per second. A backup's directory is deleted and recovered. The copy writes and syncs a peer's packs
 // on the same disk before the updates begin, with the system's cache of files as it is. The exit code is 1 unless one sync sufficed.
