@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
 import { connectMachine } from '@kimberlite/client/machine';
@@ -107,14 +107,22 @@ const warningsOf = async (of: TestCluster): Promise<unknown> => (await of.status
 /** Makes a call in which the node dies, and starts the node again. */
 async function crash(of: TestCluster, flag: string, call: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
   writeFileSync(pathOf(flag), '');
-  const abort = new AbortController();
-  const calling = call(abort.signal).catch(() => {});
-  await until('the watchdog names the function', () => existsSync(join(of.directory, 'node-0', 'crashed-functions')));
-  abort.abort();
-  await calling;
-  await of.signal(0, 'SIGKILL');
-  of.start(0);
-  await of.converged();
+  const marker = join(of.directory, 'node-0', 'crashed-functions');
+  const isMarked = () => statSync(marker, { throwIfNoEntry: false })?.size > 0;
+  // V8 may yet terminate the function before the kill, and the watchdog then rightly removes its name.
+  await until('the node has died in the function', async () => {
+    const abort = new AbortController();
+    let hasEnded = false;
+    const calling = Promise.allSettled([call(abort.signal)]).then(() => (hasEnded = true));
+    await until('the watchdog names the function', () => hasEnded || isMarked());
+    abort.abort();
+    await of.signal(0, 'SIGKILL');
+    await calling;
+    const hasDiedInIt = isMarked();
+    of.start(0);
+    await of.converged();
+    return hasDiedInIt;
+  });
 }
 
 test('faults of handlers, schemas and packages are logged, and the node serves on', async () => {
