@@ -11,17 +11,19 @@ function apply(state, request) {
 }
 
 /** Syncs a backup over a link that carries one answer at a time. */
-function sync({ roundTripMs, msPerAnswer }) {
+function sync({ roundTripMs, msPerAnswer, nearRoundTripMs = roundTripMs }) {
   const cluster = new PagedCluster({ interval: 8, machine: () => ({ apply }) });
   const { backup } = cluster;
   cluster.isolate(backup);
   for (let op = 0; op < 99; op++) cluster.send(`a=${op}`);
   const seen = { answers: 0, segments: 0, delayMsMax: 0 };
   let freeAtMs = 0;
+  let near;
   cluster.drops = (message) => {
     if (message.type !== 'segments') return false;
     freeAtMs = Math.max(freeAtMs, cluster.nowMs) + msPerAnswer;
-    const delayMs = freeAtMs - cluster.nowMs + roundTripMs;
+    near ??= message.from;
+    const delayMs = freeAtMs - cluster.nowMs + (message.from === near ? nearRoundTripMs : roundTripMs);
     seen.answers += 1;
     seen.segments += message.segments.length;
     seen.delayMsMax = Math.max(seen.delayMsMax, delayMs);
@@ -34,9 +36,11 @@ function sync({ roundTripMs, msPerAnswer }) {
   return { tookMs: cluster.nowMs - beganMs, repeated: seen.segments - backup.fetched.length, ...seen };
 }
 
-test('state sync fills a fast link with long round trips', () => {
-  const { answers, tookMs } = sync({ roundTripMs: 150, msPerAnswer: 1 });
+test('state sync fills a fast link with long round trips, and a nearer peer only helps', () => {
+  const far = { roundTripMs: 150, msPerAnswer: 1 };
+  const { answers, tookMs } = sync(far);
   expect(answers / (tookMs / 150)).toBeGreaterThan(8);
+  expect(sync({ ...far, nearRoundTripMs: 30 }).tookMs).toBeLessThan(tookMs);
 });
 
 test('state sync builds no long queue on a slow link, and fetches nothing twice', () => {

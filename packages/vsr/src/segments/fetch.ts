@@ -79,7 +79,7 @@ export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading:
   const isOfBase = !isForLoading && root === r.segments.base?.root;
   f.walk = { ref, root, id: ++f.walks, isForLoading, isOfBase, phase: 'due', unobtainable: new Set() };
   f.extraRequests = 0;
-  f.fastestUs = null;
+  f.fastestUs.clear();
   updateHeld(r);
 }
 
@@ -148,12 +148,13 @@ export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Want
   }
 }
 
-/** An answer that is much slower than the fastest shows that requests queue, so more of them would only add delay. */
+/** An answer that is much slower than its peer's fastest shows that requests queue, so more of them would only add delay. */
 export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const f = r.segments.fetch;
   const tookUs = r.now - request.sentUs;
-  f.fastestUs = Math.min(f.fastestUs ?? tookUs, tookUs);
-  const isPrompt = tookUs <= f.fastestUs + queuedUsMax;
+  const fastestUs = Math.min(f.fastestUs.get(request.peer) ?? tookUs, tookUs);
+  f.fastestUs.set(request.peer, fastestUs);
+  const isPrompt = tookUs <= fastestUs + queuedUsMax;
   // Answers to a window that is not full say nothing about a larger one.
   const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
   if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);

@@ -66,8 +66,8 @@ export interface SegmentFetch {
   requests: readonly SegmentRequest[];
   /** How many more than usual may be in flight during state sync. It changes by fractions. */
   extraRequests: number;
-  /** The shortest time from a request to its answer in this walk. */
-  fastestUs: number | null;
+  /** Each peer's shortest time from a request to its answer in this walk. */
+  readonly fastestUs: Map<number, number>;
   /** The send time of each peer's latest request that timed out. */
   unanswered: TimesUs;
   /** When each peer last answered a request. */
@@ -156,7 +156,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     wanted: new Map(),
     requests: [],
     extraRequests: 0,
-    fastestUs: null,
+    fastestUs: new Map(),
     unanswered: [],
     answered: [],
     turn: 0,
