@@ -4,6 +4,9 @@ import { entryPoints, writeEntryPoint } from './entry-points.ts';
 import { readManifest, writeManifest } from './manifest.ts';
 import { vendor } from './vendor.ts';
 
+/** The SDK runs no code of these packages, but its declarations refer to theirs. */
+const typesOnly = /^@kimberlite\/(kernel|machine|vsr)$/;
+
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
@@ -12,7 +15,7 @@ export function writeClientPackage(repository: string, destination: string): voi
     writeEntryPoint(dist, entry, entryPoints[entry]);
   // Without a manifest here, an import would resolve to the enclosing package of the same name.
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');
-  vendor([source], dist);
+  vendor([source], dist, ({ name, path }) => !typesOnly.test(name) || path.endsWith('.d.ts'));
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
   const readme = readFileSync(join(source, 'README.md'), 'utf8');
