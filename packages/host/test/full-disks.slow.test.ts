@@ -86,7 +86,7 @@ test.each([
   expect(hosts.flushed.some((each) => each.endsWith('pause'))).toBe(warns);
 });
 
-test('deletes wait for a slow disk that keeps freeing space, however long the cleanup takes', () => {
+test('deletes wait for a slow disk that keeps freeing space', () => {
   const { hosts, exec, rows } = filled({ count: 1, diskBytes: 40 * MiB });
   hosts.msPerDiskCall = 150;
   expect(sum(repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 1 } }))).toBe(rows / 4);

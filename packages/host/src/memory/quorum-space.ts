@@ -9,8 +9,8 @@ const samplesMax = 256;
  * tolerates like any other failure.
  */
 const lackingUsMax = { idle: 3_000_000, freeing: 20_000_000 } as const;
-/** A voter that has been freeing space or lagging for this long without a change of its space may be stuck. */
-const busyUsMax = 20_000_000;
+/** A voter that frees space or lags may be stuck after this long: without a change of its space, and in all. */
+const busyUsMax = { unchanged: 20_000_000, all: 300_000_000 } as const;
 
 /** The latest vitals of each other voter that is reachable. */
 export type VoterVitals<State> = (replica: Replica<State>) => readonly (readonly [number, Vitals | undefined])[];
@@ -28,8 +28,8 @@ export class QuorumSpace<State> {
   private readonly peers: VoterVitals<State>;
   /** A report says what was left at some op. These tell how much has been changed since. */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
-  /** Each busy voter's limit, and since when it has had that. Freeing lowers it first, so any change is progress. */
-  private readonly busy = new Map<number, { readonly limitBytes: number; readonly sinceUs: number }>();
+  /** Each busy voter's limit, and when it counts as stuck. Freeing lowers it first, so any change is progress. */
+  private readonly busy = new Map<number, Readonly<Record<'limitBytes' | 'firstUs' | 'stuckUs', number>>>();
   private readonly lackingSinceUs = new Map<number, number>();
 
   constructor(own: SpareSpace, peers: VoterVitals<State>) {
@@ -64,12 +64,13 @@ export class QuorumSpace<State> {
     for (const voter of voters) {
       const [known, limitBytes] = [this.busy.get(voter.replica), nowBytes + voter.bytes];
       if (!isBusy(voter)) this.busy.delete(voter.replica);
-      else if (known === undefined || Math.abs(limitBytes - known.limitBytes) > mebibyte)
-        this.busy.set(voter.replica, { limitBytes, sinceUs: replica.now });
+      else if (known === undefined || Math.abs(limitBytes - known.limitBytes) > mebibyte) {
+        const firstUs = known?.firstUs ?? replica.now;
+        const stuckUs = Math.min(replica.now + busyUsMax.unchanged, firstUs + busyUsMax.all);
+        this.busy.set(voter.replica, { limitBytes, firstUs, stuckUs });
+      }
     }
-    this.isFreeing = awaited.some(
-      (voter) => replica.now - (this.busy.get(voter.replica)?.sinceUs ?? Number.NEGATIVE_INFINITY) < busyUsMax,
-    );
+    this.isFreeing = awaited.some((voter) => replica.now < (this.busy.get(voter.replica)?.stuckUs ?? 0));
   }
 
   /** Equal disks fill together, but do not free their space at the same moment. */
