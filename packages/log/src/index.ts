@@ -32,7 +32,7 @@ export {
   inspectCheckpoints,
 } from './integrity/verify-checkpoints.ts';
 export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';
-export type { OpInView } from './write/segment-ages.ts';
+export type { OpInView } from './write/log-file-ages.ts';
 export { packFile, parseFileName } from './format/layout.ts';
 export { listPack, type PackedSegment } from './format/pack-file.ts';
 export type { PackOptions } from './packs/load-pack.ts';

@@ -30,7 +30,7 @@ import type { Found, ScrubStep } from './integrity/scrub-step.ts';
 import { Scrubber } from './integrity/scrubber.ts';
 import { SuperblockWrites } from './write/superblock-writes.ts';
 import { Erasure } from './write/erasure.ts';
-import type { OpInView, SegmentAges } from './write/segment-ages.ts';
+import type { OpInView, SegmentAges } from './write/log-file-ages.ts';
 import { Trimming } from './write/trimming.ts';
 
 /** What a host needs to keep checkpoints within the free space. */

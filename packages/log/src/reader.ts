@@ -19,7 +19,7 @@ import { diskFailure, type LogError } from './log-error.ts';
 import { openPackReader } from './packs/open-packs.ts';
 import type { SegmentReader } from './packs/segment-store.ts';
 import { decodeRecord } from './format/record.ts';
-import { scanSegment, type ScanVisitor } from './recovery/segment-scan.ts';
+import { scanSegment, type ScanVisitor } from './recovery/log-file-scan.ts';
 import type { Superblock } from './format/superblock.ts';
 import { type FoundPrepare, inspectTail, type Tail } from './integrity/torn-tail.ts';
 

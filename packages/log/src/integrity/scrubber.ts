@@ -5,7 +5,7 @@ import { createNumberedFile } from '../write/preallocation.ts';
 import { scrubCheckpoint } from './scrub-checkpoint.ts';
 import { scrubHeaders } from './scrub-headers.ts';
 import type { ScrubPosition } from './scrub-position.ts';
-import { scrubFreeSpace, scrubRecords, windowBytes } from './scrub-segment.ts';
+import { scrubFreeSpace, scrubRecords, windowBytes } from './scrub-log-file.ts';
 import {
   type Found,
   overwrite,

@@ -14,7 +14,7 @@ import {
 } from '../format/layout.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
 import { decodeFrame, decodeRecordBody } from '../format/record.ts';
-import type { Damage } from '../recovery/segment-scan.ts';
+import type { Damage } from '../recovery/log-file-scan.ts';
 import { readTolerant } from '../tolerant-read.ts';
 
 export interface StrayProblem {

@@ -19,7 +19,7 @@ import {
 } from '../format/layout.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
 import { runJob } from '../packs/jobs.ts';
-import { type Damage, scanSegment } from '../recovery/segment-scan.ts';
+import { type Damage, scanSegment } from '../recovery/log-file-scan.ts';
 import {
   decodeSuperblockCopy,
   isCutOff,
@@ -28,7 +28,7 @@ import {
   superblockCopyBytes,
 } from '../format/superblock.ts';
 import { readTolerant } from '../tolerant-read.ts';
-import type { OpInView } from '../write/segment-ages.ts';
+import type { OpInView } from '../write/log-file-ages.ts';
 import { type CheckpointInspection, type CheckpointProblem, inspectCheckpoint } from './verify-checkpoints.ts';
 import { type PackProblem, verifyPacks } from './verify-packs.ts';
 import { isNear, judgeStrays, type StrayProblem } from './verify-strays.ts';

@@ -26,7 +26,7 @@ import { runJob } from '../packs/jobs.ts';
 import { PackFiles } from '../packs/pack-files.ts';
 import { LostPrepares } from './lost-prepares.ts';
 import { recoverLog, type Wanted } from './recovery.ts';
-import { type Damage, scanSegment } from './segment-scan.ts';
+import { type Damage, scanSegment } from './log-file-scan.ts';
 import {
   chooseSuperblock,
   isStale,

@@ -11,9 +11,9 @@ import {
   type LogIdentity,
 } from '../format/layout.ts';
 import { LocationIndex } from '../location-index.ts';
-import { SegmentAges } from '../write/segment-ages.ts';
+import { SegmentAges } from '../write/log-file-ages.ts';
 import type { BodyState } from './recovery.ts';
-import type { Damage } from './segment-scan.ts';
+import type { Damage } from './log-file-scan.ts';
 
 /** A header record that has to be written before the log may be used. */
 export interface HeaderRepair {

@@ -1,7 +1,7 @@
 import { type Checksum, ok, type Op, pipelineMax, type Prepare } from '@kimberlite/base';
 import { together } from '../completion.ts';
 import { recordBytes } from '../format/layout.ts';
-import { isErasedBy, type OpInView } from './segment-ages.ts';
+import { isErasedBy, type OpInView } from './log-file-ages.ts';
 import type { Trimming, TrimmingOptions } from './trimming.ts';
 
 /** Prepares copied at once. Bounds the memory, and the delay of other appends. */

@@ -16,7 +16,7 @@ import {
 } from '../format/layout.ts';
 import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
-import type { SegmentAges } from './segment-ages.ts';
+import type { SegmentAges } from './log-file-ages.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
 /** Maximum bytes of bodies in one write. It holds several of the largest prepares; the rest waits for the next sync. */

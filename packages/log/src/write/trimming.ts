@@ -10,7 +10,7 @@ import { type FileKind, type Geometry, headerPlace, parseFileName } from '../for
 import type { LocationIndex } from '../location-index.ts';
 import type { LostPrepares } from '../recovery/lost-prepares.ts';
 import type { Trim } from '../format/superblock.ts';
-import type { SegmentAges } from './segment-ages.ts';
+import type { SegmentAges } from './log-file-ages.ts';
 import type { SuperblockWrites } from './superblock-writes.ts';
 
 export interface TrimmingOptions extends MarkPort {

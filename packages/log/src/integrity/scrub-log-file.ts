@@ -2,7 +2,7 @@ import { assert, type Prepare } from '@kimberlite/base';
 import { blockBytes, fileName, isZero, type Location, recordBytes, recordBytesMax } from '../format/layout.ts';
 import type { Found, Repaired, Scrub } from './scrub-step.ts';
 import { blocksOf, clearBlocks, clearFreeBlocks, type Range, rangeOf } from './scrub-unused.ts';
-import { type ScanVisitor, scanWindow } from '../recovery/segment-scan.ts';
+import { type ScanVisitor, scanWindow } from '../recovery/log-file-scan.ts';
 import { readTolerant } from '../tolerant-read.ts';
 
 /** Bytes of a segment read at once; the largest record fits. Checking them takes a few milliseconds. */
