@@ -66,7 +66,7 @@ function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   if ((next === undefined || next.type === 'command') && r.head > r.applied && !hasAmpleSpace(r)) return [];
   if (next === undefined && r.space.wantedBytes !== null) return [];
   if (command !== null && schedulerRests(r)) return takeBatch(r, timestamp);
-  // It can involve any group, so it waits for every op.
+  // It can involve any tenant, so it waits for every op.
   if (command !== null && r.head > r.applied) return [];
   const system = takeSystemOp(r, r.head + 1);
   if (system === null || command !== null) return takeBatch(r, timestamp, command);

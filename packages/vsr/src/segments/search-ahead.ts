@@ -7,7 +7,7 @@ import type { WeighedRequest } from '../requests/state.ts';
 // A write that searches data on disk would block the replica, so that search runs in slices first. The primary does it while the
 // request is queued, and a backup when it reaches the request in the log. This affects only the order and timing of work.
 
-/** Groups that search at once. Each keeps a state and a page of keys in memory. */
+/** Tenants that search at once. Each keeps a state and a page of keys in memory. */
 const searchesMax = 16;
 /** One slice: a few milliseconds of work, or of reads. */
 const slice = { stepsMax: 4, readUsMax: 2_000 } as const;
@@ -25,9 +25,9 @@ export function mayDefer<S>(r: Replica<S>, timestamp: number): boolean {
   return (r.wal.entries.get(r.commit)?.header?.timestamp ?? timestamp) - timestamp <= lagUsMax;
 }
 
-const isInFlight = <S>(r: Replica<S>, group: number): boolean =>
+const isInFlight = <S>(r: Replica<S>, tenant: number): boolean =>
   r.intake.prepared.some(
-    ({ op, ordinary, bulkGroups }) => op > r.applied && (ordinary.has(group) || bulkGroups?.includes(group) === true),
+    ({ op, ordinary, bulkGroups }) => op > r.applied && (ordinary.has(tenant) || bulkGroups?.includes(tenant) === true),
   );
 
 function forgetUnqueued<S>({ segments, intake }: Replica<S>): void {
@@ -37,7 +37,7 @@ function forgetUnqueued<S>({ segments, intake }: Replica<S>): void {
 
 /**
  * Starts searches, and sets aside the requests that wait for one, with the later requests of their clients. A write could void
- * a search, so it starts after its group's earlier requests are applied, and the later ones wait until it is prepared.
+ * a search, so it starts after its tenant's earlier requests are applied, and the later ones wait until it is prepared.
  */
 export function withoutSearching<S>(
   r: Replica<S>,
@@ -48,7 +48,7 @@ export function withoutSearching<S>(
   if (s.searches.length === 0 && !queue.some(({ load }) => load?.needsSearch)) return { ready: queue, searching: [] };
   const ready: WeighedRequest[] = [];
   const searching: WeighedRequest[] = [];
-  // Both hold clients and groups.
+  // Both hold clients and tenants.
   const going = new Set<string | number | undefined>();
   const held = new Set<string | number | undefined>(s.searches.map(({ request }) => request.load?.group));
   const finished = new Set(s.searches.flatMap(({ request, steps }) => (steps === undefined ? [request] : [])));

@@ -119,7 +119,7 @@ export interface SegmentState<S> {
   /** The bytes that the checkpoint schedule has counted since the boot, and how many of them the base covers. */
   appliedBytes: number;
   adoptedBytes: number;
-  /** The queued requests that search ahead, at most one of each group. A finished search has no steps. */
+  /** The queued requests that search ahead, at most one of each tenant. A finished search has no steps. */
   searches: readonly { readonly request: WeighedRequest; readonly steps: SearchSteps | undefined }[];
   /** An expansion has met a lost segment, so nothing is prepared until the next attempt. */
   isExpansionPaused: boolean;
