@@ -250,7 +250,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '71',
-    name: 'an erasure keeps the segment that also holds later ops',
+    name: 'an erasure keeps the log file that also holds later ops',
     patches: [log('if (last < lowest) {', 'if (true) {')],
     caughtBy: { kind: 'erasure' },
     world: {

@@ -93,7 +93,7 @@ function clearLeftovers(disk: Disk, geometry: Geometry, files: readonly string[]
       });
     });
   };
-  assert(fileSizeBytes(geometry, 'segment') > 0, 'segments have a size');
+  assert(fileSizeBytes(geometry, 'segment') > 0, 'log files have a size');
   eachInTurn(leftovers, clear, done);
 }
 

@@ -1,7 +1,7 @@
 import type { Checksum } from '@kimberlite/base';
 import { blockBytes, type Location } from './format/layout.ts';
 
-// Seven 32-bit words per op (28 bytes): segment, block, prepare length, and the id's 128 bits.
+// Seven 32-bit words per op (28 bytes): log file, block, prepare length, and the id's 128 bits.
 const wordsPerOp = 7;
 const opsPerChunk = 8192;
 
@@ -56,21 +56,21 @@ export class LocationIndex {
     this.chunks.get(first)?.fill(0, 0, (op % opsPerChunk) * wordsPerOp);
   }
 
-  /** The lowest segment that holds a prepare from `op` on; null when none does. */
-  lowestSegment(op: number): number | null {
+  /** The lowest log file that holds a prepare from `op` on; null when none does. */
+  lowestLogFile(op: number): number | null {
     let lowest: number | null = null;
     for (let at = op; at <= this.highest; at++) {
-      const segment = this.place(at)?.segment;
-      if (segment !== undefined && (lowest === null || segment < lowest)) lowest = segment;
+      const logFile = this.place(at)?.segment;
+      if (logFile !== undefined && (lowest === null || logFile < lowest)) lowest = logFile;
     }
     return lowest;
   }
 
-  /** Yields the entries in one segment, ascending by op. Entries may be cleared meanwhile. */
-  *inSegment(segment: number): Generator<{ readonly op: number; readonly place: Location }> {
+  /** Yields the entries in one log file, ascending by op. Entries may be cleared meanwhile. */
+  *inLogFile(logFile: number): Generator<{ readonly op: number; readonly place: Location }> {
     for (let op = this.lowest; op <= this.highest; op++) {
-      // Test the segment first: it is cheap, and rules out most ops.
-      if (this.chunkOf(op)?.[(op % opsPerChunk) * wordsPerOp] !== segment) continue;
+      // Test the log file first: it is cheap, and rules out most ops.
+      if (this.chunkOf(op)?.[(op % opsPerChunk) * wordsPerOp] !== logFile) continue;
       const place = this.place(op);
       if (place !== null) yield { op, place };
     }
@@ -88,9 +88,9 @@ export class LocationIndex {
   place(op: number): Location | null {
     const chunk = this.chunkOf(op);
     const at = (op % opsPerChunk) * wordsPerOp;
-    const segment = chunk?.[at] ?? 0;
-    if (chunk === undefined || segment === 0) return null;
-    return { segment, offset: (chunk[at + 1] ?? 0) * blockBytes, lengthBytes: chunk[at + 2] ?? 0 };
+    const logFile = chunk?.[at] ?? 0;
+    if (chunk === undefined || logFile === 0) return null;
+    return { segment: logFile, offset: (chunk[at + 1] ?? 0) * blockBytes, lengthBytes: chunk[at + 2] ?? 0 };
   }
 
   holds(op: number, id: Checksum): boolean {

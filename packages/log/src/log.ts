@@ -30,7 +30,7 @@ import type { Found, ScrubStep } from './integrity/scrub-step.ts';
 import { Scrubber } from './integrity/scrubber.ts';
 import { SuperblockWrites } from './write/superblock-writes.ts';
 import { Erasure } from './write/erasure.ts';
-import type { OpInView, SegmentAges } from './write/log-file-ages.ts';
+import type { LogFileAges, OpInView } from './write/log-file-ages.ts';
 import { Trimming } from './write/trimming.ts';
 
 /** What a host needs to keep checkpoints within the free space. */
@@ -153,8 +153,8 @@ export interface OpenLogOptions extends MarkPort {
   readonly superblock: Superblock;
   readonly index: LocationIndex;
   readonly lost: LostPrepares;
-  readonly ages: SegmentAges;
-  readonly segment: number;
+  readonly ages: LogFileAges;
+  readonly logFile: number;
   readonly offset: number;
   readonly existing: FileAllocatorOptions['existing'];
   /** Checkpoint files and their sizes. */

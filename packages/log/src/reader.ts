@@ -19,7 +19,7 @@ import { diskFailure, type LogError } from './log-error.ts';
 import { openPackReader } from './packs/open-packs.ts';
 import type { SegmentReader } from './packs/segment-store.ts';
 import { decodeRecord } from './format/record.ts';
-import { scanSegment, type ScanVisitor } from './recovery/log-file-scan.ts';
+import { scanLogFile, type ScanVisitor } from './recovery/log-file-scan.ts';
 import type { Superblock } from './format/superblock.ts';
 import { type FoundPrepare, inspectTail, type Tail } from './integrity/torn-tail.ts';
 
@@ -75,7 +75,7 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
 
 /**
  * A prepare is acknowledged before its header record is durable, so a crash can leave acknowledged prepares without
- * one. Opening a log writes those records; a reader adds them in memory. Such prepares are in the last segments,
+ * one. Opening a log writes those records; a reader adds them in memory. Such prepares are in the last log files,
  * because records follow within milliseconds.
  */
 function completeHeaders(
@@ -92,9 +92,9 @@ function completeHeaders(
     onDamage: () => {},
     onRecord: ({ header }, place) => void found.push({ header, place }),
   };
-  const scan = (segment: number, next: Done<DiskError>): void =>
-    scanSegment({ disk, segment, sizeBytes: geometry.segmentBytes, identity, visitor }, (scanned) => {
-      // The segment was trimmed meanwhile, or is truncated. Reading an op from it will report the loss.
+  const scan = (logFile: number, next: Done<DiskError>): void =>
+    scanLogFile({ disk, logFile, sizeBytes: geometry.segmentBytes, identity, visitor }, (scanned) => {
+      // The log file was trimmed meanwhile, or is truncated. Reading an op from it will report the loss.
       const isGone = !scanned.ok && (scanned.error.code === 'missing' || scanned.error.code === 'short');
       next(isGone ? ok(undefined) : scanned);
     });
@@ -108,8 +108,8 @@ function completeHeaders(
   };
   disk.list((files) => {
     if (!files.ok) return done(files);
-    const segments = sequencesOf(files.value, 'segment').filter((s) => s >= Math.max(trim.segment, last.segment - 1));
-    eachInTurn(segments, scan, (scanned) => {
+    const logFiles = sequencesOf(files.value, 'segment').filter((s) => s >= Math.max(trim.segment, last.segment - 1));
+    eachInTurn(logFiles, scan, (scanned) => {
       if (!scanned.ok) return done(scanned);
       if (!isEndKnown(headers, found, last)) return finish({ cutOff: [], damagedGaps: [] });
       // A trimmed prepare had a header record, which may be gone.
@@ -136,9 +136,9 @@ function isEndKnown(
   return [...headers].every(([op, { state }]) => state !== 'bad' || earlier.has(op) || op > highest + pipelineMax);
 }
 
-/** The last location that a header record names, or the start of the lowest segment if there is none. */
-function lastNamed(headers: ReadonlyMap<number, HeaderRecord>, lowestSegment: number): Location {
-  let last: Location = { segment: lowestSegment, offset: 0, lengthBytes: 0 };
+/** The last location that a header record names, or the start of the lowest log file if there is none. */
+function lastNamed(headers: ReadonlyMap<number, HeaderRecord>, lowestLogFile: number): Location {
+  let last: Location = { segment: lowestLogFile, offset: 0, lengthBytes: 0 };
   for (const record of headers.values()) {
     if (record.state === 'header' && isAfter(record.place, last)) last = record.place;
   }

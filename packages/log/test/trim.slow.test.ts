@@ -432,6 +432,6 @@ describe('in the long run', () => {
     expect(most).toBeLessThanOrEqual(3);
     expect(index.holds(1_499_999, id)).toBe(true);
     expect(index.place(1_484_000)).toBeNull();
-    expect(index.lowestSegment(1_490_000)).toBe(1491);
+    expect(index.lowestLogFile(1_490_000)).toBe(1491);
   });
 });

@@ -21,7 +21,7 @@ import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
-import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
+import type { HeaderClaim, DurableStorage, LogFileRecord } from './durable-bytes.ts';
 
 /** A failure's `kind` is a checker's name, or one of the further kinds in `failureKinds`. */
 const checkerNames = [
@@ -185,8 +185,8 @@ export interface Checker {
   /** The replica has received a message. Called for the types in `heardTypes`, or for all by default. */
   readonly heard?: (replica: number, message: Message) => void;
   readonly heardTypes?: readonly MessageType[];
-  /** A prepare is being written to a segment and is not yet synced. The record's bytes may be retained. */
-  readonly recorded?: (replica: number, record: SegmentRecord) => void;
+  /** A prepare is being written to a log file and is not yet synced. The record's bytes may be retained. */
+  readonly recorded?: (replica: number, record: LogFileRecord) => void;
   /** A header record is being written, not yet synced. */
   readonly headerRecorded?: (replica: number, claim: HeaderClaim) => void;
   /** A copy of a superblock is being written, not yet synced. */

@@ -36,7 +36,7 @@ const headerRecordBytes = 256;
 const headerRecordMagic = 0x4852_4d4b;
 /** Offset of the prepare's header in a header record. */
 const headerAt = 64;
-/** Offset of the prepare's location in a header record: segment, block and length. */
+/** Offset of the prepare's location in a header record: log file, block and length. */
 const placeAt = 16;
 /** Header records in one headers file of a simulated node. */
 export const simHeaderSlots = 64;
@@ -58,8 +58,8 @@ function fileOf(kind: 'segment' | 'headers', sequence: number): string {
   return (known[sequence] ??= numbered(kind, sequence));
 }
 
-/** A record of a segment, as it is written. */
-export interface SegmentRecord {
+/** A record of a log file, as it is written. */
+export interface LogFileRecord {
   readonly op: number;
   readonly id: Uint8Array;
   readonly segment: string;
@@ -69,14 +69,14 @@ export interface SegmentRecord {
 }
 
 /**
- * Calls `visit` for each record in a segment write whose frame names the location it is written to. The records hold
+ * Calls `visit` for each record in a write to a log file whose frame names the location it is written to. The records hold
  * copies, because the log reuses `bytes` once the write has completed.
  */
 export function eachRecord(
   file: string,
   offset: number,
   bytes: Uint8Array,
-  visit: (record: SegmentRecord) => void,
+  visit: (record: LogFileRecord) => void,
 ): void {
   if (!file.startsWith('segment-')) return;
   for (let at = 0; at + frameBytes <= bytes.length; ) {
@@ -84,7 +84,7 @@ export function eachRecord(
     const lengthBytes = u32(bytes, at + 24);
     const here = fileOf('segment', u32(bytes, at + 16)) === file && u32(bytes, at + 20) * blockBytes === offset + at;
     const end = at + frameBytes + lengthBytes;
-    // After an erasure, the first frame of a segment is written once without its prepare.
+    // After an erasure, the first frame of a log file is written once without its prepare.
     const isFrameOnly = offset === blockBytes && bytes.subarray(frameBytes).every((byte) => byte === 0);
     if (here && !isFrameOnly) {
       visit({
@@ -245,7 +245,7 @@ export class Disks {
     return highest;
   }
 
-  private onRecord(replica: number, record: SegmentRecord): void {
+  private onRecord(replica: number, record: LogFileRecord): void {
     const ops = (this.places[replica] ??= new Map());
     const places = ops.get(record.op);
     if (places === undefined) ops.set(record.op, [record]);

@@ -11,7 +11,7 @@ import {
 import type { Message } from '@kimberlite/vsr';
 import { type Checker, describeHeader, type Fail, type World } from './checker.ts';
 import type { Groups } from './groups.ts';
-import type { SegmentRecord } from './durable-bytes.ts';
+import type { LogFileRecord } from './durable-bytes.ts';
 
 /** A prepare seen in a message or on a disk. `bytes` is null while only its header has been seen. */
 export interface KnownPrepare {
@@ -137,7 +137,7 @@ export class Prepares {
     }
   }
 
-  private onRecord(replica: number, { op, id, prepare }: SegmentRecord): void {
+  private onRecord(replica: number, { op, id, prepare }: LogFileRecord): void {
     // Bytes written under a known id are compared when they are acknowledged.
     if (this.at(op).some(({ bytes }) => bytes !== null && startsWith(bytes, id))) return;
     const where = `on the disk of replica ${replica}`;

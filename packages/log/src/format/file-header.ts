@@ -1,7 +1,7 @@
 import { assert, FixedReader, FixedWriter } from '@kimberlite/base';
 import { blockBytes, type FileKind, type Geometry, headersBytes, isZero, type LogIdentity } from './layout.ts';
 
-// First block of every segment and headers file, little-endian: crc32 u32 over the rest of the block · magic u32 ·
+// First block of every log file and headers file, little-endian: crc32 u32 over the rest of the block · magic u32 ·
 // version u16 · kind u8 · zero u8 · cluster 16 · replica u32 · sequence u32 · size u64 · zeros.
 const magic = 0x4653_4d4b;
 const version = 1;

@@ -9,7 +9,7 @@ import { blockBytes, headerRecordBytes, isZero, type Location, type LogIdentity 
 
 // A header record is stored apart from its prepare, so that recovery can distinguish a torn write from corruption
 // (pitfall 63). Little-endian, 256 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 ·
-// segment u32 · block u32 · prepare length u32 · zero u32 · op u64 · zeros to 64 · prepare header 128 · zeros.
+// log file u32 · block u32 · prepare length u32 · zero u32 · op u64 · zeros to 64 · prepare header 128 · zeros.
 const magic = 0x4852_4d4b;
 const version = 1;
 const prepareHeaderAt = 64;
@@ -70,7 +70,7 @@ export function decodeHeaderRecord(bytes: Uint8Array, op: number, identity: LogI
   if (reader.u16() !== version) return bad;
   reader.u16();
   if (reader.u32() !== identity.replica) return bad;
-  const segment = reader.u32();
+  const logFile = reader.u32();
   const offset = reader.u32() * blockBytes;
   const lengthBytes = reader.u32();
   reader.u32();
@@ -80,5 +80,5 @@ export function decodeHeaderRecord(bytes: Uint8Array, op: number, identity: LogI
   const header = decoded.value;
   if (header.op !== op || header.cluster !== identity.cluster) return bad;
   if (lengthBytes !== prepareHeaderBytes + header.bodyLengthBytes) return bad;
-  return { state: 'header', header, place: { segment, offset, lengthBytes } };
+  return { state: 'header', header, place: { segment: logFile, offset, lengthBytes } };
 }

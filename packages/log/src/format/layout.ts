@@ -18,7 +18,7 @@ export interface LogIdentity {
 
 /** Sizes fixed when a directory is formatted, and kept in its superblock. */
 export interface Geometry {
-  /** Bytes of one segment file, its header block included. */
+  /** Bytes of one log file, its header block included. */
   readonly segmentBytes: number;
   /** Header records in one headers file. */
   readonly headerSlots: number;
@@ -33,26 +33,26 @@ export const blockBytes = 4096;
 /** Bytes of a header record. Two fit a 512-byte sector, which a disk writes atomically, so none is ever torn. */
 export const headerRecordBytes = 256;
 
-/** Bytes of the frame before each prepare in a segment. */
+/** Bytes of the frame before each prepare in a log file. */
 export const frameBytes = 64;
 
 export const alignToBlock = (sizeBytes: number): number => Math.ceil(sizeBytes / blockBytes) * blockBytes;
 
-/** Bytes a prepare of that length takes up in a segment. */
+/** Bytes a prepare of that length takes up in a log file. */
 export const recordBytes = (prepareLengthBytes: number): number => alignToBlock(frameBytes + prepareLengthBytes);
 
 export const prepareBytesMax: number = prepareHeaderBytes + prepareBodyBytesMax;
 export const recordBytesMax: number = recordBytes(prepareBytesMax);
-export const segmentBytesMin: number = blockBytes + recordBytesMax;
-const segmentBytesMax = 0x4000_0000;
+export const logFileBytesMin: number = blockBytes + recordBytesMax;
+const logFileBytesMax = 0x4000_0000;
 const headerSlotsMax = 0x10_0000;
 
-/** 64 MiB segments are created rarely and zeroed quickly. 65,536 header slots take 16 MiB. */
+/** 64 MiB log files are created rarely and zeroed quickly. 65,536 header slots take 16 MiB. */
 export const defaultGeometry: Geometry = { segmentBytes: 67_108_864, headerSlots: 65_536 };
 
 export const isGeometry = (g: Geometry): boolean =>
-  g.segmentBytes >= segmentBytesMin &&
-  g.segmentBytes <= segmentBytesMax &&
+  g.segmentBytes >= logFileBytesMin &&
+  g.segmentBytes <= logFileBytesMax &&
   g.segmentBytes % blockBytes === 0 &&
   g.headerSlots >= 16 &&
   g.headerSlots <= headerSlotsMax &&
@@ -80,17 +80,18 @@ export function headerPlace(geometry: Geometry, op: number): HeaderPlace {
 
 /** Where a prepare is. */
 export interface Location {
-  /** Sequence of the segment file, from 1. */
+  /** Sequence of the log file, from 1. */
   readonly segment: number;
   readonly offset: number;
   /** Bytes of the prepare, header and body. */
   readonly lengthBytes: number;
 }
 
-/** Whether `a` is after `b`, and so was written later: segments are append-only. */
+/** Whether `a` is after `b`, and so was written later: log files are append-only. */
 export const isAfter = (a: Location, b: Location): boolean =>
   a.segment === b.segment ? a.offset > b.offset : a.segment > b.segment;
 
+/** `segment` is a log file. The word is part of file names and released fields; elsewhere it means checkpoint data. */
 export type FileKind = 'segment' | 'headers';
 export const superblockFile = 'superblock';
 const unfinishedPrefix = 'unfinished-';

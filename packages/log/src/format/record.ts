@@ -1,8 +1,8 @@
 import { type Checksum, decodePrepare, FixedReader, FixedWriter, type Op, type Prepare } from '@kimberlite/base';
 import { blockBytes, frameBytes, isZero, type Location, type LogIdentity, prepareBytesMax } from './layout.ts';
 
-// A record of a segment: a frame, then the prepare's bytes exactly as they are sent, then zeros to the next block.
-// Frame, little-endian, 64 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 · segment
+// A record of a log file: a frame, then the prepare's bytes exactly as they are sent, then zeros to the next block.
+// Frame, little-endian, 64 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 · log file
 // u32 · block u32 · prepare length u32 · zero u32 · op u64 · prepare id 16 · zeros. The frame includes its own
 // location, so that a misdirected write is detected (pitfall 26).
 const magic = 0x4452_4d4b;

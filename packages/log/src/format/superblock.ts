@@ -15,8 +15,8 @@ import { type Geometry, isGeometry, isZero, type LogIdentity, superblockFile } f
 import { diskFailure, type LogError } from '../log-error.ts';
 
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
-// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · segment
-// bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · erased op + 1 u64, or 0 without packs · zeros; the
+// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · log file
+// bytes u64 · header slots u32 · trimmed to u64 · lowest log file u32 · erased op + 1 u64, or 0 without packs · zeros; the
 // payload; zeros. Version 1 ends after the header slots, and means that nothing was trimmed.
 //
 // Releases up to 0.3.0 ignore the erased op, and stop at the protocol version in the payload. They would report another
@@ -54,7 +54,7 @@ export interface Superblock {
 export interface Trim {
   /** The lowest op that is kept, from 1. The lowest headers file is the one of this op. */
   readonly op: number;
-  /** Sequence of the lowest segment that is kept, from 1. */
+  /** Sequence of the lowest log file that is kept, from 1. */
   readonly segment: number;
 }
 

@@ -5,29 +5,29 @@ import { blocksOf, clearBlocks, clearFreeBlocks, type Range, rangeOf } from './s
 import { type ScanVisitor, scanWindow } from '../recovery/log-file-scan.ts';
 import { readTolerant } from '../tolerant-read.ts';
 
-/** Bytes of a segment read at once; the largest record fits. Checking them takes a few milliseconds. */
+/** Bytes of a log file read at once; the largest record fits. Checking them takes a few milliseconds. */
 export const windowBytes: number = recordBytesMax;
 assert(windowBytes % blockBytes === 0, 'a scrub window is block-aligned');
 
-/** Checks a window of the written part of a segment. `checkedBytes` ends before a record that leaves the window. */
+/** Checks a window of the written part of a log file. `checkedBytes` ends before a record that leaves the window. */
 export function scrubRecords(
   scrub: Scrub,
-  segment: number,
+  logFile: number,
   { offset, lengthBytes }: Range,
   done: (checkedBytes: number, found: readonly Found[]) => void,
 ): void {
   const { disk, geometry } = scrub;
-  readTolerant(disk, fileName('segment', segment), offset, lengthBytes, (read) => {
+  readTolerant(disk, fileName('segment', logFile), offset, lengthBytes, (read) => {
     if (scrub.isStopped()) return;
     if (!read.ok) {
       // Trimmed meanwhile, or truncated by another process.
       const rest = { offset, lengthBytes: geometry.segmentBytes - offset };
-      if (read.error.code === 'short' || read.error.code === 'missing') noteLost(scrub, segment, rest, new Set());
+      if (read.error.code === 'short' || read.error.code === 'missing') noteLost(scrub, logFile, rest, new Set());
       return done(rest.lengthBytes, []);
     }
-    const { checkedBytes, unwanted, relocated } = checkWindow(scrub, segment, offset, read.value);
+    const { checkedBytes, unwanted, relocated } = checkWindow(scrub, logFile, offset, read.value);
     const blocks = unwanted.flatMap(blocksOf);
-    const clear = (): void => clearBlocks(scrub, segment, blocks, (found) => done(checkedBytes, found));
+    const clear = (): void => clearBlocks(scrub, logFile, blocks, (found) => done(checkedBytes, found));
     if (relocated.length === 0) return clear();
     awaitRelocation(scrub, relocated, writesAwaitedMax, clear);
   });
@@ -35,7 +35,7 @@ export function scrubRecords(
 
 function checkWindow(
   scrub: Scrub,
-  segment: number,
+  logFile: number,
   offset: number,
   window: Uint8Array,
 ): { readonly checkedBytes: number; readonly unwanted: readonly Range[]; readonly relocated: readonly number[] } {
@@ -57,15 +57,15 @@ function checkWindow(
       if (!paddingZero && relocate(scrub, prepare, place)) relocated.push(op);
     },
   };
-  const scan = { disk, segment, sizeBytes: geometry.segmentBytes, identity, visitor };
+  const scan = { disk, logFile, sizeBytes: geometry.segmentBytes, identity, visitor };
   const checkedBytes = scanWindow(scan, window, offset) || blockBytes;
-  if (intactBytes < checkedBytes) noteLost(scrub, segment, { offset, lengthBytes: checkedBytes }, intact);
+  if (intactBytes < checkedBytes) noteLost(scrub, logFile, { offset, lengthBytes: checkedBytes }, intact);
   return { checkedBytes, unwanted, relocated };
 }
 
 /** Records as lost the indexed prepares that begin in the range and were not found intact there. */
-function noteLost({ index, lost }: Scrub, segment: number, range: Range, intact: ReadonlySet<number>): void {
-  for (const { op, place } of index.inSegment(segment)) {
+function noteLost({ index, lost }: Scrub, logFile: number, range: Range, intact: ReadonlySet<number>): void {
+  for (const { op, place } of index.inLogFile(logFile)) {
     const isInRange = place.offset >= range.offset && place.offset < range.offset + range.lengthBytes;
     if (isInRange && !intact.has(place.offset)) lost.add(op, index.id(op), place);
   }
@@ -97,12 +97,12 @@ function awaitRelocation(scrub: Scrub, ops: readonly number[], writesLeft: numbe
 }
 
 /** Checks a window after the end of the log. Appends may reach it meanwhile. */
-export function scrubFreeSpace(scrub: Scrub, segment: number, window: Range, done: Repaired): void {
+export function scrubFreeSpace(scrub: Scrub, logFile: number, window: Range, done: Repaired): void {
   const { offset, lengthBytes } = window;
-  readTolerant(scrub.disk, fileName('segment', segment), offset, lengthBytes, (read) => {
+  readTolerant(scrub.disk, fileName('segment', logFile), offset, lengthBytes, (read) => {
     if (scrub.isStopped()) return;
     if (!read.ok || isZero(read.value)) return done([]);
     const nonZero = blocksOf(window).filter((at) => !isZero(read.value, at - offset, at - offset + blockBytes));
-    clearFreeBlocks(scrub, segment, nonZero, done);
+    clearFreeBlocks(scrub, logFile, nonZero, done);
   });
 }

@@ -21,31 +21,31 @@ export const blocksOf = ({ offset, lengthBytes }: Range): number[] =>
   Array.from({ length: lengthBytes / blockBytes }, (_, i) => offset + i * blockBytes);
 
 /** Zeroes those of the blocks, given by offset, that hold neither a prepare of the log nor the remains of a lost one. */
-export function clearBlocks(scrub: Scrub, segment: number, blocks: readonly number[], done: Repaired): void {
+export function clearBlocks(scrub: Scrub, logFile: number, blocks: readonly number[], done: Repaired): void {
   if (blocks.length === 0) return done([]);
-  clear(scrub, fileName('segment', segment), blockBytes, () => unusedBlocks(scrub, segment, blocks), done);
+  clear(scrub, fileName('segment', logFile), blockBytes, () => unusedBlocks(scrub, logFile, blocks), done);
 }
 
-function unusedBlocks(scrub: Scrub, segment: number, blocks: readonly number[]): readonly number[] {
+function unusedBlocks(scrub: Scrub, logFile: number, blocks: readonly number[]): readonly number[] {
   const { index, lost, superblock } = scrub;
   // Until a trim is durable, a restart still needs what has left the index.
-  if (superblock.trim.op < index.lowest || segment < superblock.trim.segment) return [];
+  if (superblock.trim.op < index.lowest || logFile < superblock.trim.segment) return [];
   const unused = new Set(blocks);
-  for (const place of [...lost.remains(), ...[...index.inSegment(segment)].map((held) => held.place)]) {
+  for (const place of [...lost.remains(), ...[...index.inLogFile(logFile)].map((held) => held.place)]) {
     // Any damage may be the newest prepare of that op. Without it, a restart would trust an older one.
     if (place === null) return [];
-    if (place.segment === segment) for (const block of blocksOf(rangeOf(place))) unused.delete(block);
+    if (place.segment === logFile) for (const block of blocksOf(rangeOf(place))) unused.delete(block);
   }
   return [...unused].sort((a, b) => a - b);
 }
 
 /** Zeroes those of the blocks, ascending, that are after the end of the log. Opening leaves no remains there. */
-export function clearFreeBlocks(scrub: Scrub, segment: number, blocks: readonly number[], done: Repaired): void {
+export function clearFreeBlocks(scrub: Scrub, logFile: number, blocks: readonly number[], done: Repaired): void {
   const isFree = (offset: number): boolean => {
     const end = scrub.commit.durableEnd;
-    return segment === end.segment ? offset >= end.offset : segment > end.segment;
+    return logFile === end.logFile ? offset >= end.offset : logFile > end.logFile;
   };
-  clear(scrub, fileName('segment', segment), blockBytes, () => blocks.filter(isFree), done);
+  clear(scrub, fileName('segment', logFile), blockBytes, () => blocks.filter(isFree), done);
 }
 
 /** Zeroes the header slots of those of the ops, ascending, that have no prepare. */

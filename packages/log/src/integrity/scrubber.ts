@@ -32,7 +32,7 @@ const recordsPerStep = 1024;
 type Reading = (readBytes: number, found: readonly Found[], next: Cursor | null) => void;
 
 /**
- * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, packs, segments, header
+ * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, packs, log files, header
  * slots, and the free space after the log. It repairs what the log can rebuild by itself. A damaged prepare leaves the
  * index and a damaged checkpoint is reported: the replica fetches those from its peers.
  */
@@ -143,7 +143,7 @@ export class Scrubber {
       case 'packs':
         return this.readPacks(checkpoints, done);
       case 'segment':
-        return this.readSegment(cursor, done);
+        return this.readLogFile(cursor, done);
       case 'headers':
         return this.readHeaders(cursor, done);
       case 'free':
@@ -187,17 +187,17 @@ export class Scrubber {
     );
   }
 
-  private readSegment({ sequence, offset }: Extract<Cursor, { at: 'segment' }>, done: Reading): void {
+  private readLogFile({ sequence, offset }: Extract<Cursor, { at: 'segment' }>, done: Reading): void {
     const { files, commit, geometry } = this.scrub;
     const { durableEnd } = commit;
     const lowest = files.lowestOf('segment');
     if (sequence < lowest) return done(0, [], { at: 'segment', sequence: lowest, offset: 0 });
-    if (sequence > durableEnd.segment) return done(0, [], { at: 'headers', sequence: 0, slot: 0 });
+    if (sequence > durableEnd.logFile) return done(0, [], { at: 'headers', sequence: 0, slot: 0 });
     const after = (bytes: number): Cursor => ({ at: 'segment', sequence, offset: offset + bytes });
     if (offset === 0)
       return this.repairFile('segment', sequence, (found) => done(blockBytes, found, after(blockBytes)));
     // After the durable end, records may be half written.
-    const end = sequence === durableEnd.segment ? durableEnd.offset : geometry.segmentBytes;
+    const end = sequence === durableEnd.logFile ? durableEnd.offset : geometry.segmentBytes;
     if (offset >= end) return done(0, [], { at: 'segment', sequence: sequence + 1, offset: 0 });
     const lengthBytes = Math.min(windowBytes, end - offset);
     scrubRecords(this.scrub, sequence, { offset, lengthBytes }, (checkedBytes, found) =>
@@ -223,10 +223,10 @@ export class Scrubber {
   private readFree({ sequence, offset }: Extract<Cursor, { at: 'free' }>, done: Reading): void {
     const { files, commit, geometry } = this.scrub;
     const end = commit.durableEnd;
-    if (sequence === 0) return done(0, [], { at: 'free', sequence: end.segment, offset: end.offset });
+    if (sequence === 0) return done(0, [], { at: 'free', sequence: end.logFile, offset: end.offset });
     // When the log has overtaken the cursor, following it might never end the pass.
-    if (sequence < end.segment || sequence > files.highestOf('segment')) return done(0, [], null);
-    const from = sequence === end.segment ? Math.max(offset, end.offset) : offset;
+    if (sequence < end.logFile || sequence > files.highestOf('segment')) return done(0, [], null);
+    const from = sequence === end.logFile ? Math.max(offset, end.offset) : offset;
     const lengthBytes = from === 0 ? blockBytes : Math.min(windowBytes, geometry.segmentBytes - from);
     if (lengthBytes === 0) return done(0, [], { at: 'free', sequence: sequence + 1, offset: 0 });
     const checked: Repaired = (found) => done(lengthBytes, found, { at: 'free', sequence, offset: from + lengthBytes });
@@ -234,7 +234,7 @@ export class Scrubber {
     else scrubFreeSpace(this.scrub, sequence, { offset: from, lengthBytes }, checked);
   }
 
-  /** Rewrites a damaged file header, and recreates a missing segment. */
+  /** Rewrites a damaged file header, and recreates a missing log file. */
   private repairFile(kind: FileKind, sequence: number, done: Repaired): void {
     const { disk, identity, geometry, files } = this.scrub;
     const file = fileName(kind, sequence);
@@ -242,7 +242,7 @@ export class Scrubber {
     readTolerant(disk, file, 0, blockBytes, (read) => {
       if (this.stopped) return;
       if (sequence < files.lowestOf(kind)) return done([]);
-      if (!read.ok && read.error.code === 'missing' && kind === 'segment') return this.recreateSegment(sequence, done);
+      if (!read.ok && read.error.code === 'missing' && kind === 'segment') return this.recreateLogFile(sequence, done);
       if (!read.ok || checkFileHeader(read.value, header, identity) === 'intact') return done([]);
       overwrite(this.scrub, file, 0, encodeFileHeader(header, identity), () =>
         done([{ kind: 'file-header', file, mended: true }]),
@@ -251,7 +251,7 @@ export class Scrubber {
   }
 
   /** The new file is empty. The header records still name its prepares, so they count as damaged until fetched. */
-  private recreateSegment(sequence: number, done: Repaired): void {
+  private recreateLogFile(sequence: number, done: Repaired): void {
     const { checkpoints, packed, files, onFailure } = this.scrub;
     if (sequence >= files.current) return done([]);
     const options = { reserveBytes: () => checkpoints.reserveBytes() + packed.reserveBytes(), ...this.scrub };

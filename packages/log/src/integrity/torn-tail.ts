@@ -15,7 +15,7 @@ import { decodeFrame, decodeRecordBody } from '../format/record.ts';
 import { groupBytesMax } from '../write/group-commit.ts';
 
 // Classifies gaps among the prepares that have no header record. A power cut tears only the last write, which covers at
-// most `groupBytesMax` of one segment, and leaves each of its sectors either written or zero. Any other gap is damage.
+// most `groupBytesMax` of one log file, and leaves each of its sectors either written or zero. Any other gap is damage.
 
 const sectorBytes = 512;
 
@@ -59,9 +59,9 @@ export function inspectTail(
   const inspectNext = (): void => {
     const next = gaps[damagedGaps.length];
     if (next === undefined) return done({ cutOff: [], damagedGaps });
-    const { segment, offset, lengthBytes } = next.gap;
-    const file = fileName('segment', segment);
-    const fitsOneWrite = segment === last.segment && endOf(last) - offset <= groupBytesMax;
+    const { segment: logFile, offset, lengthBytes } = next.gap;
+    const file = fileName('segment', logFile);
+    const fitsOneWrite = logFile === last.segment && endOf(last) - offset <= groupBytesMax;
     disk.read(file, offset, Math.min(lengthBytes, recordBytesMax), (read) => {
       // A power cut can leave a torn sector unreadable, so a read error does not prove damage.
       const state = read.ok ? recordState(read.value, next.gap, identity) : 'incomplete';

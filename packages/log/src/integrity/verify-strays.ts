@@ -61,10 +61,10 @@ export function judgeStrays(
 ): void {
   const problems: StrayProblem[] = [];
   const unfinished: Damage[] = [];
-  let covered: { readonly segment: number; readonly end: number } = { segment: 0, end: 0 };
+  let covered: { readonly logFile: number; readonly end: number } = { logFile: 0, end: 0 };
   const judge = (damage: Damage, finished: Done<LogError>): void => {
-    const { segment, offset } = damage;
-    if (segment === covered.segment && offset < covered.end) return finished(ok(undefined));
+    const { segment: logFile, offset } = damage;
+    if (logFile === covered.logFile && offset < covered.end) return finished(ok(undefined));
     const conclude = (isUnfinished: boolean): void => {
       if (isUnfinished) unfinished.push(damage);
       else if (!options.found.isBeforeRetained(damage)) problems.push(problemOf(options.found, damage));
@@ -77,7 +77,7 @@ export function judgeStrays(
     }
     intactRecordAt(options, damage, (wholeBytes) => {
       if (wholeBytes === 0) return conclude(mayBeUnfinished);
-      covered = { segment, end: offset + wholeBytes };
+      covered = { logFile, end: offset + wholeBytes };
       finished(ok(undefined));
     });
   };
@@ -89,8 +89,8 @@ export function judgeStrays(
  * acknowledged. This cannot be assumed if a header record is damaged, because it may have named this location.
  */
 function isWithinReach({ found, geometry, end, lastIntact, running }: StrayOptions, damage: Damage): boolean {
-  const { segment, offset } = damage;
-  if (found.claim(segment, offset) !== null || !isAfter({ segment, offset, lengthBytes: 0 }, end)) return false;
+  const { segment: logFile, offset } = damage;
+  if (found.claim(logFile, offset) !== null || !isAfter(damage, end)) return false;
   if (found.hasBadHeaders && !running) return false;
   return isNear(isAfter(lastIntact, end) ? lastIntact : end, damage, geometry);
 }
@@ -101,10 +101,10 @@ function isWithinReach({ found, geometry, end, lastIntact, running }: StrayOptio
  */
 function isCorruption(
   { disk }: StrayOptions,
-  { segment, offset }: Damage,
+  { segment: logFile, offset }: Damage,
   done: (result: Result<boolean, LogError>) => void,
 ): void {
-  disk.read(fileName('segment', segment), offset, blockBytes, (read) => {
+  disk.read(fileName('segment', logFile), offset, blockBytes, (read) => {
     if (!read.ok) return done(read.error.code === 'io' ? ok(true) : err(diskFailure(read.error)));
     const [first = 0, ...others] = read.value.filter((byte) => byte !== 0);
     done(ok(others.length === 0 && (first & (first - 1)) === 0));
@@ -114,13 +114,13 @@ function isCorruption(
 /** The size of the record at this location if it is intact by now, otherwise 0. */
 function intactRecordAt(
   { disk, geometry, identity }: StrayOptions,
-  { segment, offset }: Damage,
+  { segment: logFile, offset }: Damage,
   done: (wholeBytes: number) => void,
 ): void {
   const lengthBytes = Math.min(recordBytesMax, geometry.segmentBytes - offset);
-  readTolerant(disk, fileName('segment', segment), offset, lengthBytes, (read) => {
+  readTolerant(disk, fileName('segment', logFile), offset, lengthBytes, (read) => {
     if (!read.ok) return done(0);
-    const frame = decodeFrame(read.value, { segment, offset }, identity);
+    const frame = decodeFrame(read.value, { segment: logFile, offset }, identity);
     if (frame === null || recordBytes(frame.lengthBytes) > lengthBytes) return done(0);
     done(decodeRecordBody(read.value, frame, identity) === null ? 0 : recordBytes(frame.lengthBytes));
   });

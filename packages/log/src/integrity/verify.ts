@@ -19,7 +19,7 @@ import {
 } from '../format/layout.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
 import { runJob } from '../packs/jobs.ts';
-import { type Damage, scanSegment } from '../recovery/log-file-scan.ts';
+import { type Damage, scanLogFile } from '../recovery/log-file-scan.ts';
 import {
   decodeSuperblockCopy,
   isCutOff,
@@ -130,7 +130,7 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
         [
           (next) => verifySuperblock(v, next),
           (next) => verifyHeaders(v, next),
-          (next) => verifySegments(v, next),
+          (next) => verifyLogFiles(v, next),
           (next) => verifyStrays(v, next),
           (next) => verifyCheckpoints(v, next),
         ],
@@ -354,20 +354,20 @@ function verifySlots(v: Verification, sequence: number, done: Done<LogError>): v
 
 const lastNamed = ({ found, owner }: Verification): Location => found.lastNamed(owner.superblock.trim.segment);
 
-function verifySegments(v: Verification, done: Done<LogError>): void {
+function verifyLogFiles(v: Verification, done: Done<LogError>): void {
   const { geometry, identity } = v.owner;
   const end = lastNamed(v);
-  const verifyOne = (segment: number, finished: Done<LogError>): void =>
-    verifyFile(v, 'segment', segment, (usable) => {
+  const verifyOne = (logFile: number, finished: Done<LogError>): void =>
+    verifyFile(v, 'segment', logFile, (usable) => {
       if (!usable) return finished(ok(undefined));
       const visitor = {
-        claim: (offset: number) => v.found.claim(segment, offset),
+        claim: (offset: number) => v.found.claim(logFile, offset),
         onDamage: (damage: Damage) => void v.strays.push(damage),
         onRecord: (prepare: Prepare, place: Location, paddingZero: boolean) =>
           verifyRecord(v, prepare, place, paddingZero, end),
       };
-      const scan = { disk: v.options.disk, segment, sizeBytes: geometry.segmentBytes, identity, visitor };
-      scanSegment(scan, (result) => checkRead(v, fileName('segment', segment), result, finished));
+      const scan = { disk: v.options.disk, logFile, sizeBytes: geometry.segmentBytes, identity, visitor };
+      scanLogFile(scan, (result) => checkRead(v, fileName('segment', logFile), result, finished));
     });
   eachInTurn(reportGaps(v, 'segment'), verifyOne, done);
 }
@@ -404,7 +404,7 @@ function verifyStrays(v: Verification, done: Done<LogError>): void {
   const { disk, running } = v.options;
   const { identity, geometry } = v.owner;
   const { found } = v;
-  // An erasure leaves a segment early. An intact frame at the start of the next one shows that the log continues there.
+  // An erasure leaves a log file early. An intact frame at the start of the next one shows that the log continues there.
   const begun = v.strays.findLast(({ op, offset }) => op !== null && offset === blockBytes);
   const lastIntact = begun !== undefined && isAfter(begun, v.lastIntact) ? begun : v.lastIntact;
   judgeStrays({ disk, identity, geometry, found, end: lastNamed(v), lastIntact, running }, v.strays, (judged) => {
@@ -418,14 +418,14 @@ function verifyStrays(v: Verification, done: Done<LogError>): void {
 /** Checks that every header record leads to its prepare. Skips prepares already reported as damaged. */
 function checkBodies(v: Verification): void {
   const named = new Set(v.problems.flatMap((problem) => (problem.kind === 'prepare' ? [problem.op] : [])));
-  const segments = new Set(sequencesOf(v.files, 'segment'));
+  const logFiles = new Set(sequencesOf(v.files, 'segment'));
   for (let op = v.found.lowest; op <= v.found.highest; op++) {
     const record = v.found.header(op);
     if (record.state !== 'header' || v.confirmed.has(op) || named.has(op)) continue;
-    const { segment, offset } = record.place;
+    const { segment: logFile, offset } = record.place;
     // Created since the directory was listed.
-    if (v.options.running && !segments.has(segment)) continue;
-    const file = fileName('segment', segment);
+    if (v.options.running && !logFiles.has(logFile)) continue;
+    const file = fileName('segment', logFile);
     report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not at the location in its header record` });
   }
 }

@@ -16,7 +16,7 @@ import { readTolerant } from '../tolerant-read.ts';
 const windowBytes = 4_194_304;
 assert(recordBytesMax <= windowBytes, 'the largest record fits a window of the scan');
 
-/** Bytes of a segment that are neither zero nor an intact record. */
+/** Bytes of a log file that are neither zero nor an intact record. */
 export interface Damage {
   readonly segment: number;
   readonly offset: number;
@@ -34,7 +34,7 @@ export interface ScanVisitor {
 
 export interface ScanOptions {
   readonly disk: Disk;
-  readonly segment: number;
+  readonly logFile: number;
   readonly sizeBytes: number;
   readonly identity: LogIdentity;
   readonly visitor: ScanVisitor;
@@ -45,25 +45,25 @@ export interface ScanOptions {
  * extends beyond the window.
  */
 function scanAt(options: ScanOptions, window: Uint8Array, at: number, windowOffset: number): number {
-  const { segment, identity, visitor } = options;
+  const { logFile, identity, visitor } = options;
   const offset = windowOffset + at;
-  const frame = decodeFrame(window.subarray(at), { segment, offset }, identity);
+  const frame = decodeFrame(window.subarray(at), { segment: logFile, offset }, identity);
   const claimed = frame === null ? visitor.claim(offset) : null;
   const lengthBytes = frame?.lengthBytes ?? claimed;
   const extent = lengthBytes === null ? blockBytes : recordBytes(lengthBytes);
   if (offset + extent > options.sizeBytes) {
-    visitor.onDamage({ segment, offset, lengthBytes: blockBytes, op: null });
+    visitor.onDamage({ segment: logFile, offset, lengthBytes: blockBytes, op: null });
     return blockBytes;
   }
   if (at + extent > window.length) return 0;
   const record = window.subarray(at, at + extent);
   const prepare = frame === null ? null : decodeRecordBody(record, frame, identity);
   if (frame === null || prepare === null) {
-    visitor.onDamage({ segment, offset, lengthBytes: extent, op: frame?.op ?? null });
+    visitor.onDamage({ segment: logFile, offset, lengthBytes: extent, op: frame?.op ?? null });
   } else {
     visitor.onRecord(
       prepare,
-      { segment, offset, lengthBytes: frame.lengthBytes },
+      { segment: logFile, offset, lengthBytes: frame.lengthBytes },
       isPaddingZero(record, frame.lengthBytes),
     );
   }
@@ -74,7 +74,7 @@ function scanAt(options: ScanOptions, window: Uint8Array, at: number, windowOffs
 export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffset: number): number {
   let at = 0;
   for (;;) {
-    // Skip zeros in one step: they are most of a segment that is being filled.
+    // Skip zeros in one step: they are most of a log file that is being filled.
     at += Math.floor(zerosFrom(window, at) / blockBytes) * blockBytes;
     if (at >= window.length) break;
     const step = scanAt(options, window, at, windowOffset);
@@ -84,9 +84,9 @@ export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffse
   return at;
 }
 
-/** Visits everything after a segment's file header, in order. The bytes are views, valid only during the visit. */
-export function scanSegment(options: ScanOptions, done: (result: Result<void, DiskError>) => void): void {
-  const file = fileName('segment', options.segment);
+/** Visits everything after a log file's header block, in order. The bytes are views, valid only during the visit. */
+export function scanLogFile(options: ScanOptions, done: (result: Result<void, DiskError>) => void): void {
+  const file = fileName('segment', options.logFile);
   const scanFrom = (offset: number): void => {
     if (offset >= options.sizeBytes) return done(ok(undefined));
     const length = Math.min(windowBytes, options.sizeBytes - offset);

@@ -23,8 +23,8 @@ export class LostPrepares {
   add(op: number, id: Checksum, place: Location): void {
     this.index.clear(op);
     this.places.set(op, place);
-    const { segment, offset } = place;
-    this.unreported.set(op, { kind: 'prepare', file: fileName('segment', segment), offset, op, id, mended: false });
+    const { segment: logFile, offset } = place;
+    this.unreported.set(op, { kind: 'prepare', file: fileName('segment', logFile), offset, op, id, mended: false });
   }
 
   has(op: number): boolean {
@@ -57,8 +57,8 @@ export class LostPrepares {
     return [...this.places].filter(([at]) => at >= op && this.has(at)).map(([, place]) => place);
   }
 
-  /** A trim to `op` must keep this segment: a prepare that could not be read may be intact. */
-  lowestSegment(op: number): number {
+  /** A trim to `op` must keep this log file: a prepare that could not be read may be intact. */
+  lowestLogFile(op: number): number {
     return this.remains(op).reduce((lowest, place) => Math.min(lowest, place?.segment ?? lowest), Infinity);
   }
 }

@@ -26,7 +26,7 @@ import { runJob } from '../packs/jobs.ts';
 import { PackFiles } from '../packs/pack-files.ts';
 import { LostPrepares } from './lost-prepares.ts';
 import { recoverLog, type Wanted } from './recovery.ts';
-import { type Damage, scanSegment } from './log-file-scan.ts';
+import { type Damage, scanLogFile } from './log-file-scan.ts';
 import {
   chooseSuperblock,
   isStale,
@@ -92,7 +92,7 @@ export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, L
           (next) => loadPacks(opening, next),
           (next) => syncFiles(opening, next),
           (next) => readHeaders(opening, next),
-          (next) => scanSegments(opening, next),
+          (next) => scanLogFiles(opening, next),
           (next) => repairHeaders(opening, next),
           // Clear torn writes before recording later prepares. After a crash in between, they would look like damage in
           // the middle of the log.
@@ -290,38 +290,38 @@ function readHeaders(opening: Opening, done: Done<LogError>): void {
   });
 }
 
-function scanSegments(opening: Opening, done: Done<LogError>): void {
+function scanLogFiles(opening: Opening, done: Done<LogError>): void {
   const { options, files, superblock, found } = opening;
   const sizeBytes = superblock.geometry.segmentBytes;
   let orphan: LogError | null = null;
-  const scan = (segment: number, finished: Done<LogError>): void => {
+  const scan = (logFile: number, finished: Done<LogError>): void => {
     const visitor = {
-      claim: (offset: number) => found.claim(segment, offset),
+      claim: (offset: number) => found.claim(logFile, offset),
       onDamage: (damage: Damage) => void found.damage.push(damage),
       onRecord: ({ header }: Prepare, place: Location) => {
         const { op } = header;
-        found.noteUsed(segment, place.offset + recordBytes(place.lengthBytes));
-        found.ages.note(segment, header);
+        found.noteUsed(logFile, place.offset + recordBytes(place.lengthBytes));
+        found.ages.note(logFile, header);
         if (op < found.lowest) return;
         if (found.hasHeadersFor(op)) return found.noteIntact(header, place);
         const file = fileName('headers', headerPlace(superblock.geometry, op).sequence);
         orphan = damaged(file, `${file} is missing, and op ${op} is in the log. Restore it, or replace this replica.`);
       },
     };
-    openNumbered(opening, 'segment', segment, (opened) => {
+    openNumbered(opening, 'segment', logFile, (opened) => {
       if (!opened.ok) return finished(opened);
-      withDisk((end) => scanSegment({ disk: options.disk, segment, sizeBytes, identity: options, visitor }, end))(
+      withDisk((end) => scanLogFile({ disk: options.disk, logFile, sizeBytes, identity: options, visitor }, end))(
         finished,
       );
     });
   };
-  const segments = sequencesOf(files, 'segment');
+  const logFiles = sequencesOf(files, 'segment');
   const { trim } = superblock;
-  if (segments.length === 0) {
+  if (logFiles.length === 0) {
     const file = fileName('segment', trim.segment);
     return done(err(damaged(file, `${file} is missing. Restore it, or replace this replica.`)));
   }
-  eachInTurn(segments, scan, (result) => {
+  eachInTurn(logFiles, scan, (result) => {
     done(result.ok && orphan !== null ? err(orphan) : result);
   });
 }
@@ -411,25 +411,25 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
     withDisk((end) =>
       disk.write(fileName('segment', damage.segment), damage.offset, new Uint8Array(damage.lengthBytes), end),
     );
-  const sync = (segment: number): Task<LogError> => withDisk((end) => disk.sync(fileName('segment', segment), end));
-  const segments = new Set([...torn].map(({ segment }) => segment));
-  inTurn([...[...torn].map(clear), ...[...segments].map(sync)], done);
+  const sync = (logFile: number): Task<LogError> => withDisk((end) => disk.sync(fileName('segment', logFile), end));
+  const logFiles = new Set([...torn].map((damage) => damage.segment));
+  inTurn([...[...torn].map(clear), ...[...logFiles].map(sync)], done);
 }
 
 function openedLog({ options, files, superblock, found, mended, checkpoints, packFiles }: Opening): OpenedLog {
   const { geometry, trim } = superblock;
   // A damaged record that reads as zeros looks like free space, but its header record shows that it is used.
-  const segments = sequencesOf(files, 'segment');
+  const logFiles = sequencesOf(files, 'segment');
   const damaged = found.damagedPlaces();
-  for (const { segment, offset, lengthBytes } of damaged.values()) {
-    // A missing segment has no used space, and may be created again.
-    if (segments.includes(segment)) found.noteUsed(segment, offset + recordBytes(lengthBytes));
+  for (const { segment: logFile, offset, lengthBytes } of damaged.values()) {
+    // A missing log file has no used space, and may be created again.
+    if (logFiles.includes(logFile)) found.noteUsed(logFile, offset + recordBytes(lengthBytes));
   }
   const unplaced = found.damagedRecords().map((op) => [op, null] as const);
   const lost = new LostPrepares(found.index, new Map<number, Location | null>([...damaged, ...unplaced]));
-  // Resume appends after the last missing segment, or they would run into the gap.
-  const unbroken = segments.findLast((sequence) => !segments.includes(sequence - 1)) ?? trim.segment;
-  const segment = Math.max(unbroken, ...found.usedEnd.keys());
+  // Resume appends after the last missing log file, or they would run into the gap.
+  const unbroken = logFiles.findLast((sequence) => !logFiles.includes(sequence - 1)) ?? trim.segment;
+  const logFile = Math.max(unbroken, ...found.usedEnd.keys());
   const headers = sequencesOf(files, 'headers');
   const lowestHeaders = headerPlace(geometry, trim.op).sequence;
   const log = new OpenLog({
@@ -438,10 +438,10 @@ function openedLog({ options, files, superblock, found, mended, checkpoints, pac
     index: found.index,
     lost,
     ages: found.ages,
-    segment,
-    offset: found.usedEnd.get(segment) ?? blockBytes,
+    logFile,
+    offset: found.usedEnd.get(logFile) ?? blockBytes,
     existing: {
-      segment: { lowest: trim.segment, highest: Math.max(trim.segment - 1, ...segments) },
+      segment: { lowest: trim.segment, highest: Math.max(trim.segment - 1, ...logFiles) },
       headers: { lowest: lowestHeaders, highest: headers.at(-1) ?? lowestHeaders - 1 },
     },
     checkpoints,

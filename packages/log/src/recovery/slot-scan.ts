@@ -11,7 +11,7 @@ import {
   type LogIdentity,
 } from '../format/layout.ts';
 import { LocationIndex } from '../location-index.ts';
-import { SegmentAges } from '../write/log-file-ages.ts';
+import { LogFileAges } from '../write/log-file-ages.ts';
 import type { BodyState } from './recovery.ts';
 import type { Damage } from './log-file-scan.ts';
 
@@ -41,11 +41,11 @@ interface Claim {
 export class SlotScan {
   /** The newest intact prepare of each op. After `planRepairs`, only those that a header record names or will name. */
   readonly index = new LocationIndex();
-  readonly ages = new SegmentAges();
+  readonly ages = new LogFileAges();
   readonly damage: Damage[] = [];
   /** The newest intact prepare of each op whose header record is damaged. */
   private readonly unrecorded = new Map<number, IntactPrepare>();
-  /** Offset after the last used byte of each segment. */
+  /** Offset after the last used byte of each log file. */
   readonly usedEnd = new Map<number, number>();
   private readonly geometry: Geometry;
   private readonly identity: LogIdentity;
@@ -57,8 +57,8 @@ export class SlotScan {
   readonly lowest: number;
   private highestHeader = 0;
   private badHeaders = 0;
-  /** The locations that header records name in one segment. Built when the scan finds damage there. */
-  private claims: { readonly segment: number; readonly byOffset: ReadonlyMap<number, Claim> } | null = null;
+  /** The locations that header records name in one log file. Built when the scan finds damage there. */
+  private claims: { readonly logFile: number; readonly byOffset: ReadonlyMap<number, Claim> } | null = null;
 
   constructor(geometry: Geometry, identity: LogIdentity, lowest: number, { mark }: MarkPort = {}) {
     this.geometry = geometry;
@@ -84,8 +84,8 @@ export class SlotScan {
   }
 
   /** The last location that a header record names, or the start of the log. Everything before it is synced. */
-  lastNamed(lowestSegment: number): Location {
-    let last: Location = { segment: lowestSegment, offset: 0, lengthBytes: 0 };
+  lastNamed(lowestLogFile: number): Location {
+    let last: Location = { segment: lowestLogFile, offset: 0, lengthBytes: 0 };
     for (let op = this.lowestRecorded; op <= this.highestHeader; op++) {
       const record = this.header(op);
       if (record.state === 'header' && isAfter(record.place, last)) last = record.place;
@@ -179,25 +179,25 @@ export class SlotScan {
   }
 
   /** Length of the prepare that a header record puts at this place, if one does. */
-  claim(segment: number, offset: number): number | null {
-    return this.claimAt(segment, offset)?.lengthBytes ?? null;
+  claim(logFile: number, offset: number): number | null {
+    return this.claimAt(logFile, offset)?.lengthBytes ?? null;
   }
 
   /** Op whose header record names this place. */
-  claimant(segment: number, offset: number): number | null {
-    return this.claimAt(segment, offset)?.op ?? null;
+  claimant(logFile: number, offset: number): number | null {
+    return this.claimAt(logFile, offset)?.op ?? null;
   }
 
-  private claimAt(segment: number, offset: number): Claim | null {
-    if (this.claims === null || this.claims.segment !== segment) {
+  private claimAt(logFile: number, offset: number): Claim | null {
+    if (this.claims === null || this.claims.logFile !== logFile) {
       const byOffset = new Map<number, Claim>();
       for (let op = this.lowestRecorded; op <= this.highestHeader; op++) {
         const record = this.header(op);
-        if (record.state === 'header' && record.place.segment === segment) {
+        if (record.state === 'header' && record.place.segment === logFile) {
           byOffset.set(record.place.offset, { op, lengthBytes: record.place.lengthBytes });
         }
       }
-      this.claims = { segment, byOffset };
+      this.claims = { logFile, byOffset };
     }
     return this.claims.byOffset.get(offset) ?? null;
   }
@@ -247,7 +247,7 @@ export class SlotScan {
 
   /**
    * Treats unused slots with a few corrupted bits as empty, and returns their ops. Call it before scanning the
-   * segments.
+   * log files.
    */
   emptyStray(): readonly number[] {
     const ops = this.damagedRecords().filter((op) => isNearlyZero(this.slot(op) ?? none));
@@ -306,7 +306,7 @@ export class SlotScan {
     return places;
   }
 
-  noteUsed(segment: number, end: number): void {
-    this.usedEnd.set(segment, Math.max(end, this.usedEnd.get(segment) ?? 0));
+  noteUsed(logFile: number, end: number): void {
+    this.usedEnd.set(logFile, Math.max(end, this.usedEnd.get(logFile) ?? 0));
   }
 }

@@ -13,8 +13,8 @@ export interface ErasureOptions extends Pick<TrimmingOptions, 'index' | 'files' 
 }
 
 /**
- * Removes the segments that still hold trimmed or superseded prepares: appends their retained prepares again, in a later
- * segment, and then trims. No prepare is overwritten, so a crash at any point leaves an intact copy of each.
+ * Removes the log files that still hold trimmed or superseded prepares: appends their retained prepares again, in a later
+ * log file, and then trims. No prepare is overwritten, so a crash at any point leaves an intact copy of each.
  */
 export class Erasure {
   private readonly options: ErasureOptions;
@@ -29,7 +29,7 @@ export class Erasure {
     this.stopped = true;
   }
 
-  /** Empties one segment after another, so that it needs the space of only one. See `Log.erase`. */
+  /** Empties one log file after another, so that it needs the space of only one. See `Log.erase`. */
   run(point: OpInView, done: (isErased: boolean) => void, emptied = 0): void {
     const { trimming, files, ages, mark } = this.options;
     if (this.stopped) return;
@@ -57,11 +57,11 @@ export class Erasure {
     return this.options.lost.remains().some((place) => place === null || place.segment <= last);
   }
 
-  /** Moves as many prepares as possible from `segment` to after segment `last`. */
-  private empty(segment: number, last: number, point: OpInView, done: () => void): void {
+  /** Moves as many prepares as possible from `logFile` to after log file `last`. */
+  private empty(logFile: number, last: number, point: OpInView, done: () => void): void {
     const { commit, index } = this.options;
-    commit.leaveSegment(last, (hasLeft) => {
-      const ops = hasLeft ? Array.from(index.inSegment(segment), ({ op }) => op as Op) : [];
+    commit.leaveLogFile(last, (hasLeft) => {
+      const ops = hasLeft ? Array.from(index.inLogFile(logFile), ({ op }) => op as Op) : [];
       const relocateFrom = (at: number): void => {
         if (this.stopped) return;
         if (at >= ops.length) return commit.whenRecorded(done);
@@ -75,7 +75,7 @@ export class Erasure {
     });
   }
 
-  /** A prepare that is skipped stays in the index, which keeps its segment until a later attempt. */
+  /** A prepare that is skipped stays in the index, which keeps its log file until a later attempt. */
   private relocate(op: Op, point: OpInView, done: () => void): void {
     const { index, commit, files, read } = this.options;
     read(op, index.id(op), (prepare) => {

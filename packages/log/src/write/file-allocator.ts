@@ -17,8 +17,8 @@ export interface FileAllocatorOptions extends MarkPort {
   readonly disk: Disk;
   readonly identity: LogIdentity;
   readonly geometry: Geometry;
-  /** Sequence of the current segment, and the offset of the next append. */
-  readonly segment: number;
+  /** Sequence of the current log file, and the offset of the next append. */
+  readonly logFile: number;
   readonly offset: number;
   /** Lowest and highest sequence of each kind that exists; the highest is one below the lowest when there is none. */
   readonly existing: Readonly<Record<FileKind, { readonly lowest: number; readonly highest: number }>>;
@@ -35,13 +35,13 @@ export interface FileAllocatorOptions extends MarkPort {
 const retryAppends = 1024;
 
 /**
- * Allocates space, and creates the next segment and headers file early so that appends do not wait. A full disk is
+ * Allocates space, and creates the next log file and headers file early so that appends do not wait. A full disk is
  * detected here, before any part of a record is written. A failed preallocation only sets `lowOnSpace`. An append that
  * needs the file waits until `freed` is called and the file fits.
  */
 export class FileAllocator {
   private readonly options: FileAllocatorOptions;
-  private segment: number;
+  private logFile: number;
   private offset: number;
   private readonly lowest: Record<FileKind, number>;
   private readonly existing: Record<FileKind, number>;
@@ -59,11 +59,11 @@ export class FileAllocator {
 
   constructor(options: FileAllocatorOptions) {
     this.options = options;
-    this.segment = options.segment;
+    this.logFile = options.logFile;
     this.offset = options.offset;
-    const { segment, headers } = options.existing;
-    this.lowest = { segment: segment.lowest, headers: headers.lowest };
-    this.existing = { segment: segment.highest, headers: headers.highest };
+    const { segment: logFile, headers } = options.existing;
+    this.lowest = { segment: logFile.lowest, headers: headers.lowest };
+    this.existing = { segment: logFile.highest, headers: headers.highest };
   }
 
   /** Sequence of the lowest file that is kept. */
@@ -76,39 +76,39 @@ export class FileAllocator {
     return this.existing[kind];
   }
 
-  /** Sequence of the segment that is appended to. */
+  /** Sequence of the log file that is appended to. */
   get current(): number {
-    return this.segment;
+    return this.logFile;
   }
 
-  /** True when the record goes into the current segment. */
+  /** True when the record goes into the current log file. */
   fits(extentBytes: number): boolean {
     return this.offset + extentBytes <= this.options.geometry.segmentBytes;
   }
 
-  /** Reserves space for a record. Null while the next segment is being created. */
+  /** Reserves space for a record. Null while the next log file is being created. */
   reserveBody(extentBytes: number, lengthBytes: number): Location | null {
     if (!this.fits(extentBytes)) {
-      if (this.existing.segment === this.segment) return this.require('segment');
-      this.segment += 1;
+      if (this.existing.segment === this.logFile) return this.require('segment');
+      this.logFile += 1;
       this.offset = blockBytes;
     }
-    assert(this.fits(extentBytes), 'the largest record fits an empty segment');
-    const place = { segment: this.segment, offset: this.offset, lengthBytes };
+    assert(this.fits(extentBytes), 'the largest record fits an empty log file');
+    const place = { segment: this.logFile, offset: this.offset, lengthBytes };
     this.offset += extentBytes;
-    // Start on the next segment at once: creating it can take longer than filling the rest of this one.
-    if (this.existing.segment === this.segment) this.prepare('segment');
+    // Start on the next log file at once: creating it can take longer than filling the rest of this one.
+    if (this.existing.segment === this.logFile) this.prepare('segment');
     return place;
   }
 
-  /** Continues in the next segment. If that does not exist yet, starts to make it and returns false. */
+  /** Continues in the next log file. If that does not exist yet, starts to make it and returns false. */
   advance(): boolean {
-    if (this.existing.segment === this.segment) {
+    if (this.existing.segment === this.logFile) {
       this.restAppends.segment = 0;
       this.prepare('segment');
       return false;
     }
-    this.segment += 1;
+    this.logFile += 1;
     this.offset = blockBytes;
     return true;
   }
@@ -150,7 +150,7 @@ export class FileAllocator {
    */
   moveLowEnd(lowest: Readonly<Record<FileKind, number>>): readonly string[] {
     assert(!this.making.segment && !this.making.headers, 'the low end moves while no file is being made');
-    assert(lowest.segment <= this.segment, 'the segment that is appended to stays');
+    assert(lowest.segment <= this.logFile, 'the log file that is appended to stays');
     const files: string[] = [];
     for (const kind of ['headers', 'segment'] as const) {
       for (let sequence = this.lowest[kind]; sequence < lowest[kind] && sequence <= this.existing[kind]; sequence++) {

@@ -16,7 +16,7 @@ import {
 } from '../format/layout.ts';
 import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
-import type { SegmentAges } from './log-file-ages.ts';
+import type { LogFileAges } from './log-file-ages.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
 /** Maximum bytes of bodies in one write. It holds several of the largest prepares; the rest waits for the next sync. */
@@ -47,15 +47,15 @@ export interface GroupCommitOptions extends MarkPort {
   readonly geometry: Geometry;
   readonly index: LocationIndex;
   readonly files: FileAllocator;
-  readonly ages: SegmentAges;
+  readonly ages: LogFileAges;
   /** Where appends resume after opening. */
-  readonly segment: number;
+  readonly logFile: number;
   readonly offset: number;
   readonly onFailure: (error: DiskError) => void;
 }
 
 /**
- * Runs two loops, each with at most one durable write in progress: bodies into the segment, then header records. All
+ * Runs two loops, each with at most one durable write in progress: bodies into the log file, then header records. All
  * that waits when a write ends shares the next one.
  *
  * An append completes when its body is durable (pitfall 20). Its header record is written right after that and never
@@ -81,16 +81,16 @@ export class GroupCommit {
   /** The task of `pause` while it waits for the writes under way. */
   private paused: ((resume: () => void) => void) | 'running' | null = null;
   private readonly laterPauses: ((resume: () => void) => void)[] = [];
-  /** Nothing was written since a segment was left before its end. */
+  /** Nothing was written since a log file was left before its end. */
   private hasSkipped = false;
   private onIdle: (() => void) | null = null;
 
   /** Everything before this location is durable or unused. Bodies after it may be partly written. */
-  durableEnd: { readonly segment: number; readonly offset: number };
+  durableEnd: { readonly logFile: number; readonly offset: number };
 
   constructor(options: GroupCommitOptions) {
     this.options = options;
-    this.durableEnd = { segment: options.segment, offset: options.offset };
+    this.durableEnd = { logFile: options.logFile, offset: options.offset };
   }
 
   append(prepare: Prepare, done: () => void): void {
@@ -162,17 +162,17 @@ export class GroupCommit {
   }
 
   /**
-   * Makes appends go to a later segment than this one, if one is ready. It waits for the write under way, whose prepares
-   * are not in the index yet, so that a trim cannot remove them with their segment.
+   * Makes appends go to a later log file than this one, if one is ready. It waits for the write under way, whose prepares
+   * are not in the index yet, so that a trim cannot remove them with their log file.
    */
-  leaveSegment(segment: number, done: (hasLeft: boolean) => void): void {
+  leaveLogFile(logFile: number, done: (hasLeft: boolean) => void): void {
     const { files } = this.options;
     this.pause((resume) => {
-      if (files.current === segment && files.advance()) {
-        this.durableEnd = { segment: files.current, offset: blockBytes };
+      if (files.current === logFile && files.advance()) {
+        this.durableEnd = { logFile: files.current, offset: blockBytes };
         this.hasSkipped = true;
       }
-      const hasLeft = files.current > segment;
+      const hasLeft = files.current > logFile;
       resume();
       done(hasLeft);
     });
@@ -209,7 +209,7 @@ export class GroupCommit {
     this.known += 1;
     disk.sync(fileName('segment', place.segment), (synced) => {
       if (this.stopped) return;
-      // An erasure may have relocated the prepare and removed its old segment.
+      // An erasure may have relocated the prepare and removed its old log file.
       const isMoved = !synced.ok && synced.error.code === 'missing' && index.place(op)?.segment !== place.segment;
       if (!synced.ok && !isMoved) return onFailure(synced.error);
       this.known -= 1;
@@ -249,7 +249,7 @@ export class GroupCommit {
     }
   }
 
-  /** Takes what fits one write at the end of the current segment. */
+  /** Takes what fits one write at the end of the current log file. */
   private takeBodies(): { readonly group: (Placed & Append)[]; readonly sizeBytes: number } {
     const { files } = this.options;
     const group: (Placed & Append)[] = [];
@@ -307,7 +307,7 @@ export class GroupCommit {
     this.bodiesBusy = false;
     const last = group.at(-1)?.place;
     if (last !== undefined) {
-      this.durableEnd = { segment: last.segment, offset: last.offset + recordBytes(last.lengthBytes) };
+      this.durableEnd = { logFile: last.segment, offset: last.offset + recordBytes(last.lengthBytes) };
     }
     for (const { prepare, place } of group) {
       this.bytesWaiting -= prepare.bytes.length;

@@ -11,30 +11,30 @@ export interface OpInView {
 export const isErasedBy = (point: OpInView, record: OpInView): boolean =>
   record.op <= point.op || record.view < point.view;
 
-/** The lowest op and the lowest view in each segment, including records that are trimmed or superseded. */
-export class SegmentAges {
+/** The lowest op and the lowest view in each log file, including records that are trimmed or superseded. */
+export class LogFileAges {
   private readonly oldest = new Map<number, { op: number; view: number }>();
 
-  note(segment: number, { op, view }: OpInView): void {
-    const known = this.oldest.get(segment);
-    if (known === undefined) return void this.oldest.set(segment, { op, view });
+  note(logFile: number, { op, view }: OpInView): void {
+    const known = this.oldest.get(logFile);
+    if (known === undefined) return void this.oldest.set(logFile, { op, view });
     known.op = Math.min(known.op, op);
     known.view = Math.min(known.view, view);
   }
 
   /** Damaged bytes may be the remains of any prepare. */
-  noteDamage(segment: number): void {
-    this.note(segment, { op: 0, view: 0 });
+  noteDamage(logFile: number): void {
+    this.note(logFile, { op: 0, view: 0 });
   }
 
   dropBelow(lowest: number): void {
-    for (const segment of this.oldest.keys()) if (segment < lowest) this.oldest.delete(segment);
+    for (const logFile of this.oldest.keys()) if (logFile < lowest) this.oldest.delete(logFile);
   }
 
-  /** The highest segment that erasing up to `point` must remove, or 0. */
+  /** The highest log file that erasing up to `point` must remove, or 0. */
   lastErasedBy(point: OpInView): number {
     let last = 0;
-    for (const [segment, oldest] of this.oldest) if (isErasedBy(point, oldest)) last = Math.max(last, segment);
+    for (const [logFile, oldest] of this.oldest) if (isErasedBy(point, oldest)) last = Math.max(last, logFile);
     return last;
   }
 }

@@ -10,7 +10,7 @@ import { type FileKind, type Geometry, headerPlace, parseFileName } from '../for
 import type { LocationIndex } from '../location-index.ts';
 import type { LostPrepares } from '../recovery/lost-prepares.ts';
 import type { Trim } from '../format/superblock.ts';
-import type { SegmentAges } from './log-file-ages.ts';
+import type { LogFileAges } from './log-file-ages.ts';
 import type { SuperblockWrites } from './superblock-writes.ts';
 
 export interface TrimmingOptions extends MarkPort {
@@ -23,7 +23,7 @@ export interface TrimmingOptions extends MarkPort {
   readonly receiver: CheckpointReceiver;
   readonly superblock: SuperblockWrites;
   readonly lost: LostPrepares;
-  readonly ages: SegmentAges;
+  readonly ages: LogFileAges;
   /** Called when the removal of files is durable. */
   readonly onTrimmed: () => void;
   readonly onFailure: (error: DiskError) => void;
@@ -66,7 +66,7 @@ export class Trimming {
     this.pump();
   }
 
-  /** Completes the requested trim as far as possible, and removes emptied segments and all checkpoints before `op`. */
+  /** Completes the requested trim as far as possible, and removes emptied log files and all checkpoints before `op`. */
   finish(op: number, done: () => void): void {
     for (const found of this.checkpointFiles()) if (found.op < op) this.doomed.set(found.file, found.entry);
     this.isAsked = true;
@@ -116,8 +116,8 @@ export class Trimming {
     const op = Math.max(this.lowest, Math.min(this.asked, commit.lowestPending()));
     const doomed = new Map(this.doomed);
     this.doomed.clear();
-    const segment = Math.min(files.current, index.lowestSegment(op) ?? files.current, lost.lowestSegment(op));
-    const trim: Trim = { op, segment: Math.max(segment, superblock.trim.segment) };
+    const logFile = Math.min(files.current, index.lowestLogFile(op) ?? files.current, lost.lowestLogFile(op));
+    const trim: Trim = { op, segment: Math.max(logFile, superblock.trim.segment) };
     const isMoved = trim.op > superblock.trim.op || trim.segment > superblock.trim.segment;
     if (!isMoved && doomed.size === 0) return this.pump();
     this.busy = true;
