@@ -16,8 +16,8 @@ import { startsConversion } from '../checkpoint/schedule.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseRequest } from '../core/send.ts';
 import { reportState } from '../divergence/reports.ts';
-import { mayHaveDiverged, noteMemoryDamage } from '../divergence/state.ts';
 import { checkMarks } from '../divergence/state-marks.ts';
+import { mayHaveDiverged, noteMemoryDamage } from '../divergence/state.ts';
 import { forgetBehind } from '../log/eviction.ts';
 import { answerMemberChanges, applySystem } from '../membership/system-ops.ts';
 import { decodeBatch } from '../protocol/batch.ts';
@@ -34,9 +34,8 @@ import { mayDefer, startSearch } from '../segments/search-ahead.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
-import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
+import { insertSession, keepOutcome, raiseFloor, rewriteOutcomes } from '../sessions/table.ts';
 import { countApplied, rewrittenSoFar } from '../space/state.ts';
-import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.ts';
 import type { OpProgress } from './state.ts';
 
 // Executes committed ops in order, each once per boot.
@@ -248,4 +247,33 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
     r.checkpointing.compactedAt = op;
   }
   return applied;
+}
+
+// The replicated part of erasure. checkpoint/erasure.ts acts on the marks.
+
+function markDeletion<S>(r: Replica<S>, op: number): void {
+  if (isInForce('erasure', r.versions.inForce)) r.checkpointing.erasure = { ...r.checkpointing.erasure, deleted: op };
+}
+
+/** Earlier versions did not record deletions, so a state that they changed is assumed to have had one. */
+function markEarlierDeletions<S>(r: Replica<S>, op: number, versionBefore: number): void {
+  if (isInForce('erasure', versionBefore) || r.machine.eraseReply === undefined) return;
+  if (r.machine.position(r.state) > 0) markDeletion(r, op);
+}
+
+/**
+ * Updates the marks after an op, and returns whether the op gets an extra checkpoint. A compaction adds one if none was
+ * requested since the last deletion.
+ */
+function markErasure<S>(r: Replica<S>, { op, view }: PrepareHeader, isCheckpointRequested: boolean): boolean {
+  const c = r.checkpointing;
+  const { deleted, checkpoint } = c.erasure;
+  const isCompacted = c.compactedAt === op;
+  if (deleted === 0 || !(isCheckpointRequested || isCompacted)) return isCheckpointRequested;
+  const hasNewDeletion = deleted > checkpoint.op;
+  if (hasNewDeletion) rewriteOutcomes(r, deleted, (body) => r.machine.eraseReply?.(r.state, body) ?? body);
+  const isCheckpoint = isCheckpointRequested || hasNewDeletion;
+  if (isCheckpoint) c.erasure = { ...c.erasure, checkpoint: { op, view } };
+  if (isCompacted) c.erasure = { ...c.erasure, requested: c.erasure.checkpoint };
+  return isCheckpoint;
 }

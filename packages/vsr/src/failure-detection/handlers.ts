@@ -6,6 +6,7 @@ import { send } from '../core/send.ts';
 import { disarm, jittered, setTimer } from '../core/timers.ts';
 import { noteReports } from '../divergence/reports.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
+import { slotAt } from '../log/entries.ts';
 import { type Effect, takeMessages } from '../protocol/effect.ts';
 import type { HeartbeatMessage, HeartbeatOkMessage } from '../protocol/message.ts';
 import { countRoundEcho, startRound } from '../reads/confirmation.ts';
@@ -26,7 +27,6 @@ import { heartbeatTimeoutMs, noteHeartbeatGap, setHeartbeatTimeout } from './hea
 import { sendHeartbeat } from './heartbeat.ts';
 import { heartbeatIntervalMs } from './idle.ts';
 import { heardSince, hearsOthers } from './reachability.ts';
-import { handOverIfDiskLags, probeIfDiskFull } from './slow-disk.ts';
 
 // Failure detection. A backup votes for a view change when heartbeats stop. A primary gives up its view when it loses
 // its quorum or cannot make progress.
@@ -180,4 +180,34 @@ export function onHeartbeatTimeout<S>(r: Replica<S>): void {
   setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));
   if (isVoter(r)) voteToLeave(r);
   else askAllMembers(r);
+}
+
+// To the protocol, full and slow disks both mean unfinished writes. The replica acknowledges nothing and its peers
+// continue. A primary with such a disk hands over so that it does not delay the cluster.
+
+/**
+ * Prepares an empty op to learn whether the backups have disk space, since no client request is being prepared. If they
+ * do, the op commits ahead of the local write and triggers a hand-over. Otherwise it waits.
+ */
+function probeIfDiskFull<S>(r: Replica<S>): void {
+  const { members } = r;
+  const isIdle = r.head === r.commit && r.detector.diskLag === null && members.queue.length === 0;
+  if (r.wal.diskFull && isIdle && isNormalPrimary(r) && !isSoleVoter(r)) members.queue = [{ type: 'nothing' }];
+}
+
+/**
+ * Hands over if a committed op stays unwritten locally for `diskLagMs`. The backups can continue without this replica,
+ * and prepares would accumulate in its memory. If all disks are full or equally slow, nothing commits ahead of the
+ * local write and the view stays.
+ */
+function handOverIfDiskLags<S>(r: Replica<S>): void {
+  const lag = r.detector.diskLag;
+  const isWriting = (op: number): boolean => slotAt(r, op).writing !== null;
+  if (lag === null || !isWriting(lag.op)) {
+    r.detector.diskLag = isWriting(r.commit) ? { op: r.commit, atUs: r.now } : null;
+    return;
+  }
+  if (r.now - lag.atUs < r.timing.diskLagMs * 1000) return;
+  r.mark('slow-disk-hands-over');
+  voteToLeave(r);
 }
