@@ -1,4 +1,4 @@
-import { pipelineMax } from '@kimberlite/base';
+import { assert, pipelineMax } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 import { isDurableAt, slotAt } from './entries.ts';
 
@@ -11,6 +11,7 @@ const largeBodyBytes = 131_072;
 const bodiesAhead = 256;
 /** Headers below the applied op that stay in memory for peers that ask. */
 export const headersKept = 8192;
+assert(largeBodiesKept <= bodiesKept && bodiesKept <= headersKept, 'a header stays in memory as long as its body');
 
 /** Whether an old op can be evicted. One that is still damaged is left for the next boot, to keep memory bounded. */
 function mayForget<S>(r: Replica<S>, op: number): boolean {

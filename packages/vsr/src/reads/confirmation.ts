@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { hasPeers, isNormalPrimary } from '../core/role.ts';
 import { watchWaiting } from '../failure-detection/abdication.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
@@ -30,6 +31,7 @@ function confirmRounds<S>(r: Replica<S>): void {
   const descending = [...r.reading.rounds].sort((a, b) => b - a);
   const confirmed = descending[r.quorums.replication - 1] ?? 0;
   if (confirmed <= r.reading.confirmedRound) return;
+  assert(confirmed <= r.reading.startedRound, 'only a round that has started is confirmed');
   r.reading.confirmedRound = confirmed;
   if (r.detector.waitingSinceUs !== null) r.detector.waitingSinceUs = r.now;
   answerConfirmed(r);

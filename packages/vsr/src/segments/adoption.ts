@@ -1,4 +1,4 @@
-import { checkpointIntervalBytes } from '@kimberlite/base';
+import { assert, checkpointIntervalBytes } from '@kimberlite/base';
 import { dueMax } from '../checkpoint/state.ts';
 import { armTimer } from '../core/timers.ts';
 import type { Replica } from '../replica.ts';
@@ -17,6 +17,7 @@ export function considerAdoption<S>(r: Replica<S>): void {
   const { segments: s, checkpointing: c } = r;
   const next = s.adoptable;
   if (next === null || c.writing !== null || c.written === next.ref) return;
+  assert(s.adopting === null, 'one checkpoint is adopted at a time');
   s.adoptable = null;
   if (!isKept(r, next.ref.checksum)) return;
   if (s.base !== null) s.retired = [...s.retired, { generation: s.generation, ...s.base }];

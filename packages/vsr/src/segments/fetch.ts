@@ -1,4 +1,4 @@
-import { type Checksum, SegmentUnavailable } from '@kimberlite/base';
+import { assert, type Checksum, SegmentUnavailable } from '@kimberlite/base';
 import { isSoleVoter, otherReplicas } from '../core/role.ts';
 import { send } from '../core/send.ts';
 import { awaitRest } from '../core/shares.ts';
@@ -23,11 +23,13 @@ const queuedUsMax = 100_000;
 const storingMax = 32;
 /** Names that a walk lists at once: enough to keep the requests and the disk busy. */
 const listedMax = 2_048;
+assert((requestsUsual + extraRequestsMax) * segmentsPerMessageMax <= listedMax / 2, 'half a list fills all requests');
 /** Lost segments that are remembered. A walk finds the rest. */
 const needsMax = 1_024;
 /** Repair timeouts before another peer is asked, and before a silent peer is no longer waited for. */
 const requestTimeouts = 4;
 const silenceTimeouts = 32;
+assert(requestTimeouts < silenceTimeouts, 'a request expires before its peer counts as silent');
 
 export const timeoutsUs = <S>(r: Replica<S>, count: number): number => count * r.timing.repairTimeoutMs * 1000;
 

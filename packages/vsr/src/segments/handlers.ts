@@ -1,4 +1,4 @@
-import type { Checksum, Segment } from '@kimberlite/base';
+import { assert, type Checksum, type Segment } from '@kimberlite/base';
 import { writeNext } from '../checkpoint/capture.ts';
 import { giveUpWritten } from '../checkpoint/retention.ts';
 import { noteCheckpointDamage } from '../checkpoint/state.ts';
@@ -42,6 +42,7 @@ export function onAdoptTimer<S>(r: Replica<S>): void {
   const s = r.segments;
   const { adopting } = s;
   if (adopting === null) return;
+  assert(adopting.root === s.base?.root, 'the checkpoint that is being adopted is the base');
   try {
     for (let steps = 1; adopting.steps.next().done !== true; steps++)
       if (steps === adoptionStepsMax) return armTimer(r, 'adopt', 0);

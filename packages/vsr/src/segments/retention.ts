@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { trimLog } from '../checkpoint/retention.ts';
 import { armTimer } from '../core/timers.ts';
 import type { Captured } from '../reads/state.ts';
@@ -36,6 +37,7 @@ export function releaseRetired<S>(r: Replica<S>): void {
     if (generation >= s.firstGeneration) oldest = Math.min(oldest, generation);
   const released = s.retired.filter(({ generation }) => generation < oldest);
   s.retired = s.retired.slice(released.length);
+  assert((s.retired[0]?.generation ?? oldest) >= oldest, 'bases are released oldest first');
   updateHeld(r);
   // The trim that deleted the checkpoint could not free its segments.
   if (released.some(({ ref }) => !isKept(r, ref.checksum))) trimLog(r, true);
