@@ -15,7 +15,7 @@ import type { CheckpointFiles } from './checkpoint-files.ts';
 import { type Done, inTurn } from '../completion.ts';
 import type { MarkPort } from '../coverage.ts';
 import type { Disk, DiskError } from '../disk.ts';
-import { alignToBlock, blockBytes, checkpointFile, type LogIdentity, unfinishedName } from '../format/layout.ts';
+import { blockBytes, checkpointFile, type LogIdentity, unfinishedName } from '../format/layout.ts';
 
 /** Parts appended between two syncs. Keeps the unsynced data small, so that the log's own syncs stay fast. */
 const partsPerSync = 4;
@@ -272,5 +272,3 @@ export class CheckpointWriter {
     });
   }
 }
-
-assert(checkpointPartBytes === alignToBlock(checkpointPartBytes), 'only the last part of a checkpoint is padded');

@@ -1,4 +1,5 @@
 import {
+  assert,
   decodePrepareHeader,
   FixedReader,
   FixedWriter,
@@ -13,6 +14,7 @@ import { blockBytes, headerRecordBytes, isZero, type Location, type LogIdentity 
 const magic = 0x4852_4d4b;
 const version = 1;
 const prepareHeaderAt = 64;
+assert(prepareHeaderAt + prepareHeaderBytes <= headerRecordBytes, 'a prepare header fits its record');
 
 /** The content of an op's header slot: empty, damaged, or a header with the location of its prepare. */
 export type HeaderRecord =

@@ -32,6 +32,7 @@ export const blockBytes = 4096;
 
 /** Bytes of a header record. Two fit a 512-byte sector, which a disk writes atomically, so none is ever torn. */
 export const headerRecordBytes = 256;
+assert(512 % headerRecordBytes === 0, 'no header record spans two sectors');
 
 /** Bytes of the frame before each prepare in a log file. */
 export const frameBytes = 64;

@@ -16,6 +16,7 @@ import { diskFailure, type LogError } from '../log-error.ts';
 import { decodeFrame, decodeRecordBody } from '../format/record.ts';
 import type { Damage } from '../recovery/log-file-scan.ts';
 import { readTolerant } from '../tolerant-read.ts';
+import { groupBytesMax } from '../write/group-commit.ts';
 
 export interface StrayProblem {
   readonly file: string;
@@ -45,7 +46,7 @@ export interface JudgedStrays {
 }
 
 /** Two groups of bodies. Locations further apart were not being written at the same time. */
-const underWayBytesMax = 2 * 8_388_608 + recordBytesMax;
+const underWayBytesMax = 2 * groupBytesMax + recordBytesMax;
 
 type Place = Pick<Location, 'segment' | 'offset'>;
 

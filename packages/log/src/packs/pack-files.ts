@@ -1,4 +1,4 @@
-import { type Checksum, ok } from '@kimberlite/base';
+import { assert, type Checksum, ok } from '@kimberlite/base';
 import { together } from '../completion.ts';
 import type { Disk } from '../disk.ts';
 import { packSequences, superblockFile } from '../format/layout.ts';
@@ -108,6 +108,7 @@ export class PackFiles implements PackOptions {
   }
 
   add(pack: Pack): void {
+    assert(!this.packs.has(pack.sequence), 'no two packs have the same sequence');
     this.table.add(pack);
     this.packs.set(pack.sequence, pack);
     this.sizeBytes += pack.sizeBytes;

@@ -54,6 +54,7 @@ export class PackWriter {
 
   /** Runs a job that adds segments, and makes them durable. Null if the disk is full or the job throws `SegmentUnavailable`. */
   *write<T>(job: Job<T>, onFull: () => void): Job<{ readonly value: T } | null> {
+    assert(this.drafts.length === 0, 'a job finishes or removes its packs before the next begins');
     try {
       const value = yield* job;
       yield* this.finish();
@@ -129,6 +130,7 @@ export class PackWriter {
     const { files, beforePack, mark } = this.options;
     if (this.drafts.length === 0) return;
     const packs = this.drafts.map((draft) => {
+      assert(draft.entries.length <= packEntriesMax, 'the segment table can number every entry of a pack');
       const index = encodePackIndex(draft.entries, files.hasher);
       const at = extend(draft, index.length);
       draft.buffer.set(index, at);

@@ -10,6 +10,7 @@ const growth = 1.28;
 const packsMax = 2 ** (32 - packEntryBits);
 const entryMask = packEntriesMax - 1;
 const noSlots = new Int32Array(0);
+assert((shardCount & (shardCount - 1)) === 0, 'a mask selects the shard');
 
 const homeOf = (word: number, slots: Int32Array): number => (word >>> 2) % slots.length;
 const after = (at: number, slots: Int32Array): number => (at + 1 === slots.length ? 0 : at + 1);

@@ -156,6 +156,7 @@ export class FileAllocator {
       for (let sequence = this.lowest[kind]; sequence < lowest[kind] && sequence <= this.existing[kind]; sequence++) {
         files.push(fileName(kind, sequence));
       }
+      assert(lowest[kind] >= this.lowest[kind], 'a trimmed file never returns to the log');
       this.lowest[kind] = lowest[kind];
       this.existing[kind] = Math.max(this.existing[kind], lowest[kind] - 1);
     }

@@ -13,6 +13,7 @@ import {
   type Location,
   type LogIdentity,
   recordBytes,
+  recordBytesMax,
 } from '../format/layout.ts';
 import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
@@ -21,6 +22,7 @@ import { WriteBuffer } from './write-buffer.ts';
 
 /** Maximum bytes of bodies in one write. It holds several of the largest prepares; the rest waits for the next sync. */
 export const groupBytesMax = 8_388_608;
+assert(recordBytesMax <= groupBytesMax, 'the largest record fits one write');
 
 interface Append {
   readonly prepare: Prepare;
@@ -274,6 +276,8 @@ export class GroupCommit {
     const first = group[0];
     // The next file is being created. The allocator calls `pump` when it is ready.
     if (first === undefined) return this.options.mark?.('append-waits-for-file');
+    const { logFile, offset } = this.durableEnd;
+    assert(first.place.segment > logFile || first.place.offset >= offset, 'an append overwrites no durable record');
     const bytes = this.bodyBuffer.take(sizeBytes);
     for (const { prepare, place } of group) {
       encodeRecordInto(bytes, place.offset - first.place.offset, prepare, place, identity);

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { inTurn } from '../completion.ts';
 import type { Disk, DiskError } from '../disk.ts';
 import { withDisk } from '../format-log.ts';
@@ -131,6 +132,7 @@ export class SuperblockWrites {
     this.waiting = [];
     let next: Superblock = { ...this.current, sequence: this.current.sequence + 1 };
     for (const { change } of group) next = { ...next, ...change };
+    assert(next.trim.op >= this.trim.op && next.trim.segment >= this.trim.segment, 'the low end never moves back');
     this.busy = true;
     writeSuperblock(disk, identity.hasher, next, (result) => {
       if (this.stopped) return;
