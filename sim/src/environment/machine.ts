@@ -3,6 +3,7 @@ import type { Host, HostTimer, Ports } from '@kimberlite/host';
 import type { Completion, Disk, LogMark } from '@kimberlite/log';
 import type { KernelState } from '@kimberlite/kernel';
 import type { Effect, ReplicaMark } from '@kimberlite/vsr';
+import { assertReplica } from '../checkers/replica-invariants.ts';
 import type { SimClock } from './clock.ts';
 import type { SimDisk } from './disk.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
@@ -148,6 +149,8 @@ export class Machine {
     try {
       this.isHandling = true;
       run();
+      const state = isHandling ? undefined : this.host?.inspect();
+      if (state !== undefined) assertReplica(state);
     } catch (error) {
       if (this.incarnation === incarnation && this.host !== null) {
         this.outlets.fatal(this.replica, error instanceof Error ? error : new Error(String(error)));
