@@ -44,14 +44,14 @@ export const calls: readonly Canary[] = [
     ...inPrograms,
     id: '88.1',
     name: 'a timer whose mutation is missing is dropped',
-    patches: [kernel("if (!isInForce('timer-retries', draft.version))", "if (error?.code === 'FunctionNotFound')")],
+    patches: [kernel('if (!draft.rules.retriesTimers)', "if (error?.code === 'FunctionNotFound')")],
     caughtBy: { kind: 'timers', message: 'is not retried' },
   },
   {
     ...inPrograms,
     id: '88.2',
     name: 'a timer whose mutation was terminated is dropped',
-    patches: [kernel("if (!isInForce('timer-retries', draft.version))", "if (error?.code === 'FunctionFailed')")],
+    patches: [kernel('if (!draft.rules.retriesTimers)', "if (error?.code === 'FunctionFailed')")],
     caughtBy: { kind: 'timers', message: 'is not retried' },
   },
   {

@@ -1,4 +1,4 @@
-import { assert, features } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import type { Effect, KernelError, LoggedCommand, Outcome, Parsed, ParsedCommand } from '@kimberlite/language';
 import { isCrowdedOut, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '@kimberlite/language';
 import { addsData, partsOf, restoreOutcome, storeOutcome, takesIdempotencyId } from '@kimberlite/language/commands';
@@ -115,13 +115,13 @@ function runFirst(draft: Draft, command: Parsed): Outcome {
 }
 
 /** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
-function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, sender?: OutcomeOwner): Outcome {
+function runOnce(draft: Draft, command: ParsedCommand, id: string, sender?: OutcomeOwner): Outcome {
   const owner = hasFingerprint(command) ? sender : undefined;
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);
   const known = recall(draft, tenantId, idKey);
   const plainHash = commandHash(command);
-  const hash = version >= features['claimed-keys'] ? markedHash(plainHash) : plainHash;
+  const hash = draft.rules.marksCommandHashes ? markedHash(plainHash) : plainHash;
   if (known !== undefined) {
     draft.replayed++;
     const knownHash = known.commandHash;
@@ -145,24 +145,18 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, 
   const full = addsData(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
   if (full !== undefined) return reject(draft, full);
   const result = runFirst(draft, command);
-  const outcome = version >= features['stable-replies'] ? result : withVersion1Wording(result);
+  const { storesRejectionsByKind } = draft.rules;
+  const outcome = storesRejectionsByKind ? result : withVersion1Wording(result);
   // A retryable rejection is not remembered, because a retry may succeed. Neither is anything for a missing tenant, or
   // arbitrary tenant ids would fill the state.
   const final = outcome.ok || !(outcome.error.retryable || passingCodes.includes(outcome.error.code));
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
-    remember(
-      draft,
-      tenantId,
-      idKey,
-      hash,
-      version >= features['stable-replies'] ? storeOutcome(outcome) : outcome,
-      owner,
-    );
+    remember(draft, tenantId, idKey, hash, storesRejectionsByKind ? storeOutcome(outcome) : outcome, owner);
   }
   return outcome;
 }
 
-function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand<Parsed>): Outcome {
+function run(draft: Draft, { command, idempotencyId, owner }: CommittedCommand<Parsed>): Outcome {
   // This precedes a replay, because only the cluster that serves the tenant knows all of its keys.
   if (draft.moves.size > 0 && 'tenantId' in command && command.type !== 'MoveTenant') {
     const moved = draft.tenant(command.tenantId)?.move === null ? undefined : movedProblem(draft, command.tenantId);
@@ -170,7 +164,7 @@ function run(draft: Draft, { command, idempotencyId, version, owner }: Committed
   }
   const id = idempotencyId ?? (command as { readonly idempotencyId?: string }).idempotencyId;
   if (id === undefined || !takesIdempotencyId(command)) return runFirst(draft, command);
-  return runOnce(draft, command, id, version, owner);
+  return runOnce(draft, command, id, owner);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */
@@ -181,13 +175,13 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   draft.enterOp(entry.op);
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
-  draft.version = entry.version ?? 1;
+  draft.enterVersion(entry.version ?? 1);
   draft.context.rowsMax = entry.rowsMax;
   if (draft.version > draft.accounting && draft.accounting === 1) upgradeAccounting(draft);
   if (refusal !== undefined) return reject(draft, refusal);
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
-  if (draft.version >= features['fair-shares'] && 'tenantId' in command) beginTenant(draft, command.tenantId);
+  if (draft.rules.hasFairShares && 'tenantId' in command) beginTenant(draft, command.tenantId);
   const outcome = run(draft, entry);
   if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
   if (draft.accounting > 1) reclaim(draft);

@@ -1,4 +1,4 @@
-import { features, isInForce, isNatural, ok, type Result } from '@kimberlite/base';
+import { features, isNatural, ok, type Result } from '@kimberlite/base';
 import type {
   ActionStep,
   AdvanceActions,
@@ -10,6 +10,7 @@ import type {
 } from '@kimberlite/language';
 import { invalid, isActionText, type Unknowns, validateInVersion } from '@kimberlite/language/validation';
 import { isRecord } from '@kimberlite/language/values';
+import { rulesIn } from '../versions/rules.ts';
 
 // The commands that the primary issues. `validate` is for clients and rejects them.
 
@@ -36,7 +37,7 @@ function readTimerRun(value: unknown, version: number): TimerRun | null {
 function readTimerFired({ runs, isGrowthStopped }: Unknowns, version: number): TimerFired | null {
   const fired: TimerFired = {
     type: 'TimerFired',
-    ...(isGrowthStopped === true && isInForce('segments', version) && { isGrowthStopped }),
+    ...(isGrowthStopped === true && rulesIn(version).mayStopTimerGrowth && { isGrowthStopped }),
   };
   if (!Array.isArray(runs)) return fired;
   const read = runs.map((run) => readTimerRun(run, version));
@@ -76,6 +77,6 @@ const isStep = (step: unknown): step is ActionStep =>
 
 /** Parses the command from the log. Null if it is malformed. */
 function readAdvanceActions({ tenantId, steps }: Unknowns, version: number): AdvanceActions | null {
-  const isValid = isInForce('actions', version) && isNatural(tenantId) && Array.isArray(steps) && steps.every(isStep);
+  const isValid = rulesIn(version).hasActions && isNatural(tenantId) && Array.isArray(steps) && steps.every(isStep);
   return isValid ? { type: 'AdvanceActions', tenantId, steps } : null;
 }

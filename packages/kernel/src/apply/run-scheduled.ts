@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import {
   doneTimerKeptMs,
   failedTimerKeptMs,
@@ -66,8 +66,7 @@ function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): Ker
   tracing.tracer?.timerRan(error);
   if (error !== undefined) draft.context.result = undefined;
   // Timers that wait for space must leave the rate quota to the deletes that free it.
-  if (error === undefined || (isInForce('fair-shares', draft.version) && error.code !== 'DiskFull'))
-    countCommand(draft, transaction);
+  if (error === undefined || (draft.rules.hasFairShares && error.code !== 'DiskFull')) countCommand(draft, transaction);
   draft.context.result = undefined;
   spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
   return error;
@@ -118,7 +117,7 @@ function update(draft: Draft, tenantId: number, key: string, set: Row, expiresAt
 /** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */
 function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: number): boolean {
   const { timestamp } = draft;
-  const isShared = isInForce('fair-shares', draft.version);
+  const isShared = draft.rules.hasFairShares;
   const waitUs = isShared ? timerWaitUs(draft, tenantId, dueAt) : rateWaitUs(draft, tenantId);
   if (waitUs === 0) return false;
   if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
@@ -170,8 +169,8 @@ export function runScheduled(
 }
 
 /** Undefined if the run is malformed. */
-function calledTransaction({ version }: Draft, { transaction, run: encoded }: TimerRun): Transaction | undefined {
-  if (encoded === undefined || !isInForce('logged-runs', version)) return transaction;
+function calledTransaction({ rules }: Draft, { transaction, run: encoded }: TimerRun): Transaction | undefined {
+  if (encoded === undefined || !rules.logsMutationChanges) return transaction;
   const decoded = decodeRun(encoded);
   return decoded && guardedBy(decoded, transaction);
 }
@@ -194,7 +193,7 @@ function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf
 }
 
 function retryCause(draft: Draft, called: TimerRun, error: KernelError | undefined): RetryCause | undefined {
-  if (!isInForce('timer-retries', draft.version)) return undefined;
+  if (!draft.rules.retriesTimers) return undefined;
   if (error?.code === 'FunctionNotFound') return 'missing';
   return error?.code === 'FunctionFailed' && called.isTerminated === true ? 'terminated' : undefined;
 }
@@ -217,7 +216,7 @@ function recordCall(
     return;
   }
   const [set, expiresAt] = afterRun(draft, timer, dueAt, error, called.nextAt);
-  const missed = isInForce('cron-missed', draft.version) ? (called.missed ?? 0) : 0;
+  const missed = draft.rules.countsMissedDueTimes ? (called.missed ?? 0) : 0;
   update(draft, tenantId, key, missed === 0 ? set : { missed: timer.missed + missed, ...set }, expiresAt);
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }

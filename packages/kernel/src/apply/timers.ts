@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import {
   bulkWork,
   crowdedTurnWorkMax,
@@ -55,7 +55,7 @@ function fireFirst(draft: Draft, table: TableState, firing: Firing): boolean {
   assert(row !== undefined, 'an expiring row exists');
   const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, firing) : 'finished';
   if (timer === 'finished') {
-    if (isInForce('fair-shares', draft.version)) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
+    if (draft.rules.hasFairShares) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
     expireRow(draft, table, key, row);
   }
   return timer !== 'blocked';
@@ -78,9 +78,7 @@ function fireInOrder(draft: Draft): void {
 function workDone(draft: Draft): number {
   const { opWork, opSurcharge } = draft.spentInOp.writes;
   // A fork keeps no history, and must end each turn where the log will.
-  const bytes = isInForce('logged-runs', draft.version)
-    ? draft.counters.changedRowBytes
-    : draft.counters.storedChangeBytes;
+  const bytes = draft.rules.logsMutationChanges ? draft.counters.changedRowBytes : draft.counters.storedChangeBytes;
   return opWork + opSurcharge + Math.ceil(bytes * bulkWork.byte);
 }
 
@@ -122,7 +120,7 @@ function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing)
 /** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
 export function fireInTurns(draft: Draft, firing: Firing): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
-  const shareMax = draft.turns.size > 1 && isInForce('short-turns', draft.version) ? crowdedTurnWorkMax : timersWorkMax;
+  const shareMax = draft.turns.size > 1 && draft.rules.shortensCrowdedTurns ? crowdedTurnWorkMax : timersWorkMax;
   const workMax =
     draft.context.rowsMax === undefined ? timersWorkMax : Math.min(timersWorkMax, draft.context.rowsMax * bulkWork.row);
   for (const [i, tenantId] of tenantIds.entries()) {
@@ -134,8 +132,7 @@ export function fireInTurns(draft: Draft, firing: Firing): void {
 
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
 export function fireTimers(draft: Draft, { runs = [], isGrowthStopped }: TimerFired): undefined {
-  if (isInForce('fair-shares', draft.version))
-    fireInTurns(draft, { runOf: loggedRuns(runs), mayGrow: isGrowthStopped !== true });
+  if (draft.rules.hasFairShares) fireInTurns(draft, { runOf: loggedRuns(runs), mayGrow: isGrowthStopped !== true });
   else fireInOrder(draft);
   return undefined;
 }

@@ -1,4 +1,4 @@
-import { err, isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { Cell, Column, JsonValue, KernelError, Value, Where } from '@kimberlite/language';
 import { isRelationCondition } from '@kimberlite/language';
 import { keyPart, keyPrefix } from '@kimberlite/language/packed';
@@ -19,6 +19,7 @@ import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections
 import { wrongValueType } from '../rejections/reject-row.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
 import { columnNames } from '../rows/columns.ts';
+import { rulesIn } from '../versions/rules.ts';
 import { type Comparable, comparableOf, compareValues } from './comparable.ts';
 import { operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
@@ -45,8 +46,7 @@ type CompileRelated = (name: string, given: unknown) => Compiled | undefined;
 const shortListMax = 8;
 
 /** Earlier versions compare every list that way, and the work of a query in the log is replicated behaviour. */
-const isSearched = (length: number, version: number): boolean =>
-  length > shortListMax && isInForce('relations', version);
+const isSearched = (length: number, version: number): boolean => length > shortListMax && rulesIn(version).hasLongLists;
 
 /** A column, or a path into one, with the condition's options. */
 interface Target {
@@ -72,7 +72,7 @@ function operandOf({ type, nullable }: Column, cell: Cell): string {
 }
 
 const isFraction = ({ column, version }: Target, value: Value): value is number =>
-  isInForce('rich-queries', version) && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
+  rulesIn(version).hasRichQueries && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
 
 function compilePrefix(target: Target, operator: Operator, value: Value): Compiled {
   const { table, place, column } = target;
@@ -192,7 +192,7 @@ function compileColumn(
   const path =
     own !== undefined
       ? { place: own, steps: [] }
-      : isInForce('rich-queries', version)
+      : rulesIn(version).hasRichQueries
         ? parsePath(table, name)
         : undefined;
   if (path === undefined) return void parts.push(err(unknownName(table, name)));

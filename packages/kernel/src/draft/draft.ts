@@ -20,6 +20,7 @@ import {
   type TenantState,
 } from '../state/state.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
+import { type Rules, rulesIn } from '../versions/rules.ts';
 import { CommandContext, WorkCounters } from './bookkeeping.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
 
@@ -59,8 +60,9 @@ export class Draft {
   session = 0;
   budgetBytes: number;
   restored: KernelState['restored'];
-  /** The protocol version in force for the command being applied. */
-  version: number;
+  /** The protocol version in force for the command being applied, and its rules. `enterVersion` sets both. */
+  version = 1;
+  rules: Rules = rulesIn(1);
   accounting: Accounting;
   usedBytes: number;
   spareOutcomeBytes: number;
@@ -103,7 +105,6 @@ export class Draft {
     this.timestamp = state.timestamp;
     this.budgetBytes = state.budgetBytes;
     this.restored = state.restored;
-    this.version = 1;
     this.accounting = state.accounting;
     this.usedBytes = state.usedBytes;
     this.spareOutcomeBytes = state.spareOutcomeBytes;
@@ -130,6 +131,11 @@ export class Draft {
     this.lastTenant = undefined;
     this.lastLog = undefined;
     this.setOpChangeBytes(state.spent.op === state.op ? state.spent.changeBytes : 0);
+  }
+
+  enterVersion(version: number): void {
+    if (version !== this.version) this.rules = rulesIn(version);
+    this.version = version;
   }
 
   /** Sets the op of the next command. */
@@ -263,8 +269,8 @@ export class Draft {
     }
     dropEdit(this.edit);
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
-    const { version, session } = this;
-    Object.assign(this, new Draft(saved), { edit, savepoint, counters, context, effects, version, session });
+    const { version, rules, session } = this;
+    Object.assign(this, new Draft(saved), { edit, savepoint, counters, context, effects, version, rules, session });
     Object.assign(context, { timerMoved, result, rowsMax: undefined, mutationWriter: null });
     this.setOpChangeBytes(counters.storedChangeBytes);
     effects.length = effectCount;

@@ -1,4 +1,3 @@
-import { isInForce } from '@kimberlite/base';
 import type { CommandResult, KernelError, KernelErrorCode, Outcome } from '@kimberlite/language';
 import { isQueryAnswer, returnedBy } from '@kimberlite/language';
 import { restoreOutcome, storedForm, storeOutcome } from '@kimberlite/language/commands';
@@ -90,7 +89,7 @@ export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): 
 /** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
 export function eraseTenantNames(draft: Draft): void {
   const found = draft.idempotency.get(tenantKey(0));
-  if (found === undefined || !isInForce('erasure', draft.version)) return;
+  if (found === undefined || !draft.rules.erasesOutcomes) return;
   const erased: NewOutcome[] = [];
   for (const remembered of outcomesOf(found)) {
     if (remembered.isCompactSuccess) continue;

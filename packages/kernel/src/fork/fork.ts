@@ -1,4 +1,3 @@
-import { features, isInForce } from '@kimberlite/base';
 import type { ClientCommand, KernelError, Outcome, Parsed, TimerRun } from '@kimberlite/language';
 import { checkedBytesMax } from '@kimberlite/language';
 import { isTransactionPart, type MutationChanges, storedForm } from '@kimberlite/language/commands';
@@ -66,7 +65,7 @@ export class Fork {
   enter({ op, timestamp, version }: ForkedOp): void {
     this.draft.enterOp(op);
     this.draft.timestamp = timestamp;
-    this.draft.version = version;
+    this.draft.enterVersion(version);
   }
 
   /** Starts a request. Timers record the session that has set them. */
@@ -92,7 +91,7 @@ export class Fork {
 
   /** Runs `work`, and compares each row that it reads with its hash. The sandbox must be inside, so that this always ends. */
   checkingRows<T>(work: () => T): T {
-    rowChecks.isOn = isInForce('logged-runs', this.draft.version);
+    rowChecks.isOn = this.draft.rules.logsMutationChanges;
     rowChecks.bytesLeft = checkedBytesMax.write;
     try {
       return work();
@@ -186,7 +185,7 @@ export class Fork {
   }
 
   private isGuarded(tenantId: number): boolean {
-    return this.draft.version >= features['logged-runs'] && !this.mayBeInconsistent && !this.unguarded.has(tenantId);
+    return this.draft.rules.logsMutationChanges && !this.mayBeInconsistent && !this.unguarded.has(tenantId);
   }
 
   /** Runs a handler under a savepoint, and completes its recording. Returns whether it has succeeded. */

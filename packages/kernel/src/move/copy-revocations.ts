@@ -1,4 +1,3 @@
-import { isInForce } from '@kimberlite/base';
 import { revocationsMax } from '@kimberlite/language';
 import { Digest, type Plain } from '@kimberlite/language/packed';
 import { pruneRevocations } from '../commands/tenants/revoke-tokens.ts';
@@ -77,8 +76,7 @@ export function readRevocations(
 /** The entry that a copied revocation joins. Undefined if a part may not hold it. */
 function entryName(draft: Draft, tenantId: number, cells: Cells): readonly [Cells[0], string] | undefined {
   const [kind, value] = cells;
-  if (kind === 'tokenId' || !isInForce('tenant-revocations', draft.version))
-    return kind === 'subjectHash' ? undefined : [kind, value];
+  if (kind === 'tokenId' || !draft.rules.revokesPerTenant) return kind === 'subjectHash' ? undefined : [kind, value];
   const hash = subjectHashFor(cells, tenantId);
   if (hash === undefined) return undefined;
   const { entries } = draft.revocations;

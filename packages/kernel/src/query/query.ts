@@ -1,4 +1,4 @@
-import { err, features, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, ok, type Result } from '@kimberlite/base';
 import type { Column, KernelError, Plan, Query, QueryAnswer, StoredRow } from '@kimberlite/language';
 import { splitAggregates } from '@kimberlite/language/queries';
 import { isSystemTable } from '@kimberlite/language/validation';
@@ -9,6 +9,7 @@ import { queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts'
 import { typesProblem } from '../schema/expected-types.ts';
 import { movedProblem } from '../state/gates.ts';
 import type { QueryTable } from '../state/state.ts';
+import { rulesIn } from '../versions/rules.ts';
 import { aggregateDirectly } from './aggregate-shortcuts.ts';
 import { version1Query } from './legacy/query.ts';
 import { historicalTable } from './past/historical-table.ts';
@@ -239,7 +240,7 @@ export class QueryRun extends SlicedWork<Answered> {
  * bound on the current time. A query in the log omits it, so that every replica uses the op's timestamp.
  */
 export function query(state: QueryState, asked: Query, latestUs: number = state.timestamp): Answered {
-  if ((state.version ?? protocolVersion) < features['rich-queries']) return version1Query(state, asked, latestUs);
+  if (!rulesIn(state.version).hasRichQueries) return version1Query(state, asked, latestUs);
   return queryWith(new Effort(state.version !== undefined), state, asked, latestUs);
 }
 

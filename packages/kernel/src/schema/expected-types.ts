@@ -1,4 +1,3 @@
-import { isInForce, protocolVersion } from '@kimberlite/base';
 import type { Column, KernelError } from '@kimberlite/language';
 import { renamedId } from '@kimberlite/language/commands';
 import { namedKey } from '@kimberlite/language/packed';
@@ -6,6 +5,7 @@ import { type ExpectedTypes, hasType } from '@kimberlite/language/values';
 import type { Draft } from '../draft/draft.ts';
 import { columnRenamed, unexpectedType } from '../rejections/reject-definition.ts';
 import type { KernelState, TableState } from '../state/state.ts';
+import { rulesIn } from '../versions/rules.ts';
 import { isUnaltered } from './replaced-settings.ts';
 
 // Checks the `types` of a call at its position, because a table can change between any two calls of a client.
@@ -34,8 +34,7 @@ export function typesProblem(
         const { type } = table.columns[place] as Column;
         const set = expected[column] as number;
         if (hasType(set, type, false)) continue;
-        const isLoose =
-          isInForce('loose-timestamps', schema.version ?? protocolVersion) && (!stored || isUnaltered(stored));
+        const isLoose = rulesIn(schema.version).acceptsLooseTimestamps && (!stored || isUnaltered(stored));
         if (!hasType(set, type, isLoose)) return unexpectedType(table, column, type);
       } else if (stored !== undefined && wasRenamed(stored, column)) return columnRenamed(table, column);
     }

@@ -1,4 +1,3 @@
-import { isInForce, protocolVersion } from '@kimberlite/base';
 import { type ChangeLog, changesOf } from '../history/change-log.ts';
 import { lineageOf } from './lineage.ts';
 import { foundingPosition } from './position-gaps.ts';
@@ -24,7 +23,3 @@ export function resumeAfterLost(
   const [change] = log === undefined ? [] : changesOf(log, position - 1);
   return change !== undefined && foundingPosition(change.position) === range ? null : founded;
 }
-
-/** A Query in a log of protocol version 1 was answered at a lost position, and a replay must give the same reply. */
-export const refusesLostPositions = (version: number = protocolVersion): boolean =>
-  isInForce('fresh-positions', version);

@@ -1,6 +1,5 @@
-import { features } from '@kimberlite/base';
 import type { Accounting, MoveStatus, StoredRow } from '@kimberlite/language';
-import { budgetBytesDefault, budgetBytesMax, changeBytesMax, segmentedBudgetBytesMax } from '@kimberlite/language';
+import { budgetBytesDefault, changeBytesMax } from '@kimberlite/language';
 import type { StoredOutcome } from '@kimberlite/language/commands';
 import { Digest, tenantKey } from '@kimberlite/language/packed';
 import type { StoredFolding } from '@kimberlite/language/values';
@@ -10,6 +9,7 @@ import type { RowMap } from '../rows/row-record.ts';
 import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { SortedMap } from '../storage/collections/sorted-map.ts';
 import type { EntryMap } from '../storage/pages/entry-map.ts';
+import { rulesIn } from '../versions/rules.ts';
 import type { Derived, ProjectionState, Unfinished } from './derived.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Lineage } from './lineage.ts';
@@ -242,7 +242,7 @@ export function effectiveBudgetBytes({
   version = 1,
 }: Pick<KernelState, 'accounting' | 'budgetBytes'> & { readonly version?: number }): number {
   if (accounting === 1) return budgetBytes;
-  return Math.min(budgetBytes, version >= features.segments ? segmentedBudgetBytesMax : budgetBytesMax);
+  return Math.min(budgetBytes, rulesIn(version).budgetBytesMax);
 }
 
 /** The part of the budget that history and idempotency keys use beyond `usedBytes`. */

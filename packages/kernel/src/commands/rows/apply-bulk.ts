@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import {
   bulkBytesMax,
   type BulkCommand,
@@ -40,7 +40,7 @@ const smallRowsMax = 100;
 /** Counts the rows that a search examined. From protocol version 3, costly conditions and abandoned routes count as well. */
 export function spendOnSearch(draft: Draft, examined: number, work: number): void {
   spend(draft, examined);
-  if (isInForce('fair-shares', draft.version) && work > examined) surcharge(draft, work - examined);
+  if (draft.rules.hasFairShares && work > examined) surcharge(draft, work - examined);
 }
 
 function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedFields>): Failure {

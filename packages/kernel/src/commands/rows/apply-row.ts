@@ -1,4 +1,4 @@
-import { assert, features, protocolVersion } from '@kimberlite/base';
+import { assert, protocolVersion } from '@kimberlite/base';
 import {
   type Delete,
   type Expiring,
@@ -198,7 +198,7 @@ function applyToExisting(
   }
   const where = command.type === 'Increment' ? command.where : undefined;
   return (
-    assignments.check(table, command, draft.version >= features.constraints) ??
+    assignments.check(table, command, draft.rules.updateMayRepeatKey) ??
     (where && guardFailure(draft, table, old, where)) ??
     updateRow(draft, table, { key, old }, command, returned)
   );

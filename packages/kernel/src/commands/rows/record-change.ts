@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import type { Effect } from '@kimberlite/language';
 import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChunksMax } from '@kimberlite/language';
 import { Digest, tenantKey, zeroDigest } from '@kimberlite/language/packed';
@@ -120,7 +120,7 @@ function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: FullChunk) => bool
   }
   if (chunks.length === 0) return;
   log.full = treeAbove(log.full, log.floor);
-  if (isInForce('trimmed-channels', draft.version)) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
+  if (draft.rules.recordsTrimmedChannels) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
   digestLog(draft, log, 'add');
   assert(log.version1Bytes >= log.open.version1Bytes, 'a log has at least its open chunk');
 }
@@ -144,7 +144,7 @@ function applyRetention(draft: Draft, log: ChangeLog): void {
   const bytesMax = retainBytes ?? (isByAgeOnly ? Number.POSITIVE_INFINITY : changeBytesPerTenantDefault);
   const shareBytes = accounting === 1 ? changeBytesMax / draft.tenants.size : Number.POSITIVE_INFINITY;
   const oldestUs = retainSeconds === null ? 0 : timestamp - retainSeconds * 1_000_000;
-  const isElastic = isInForce('elastic-history', draft.version) && retainBytes === null && retainSeconds === null;
+  const isElastic = draft.rules.hasElasticHistory && retainBytes === null && retainSeconds === null;
   let examined = 0;
   trim(draft, log, (chunk) => {
     const { lastTimestamp } = chunk;

@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import { alterationBytesPerRow, type KernelError, schemaBytesMax } from '@kimberlite/language';
 import { Digest, intKey, namedKey, type RowView } from '@kimberlite/language/packed';
 import { canonicalJson, toJson } from '@kimberlite/language/values';
@@ -91,8 +91,8 @@ function replaceTable(draft: Draft, table: TableState, altered: TableState): Fai
   return relink(draft, table);
 }
 
-const replacedBy = ({ version, position }: Draft, table: TableState, next: TableState): TableState['replaced'] =>
-  isInForce('definitions', version) ? replacedAfter(table, next, position) : table.replaced;
+const replacedBy = ({ rules, position }: Draft, table: TableState, next: TableState): TableState['replaced'] =>
+  rules.remembersDefinitions ? replacedAfter(table, next, position) : table.replaced;
 
 /** Whether existing rows could violate the new columns and references, or must be stored differently. */
 function needsScan(draft: Draft, table: TableState, alteration: Alteration): boolean {

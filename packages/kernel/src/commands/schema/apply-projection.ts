@@ -1,4 +1,4 @@
-import { assert, isInForce } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import type { CreateProjection, DropProjection, KernelError, StoredRow, Where } from '@kimberlite/language';
 import { projectionsPerTableMax } from '@kimberlite/language';
 import { Digest, namedKey, type Plain, Prepacked } from '@kimberlite/language/packed';
@@ -59,7 +59,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
     created: draft.position,
     ...newlyDerived,
   } as const;
-  const pinned = where && isInForce('rich-queries', draft.version) ? withPinnedPaths(table, where) : where;
+  const pinned = where && draft.rules.hasRichQueries ? withPinnedPaths(table, where) : where;
   // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
   if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
   const parts = { name, where: asReadBack(pinned), folding: foldingToStore(where, draft.version), groupBy, aggregates };

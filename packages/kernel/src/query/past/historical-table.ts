@@ -13,11 +13,12 @@ import {
 } from '../../rejections/reject-query.ts';
 import { heldTables } from '../../rows/internal-tables.ts';
 import { readRow, type RowMap } from '../../rows/row-record.ts';
-import { refusesLostPositions, resumeAfterLost } from '../../state/lost-positions.ts';
+import { resumeAfterLost } from '../../state/lost-positions.ts';
 import { findTenant, type QueryTable, type TableState } from '../../state/state.ts';
 import { hide, Overlay } from '../../storage/pages/overlay.ts';
 import { PageTree } from '../../storage/pages/page-tree.ts';
 import { RecordMap } from '../../storage/pages/record-map.ts';
+import { rulesIn } from '../../versions/rules.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
 import { accessesOf, findTable, type QueryState } from '../plan/prepare-query.ts';
 import { relatedTablesOf } from '../plan/query-tables.ts';
@@ -175,7 +176,7 @@ function* undoChanges(
     return err(positionUnavailable({ oldest: null, newest: state.position }));
   }
   const log = state.changes.get(tenantKey(table.tenantId));
-  if ('position' in at && at.position !== table.created && refusesLostPositions(state.version)) {
+  if ('position' in at && at.position !== table.created && rulesIn(state.version).refusesLostPositions) {
     const resume = resumeAfterLost(state, table.tenantId, log, at.position);
     if (resume !== null) return err(positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
   }

@@ -1,4 +1,4 @@
-import { assert, err, isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { assert, err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { type KernelError, type Query, queryLimitDefault, type SessionInfo, type Where } from '@kimberlite/language';
 import { namedKey } from '@kimberlite/language/packed';
 import { isSystemTable, selectsTimerWork } from '@kimberlite/language/validation';
@@ -16,6 +16,7 @@ import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '.
 import { columnNames } from '../../rows/columns.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
 import { findTenant, type KernelState, type QueryTable } from '../../state/state.ts';
+import { rulesIn } from '../../versions/rules.ts';
 import { movesTable } from '../system/move-status.ts';
 import {
   revocationsTable,
@@ -85,7 +86,7 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
-  if (system === '$tables' && query.select !== undefined && isInForce('definitions', state.version ?? protocolVersion))
+  if (system === '$tables' && query.select !== undefined && rulesIn(state.version).remembersDefinitions)
     return ok(tablesWithSelected(state, tenantId, query.select));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
@@ -199,13 +200,13 @@ export function prepare(
     decodeCursor({ query: asked, table, order, state }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
-  if (query.cursor !== undefined && isInForce('rich-queries', state.version ?? protocolVersion)) {
+  if (query.cursor !== undefined && rulesIn(state.version).hasRichQueries) {
     const { at: _at, ...present } = query;
     after ??= decode(present, query.cursor);
   }
   // The SDK's transactions prefix a cursor with the position that issued it, which makes it valid at any other.
   const issued =
-    isInForce('functions', state.version ?? protocolVersion) &&
+    rulesIn(state.version).acceptsCursorPositions &&
     after === undefined &&
     /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
   if (issued) after = decode({ ...query, at: { position: Number(issued[1]) } }, issued[2] as string);

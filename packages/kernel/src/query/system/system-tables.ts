@@ -1,4 +1,4 @@
-import { assert, features, protocolVersion } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import type { Cell, Column, ColumnType, JsonValue, SessionInfo, StoredRow, Value } from '@kimberlite/language';
 import { idempotencyAgeMaxUs } from '@kimberlite/language';
 import { namedKey, tenantKey } from '@kimberlite/language/packed';
@@ -16,6 +16,7 @@ import { oldestOutcome } from '../../state/idempotency-window.ts';
 import { makeTable, type TableParts } from '../../state/make-table.ts';
 import type { IndexState, KernelState, QueryTable, TableState, TenantState } from '../../state/state.ts';
 import { newEdit, OrderedMap } from '../../storage/collections/ordered-map.ts';
+import { rulesIn } from '../../versions/rules.ts';
 
 // System tables such as `$tenants` and `$tables` are built on demand and then queried like any other table. Their sizes
 // are bounded by tenantsMax, tablesPerTenantMax, indexesPerTableMax and base's sessionsMax.
@@ -175,16 +176,6 @@ const constraintColumns: readonly Column[] = [
   column('lastFailure', 'json', true),
 ];
 
-/** The columns that a later protocol version added to each table. */
-const newerColumns: Readonly<
-  Record<Exclude<Catalogued, '$timers' | '$actions'>, readonly [since: number, columns: readonly Column[]]>
-> = {
-  $tenants: [features['tenant-limits'], coverageColumns],
-  $tables: [features.constraints, constraintColumns],
-  $indexes: [features.constraints, [column('ignoreCase', 'bool')]],
-  $projections: [1, []],
-};
-
 function constraintCells(table: TableState): Cell[] {
   const { alteration, lastFailure } = table;
   const key = lastFailure?.key == null ? null : parseCanonicalJson(lastFailure.key);
@@ -336,11 +327,13 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);
   if (name === actionsTable) return storedTable(state, tenantId, name, actionColumns);
-  const { version = protocolVersion } = state;
-  const [since, newer] = newerColumns[name];
-  const columns = [...schemas[name], ...(version >= since ? newer : [])];
-  if (name === '$tenants' && version >= features['tenant-moves']) columns.push(column('frozen', 'bool'));
-  if (name === '$indexes' && version >= features['text-search']) columns.push(column('search', 'bool'));
+  const rules = rulesIn(state.version);
+  const columns = [...schemas[name]];
+  if (name === '$tables' && rules.showsConstraints) columns.push(...constraintColumns);
+  if (name === '$tenants' && rules.showsHistoryCoverage) columns.push(...coverageColumns);
+  if (name === '$tenants' && rules.showsFrozenTenants) columns.push(column('frozen', 'bool'));
+  if (name === '$indexes' && rules.showsConstraints) columns.push(column('ignoreCase', 'bool'));
+  if (name === '$indexes' && rules.showsTextIndexes) columns.push(column('search', 'bool'));
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 
