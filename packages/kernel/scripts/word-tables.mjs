@@ -26,7 +26,7 @@ function plainForm(letter) {
 }
 
 const kinds = [];
-const runs = [];
+const ranges = [];
 for (let code = 0; code <= 0x10ffff; code++) {
   const letter = String.fromCodePoint(code);
   const kind = kindOf(letter);
@@ -35,9 +35,9 @@ for (let code = 0; code <= 0x10ffff; code++) {
   if (kind === 0 || kind === 4 || isSyllable || foldCase(letter, 'full') !== letter) continue;
   if (plainForm(letter) === letter) continue;
   const to = [...plainForm(letter)].map((each) => each.codePointAt(0));
-  const last = runs.at(-1);
+  const last = ranges.at(-1);
   if (to.length === 1 && last?.length === 3 && last[0] + last[1] === code && last[2] + last[1] === to[0]) last[1] += 1;
-  else runs.push([code, 1, ...to]);
+  else ranges.push([code, 1, ...to]);
 }
 
 const lines = (rows) =>
@@ -49,11 +49,11 @@ const lines = (rows) =>
 process.stdout.write(`// Frozen: scripts/word-tables.mjs derived these from Unicode ${process.versions.unicode}. Index entries and outcomes depend on them, so newer tables
 // need a protocol version. All numbers are hexadecimal.
 
-/** The first code point of each run, and its kind (see words.ts). */
-export const kindRuns: string = \`
+/** The first code point of each range, and its kind (see words.ts). */
+export const kindRanges: string = \`
 ${lines(kinds)}\`;
 
-/** Runs of letters that have a plainer form: the first, their number, and the code points of the first one's form. */
-export const plainRuns: string = \`
-${lines(runs)}\`;
+/** Ranges of letters that have a plainer form: the first, their number, and the code points of the first one's form. */
+export const plainRanges: string = \`
+${lines(ranges)}\`;
 `);

@@ -11,7 +11,7 @@ export {
   guardedBy,
   isStoredRejection,
   type LoggedCall,
-  type LoggedRun,
+  type LoggedMutation,
   referenceId,
   renamedId,
   restoreOutcome,

@@ -10,7 +10,7 @@ import {
   type TransactionPart,
   transactionPartsMax,
 } from '@kimberlite/language';
-import { type LoggedRun, restoreRejection, runOf, within } from '@kimberlite/language/commands';
+import { type LoggedMutation, restoreRejection, runOf, within } from '@kimberlite/language/commands';
 import type { PackedFields } from '@kimberlite/language/packed';
 import { applyCancelAction, applyRetryAction, applyStartAction } from '../commands/due/apply-actions.ts';
 import { applyCancel, applySchedule } from '../commands/due/apply-schedule.ts';
@@ -115,7 +115,7 @@ function applyWithoutGrowth(draft: Draft, command: Transaction<PackedFields>): K
 }
 
 /** Applies a mutation that the primary has run. Once the guard holds, nothing that the run has checked can fail. */
-function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedRun): KernelError | undefined {
+function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedMutation): KernelError | undefined {
   const { tenantId, failure, result = '' } = command;
   const { changes } = run;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);

@@ -23,7 +23,7 @@ import { rulesIn } from '../versions/rules.ts';
 import { type Comparable, comparableOf, compareValues } from './comparable.ts';
 import { operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
-import { type Group, not, type OneOf, type Predicate, testOf } from './predicate.ts';
+import { type Compound, not, type OneOf, type Predicate, testOf } from './predicate.ts';
 
 // Compiles `where` against a table: names become places, and values become key parts for the planner and comparable
 // values for the matcher. Both have the order that key.ts defines. A json column has equality only.
@@ -213,8 +213,8 @@ function withoutRepeatedEmpty(items: readonly Where[]): readonly Where[] {
   return items.filter((item, i) => i === first || !isEmpty(item));
 }
 
-/** The group, or the first error among its parts. */
-function groupOf(kind: Group['kind'], compiled: readonly Compiled[]): Compiled {
+/** The compound predicate, or the first error among its parts. */
+function compoundOf(kind: Compound['kind'], compiled: readonly Compiled[]): Compiled {
   const parts: Predicate[] = [];
   for (const part of compiled) {
     if (!part.ok) return part;
@@ -233,7 +233,7 @@ export function compileCondition(
 ): Compiled {
   const parts: Compiled[] = [];
   compileColumn(table, name, given, version, folding, parts);
-  return groupOf('and', parts);
+  return compoundOf('and', parts);
 }
 
 /**
@@ -251,13 +251,14 @@ export function compileWhere(
   const parts: Compiled[] = [];
   for (const name of Object.keys(where)) {
     const member = where[name];
-    if (name === 'and' || name === 'or') parts.push(groupOf(name, withoutRepeatedEmpty(member as Where[]).map(nested)));
-    else if (name === 'not') parts.push(groupOf(name, [nested(member as Where)]));
+    if (name === 'and' || name === 'or')
+      parts.push(compoundOf(name, withoutRepeatedEmpty(member as Where[]).map(nested)));
+    else if (name === 'not') parts.push(compoundOf(name, [nested(member as Where)]));
     else {
       const test = related?.(name, member);
       if (test === undefined) compileColumn(table, name, member, version, folding, parts);
       else parts.push(test);
     }
   }
-  return groupOf('and', parts);
+  return compoundOf('and', parts);
 }

@@ -36,13 +36,13 @@ export interface ProbedTest<Kind = 'related' | 'computed'> {
   probe(): Probe;
 }
 
-export interface Group {
+export interface Compound {
   readonly kind: 'and' | 'or' | 'not';
   readonly parts: readonly Predicate[];
 }
 
 export type Leaf = Test | OneOf | DecodedTest | ProbedTest<'related'> | ProbedTest<'computed'>;
-export type Predicate = Leaf | Group;
+export type Predicate = Leaf | Compound;
 
 export const anyRow: Predicate = { kind: 'and', parts: [] };
 

@@ -141,14 +141,14 @@ export class Fork {
     return known.commandHash === markedHash(hash).hex();
   }
 
-  /** Records one transaction. Its writes stay in the fork if `run` returns true, which it must not do after a rejected write. */
-  record(tenantId: number, run: (recording: Recording) => boolean): void {
+  /** Records one transaction. Its writes stay in the fork if `handler` returns true, which it must not do after a rejected write. */
+  record(tenantId: number, handler: (recording: Recording) => boolean): void {
     const { draft, last } = this;
     draft.position += 1;
     beginTenant(draft, tenantId);
     const recording = new Recording(draft, tenantId, this.isGuarded(tenantId));
     const follows = last.tenantId === tenantId && last.position === draft.position - 1;
-    if (this.attempt(recording, run, follows, true)) {
+    if (this.attempt(recording, handler, follows, true)) {
       countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.parts });
       if (draft.effects.length > 0) draft.effects.length = 0;
     }
@@ -162,8 +162,8 @@ export class Fork {
     this.last.tenantId = 0;
   }
 
-  /** Does the work of a TimerFired. `run` records each due mutation, or returns undefined to leave its timer due. */
-  fireTimers(run: (due: DueCall, recording: Recording) => TimerRun | undefined, mayGrow = true): void {
+  /** Does the work of a TimerFired. `handler` records each due mutation, or returns undefined to leave its timer due. */
+  fireTimers(handler: (due: DueCall, recording: Recording) => TimerRun | undefined, mayGrow = true): void {
     const { draft } = this;
     draft.position += 1;
     const runOf: RunOf = (due, hasConflicted) => {
@@ -171,7 +171,7 @@ export class Fork {
       const recording = new Recording(draft, due.tenantId, !hasConflicted && this.isGuarded(due.tenantId));
       let recorded = undefined as TimerRun | undefined;
       const succeeds = (): boolean => {
-        recorded = run(due, recording);
+        recorded = handler(due, recording);
         return recorded !== undefined && recorded.transaction.failure === undefined;
       };
       beginCommand(draft);
@@ -191,7 +191,7 @@ export class Fork {
   /** Runs a handler under a savepoint, and completes its recording. Returns whether it has succeeded. */
   private attempt(
     recording: Recording,
-    run: (recording: Recording) => boolean,
+    handler: (recording: Recording) => boolean,
     follows: boolean,
     keepsWrites: boolean,
   ): boolean {
@@ -201,7 +201,7 @@ export class Fork {
     const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
     draft.context.mutationWriter = writer;
     const problem = draft.atomically(() => {
-      if (!run(recording)) return failed;
+      if (!handler(recording)) return failed;
       if (outgrowsBudget(draft, usedBytes)) writer?.abandon();
       if (!keepsWrites) draft.defer(() => undone);
       return undefined;

@@ -134,9 +134,9 @@ export class StateReader implements Reader {
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {
-    const run = new PresentQuery(this.state, query);
-    this.sources.push(run.source);
-    while (run.answered === undefined) run.advance();
-    return run.answered;
+    const present = new PresentQuery(this.state, query);
+    this.sources.push(present.source);
+    while (present.answered === undefined) present.advance();
+    return present.answered;
   }
 }

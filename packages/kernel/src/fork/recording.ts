@@ -10,7 +10,7 @@ import {
   type Row,
   type TransactionPart,
 } from '@kimberlite/language';
-import { type LoggedRun, within } from '@kimberlite/language/commands';
+import { type LoggedMutation, within } from '@kimberlite/language/commands';
 import { type Fields, rowOfFields, type RowView } from '@kimberlite/language/packed';
 import { answerDigest } from '@kimberlite/language/queries';
 import { parseCommand, parseFields, plainCommand } from '@kimberlite/language/shapes';
@@ -26,7 +26,7 @@ import type { TableState } from '../state/state.ts';
 import type { Reader } from './reader.ts';
 
 /** No command has the position 0. */
-const staleRun: LoggedRun = { position: 0, digest: null, changes: null };
+const staleRun: LoggedMutation = { position: 0, digest: null, changes: null };
 
 /** Runs a mutation's reads and writes on a fork, and records what the log needs of them. It must end at the first error. */
 export class Recording implements Reader {
@@ -36,7 +36,7 @@ export class Recording implements Reader {
   /** Includes a write that was rejected, so that the log decides whether it is. */
   readonly parts: Parsed<TransactionPart['type']>[] = [];
   /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
-  run: LoggedRun | undefined;
+  run: LoggedMutation | undefined;
   /** The rejection of a write. */
   rejection: KernelError | undefined = undefined;
   /** Stays true if a write throws, as on a stack overflow. The fork may then be inconsistent. */

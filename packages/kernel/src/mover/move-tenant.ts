@@ -36,7 +36,7 @@ export function* moveTenant(plan: MovePlan): Mover {
   let cursor: string | null | undefined;
   for (;;) {
     const source = yield* recordAt('source');
-    // This run never begins a second move, which would undo an abort.
+    // This attempt never begins a second move, which would undo an abort.
     if (source?.move !== move)
       return source !== null && isOutgoing(source) ? otherMove(source) : yield* discardCopy(plan, move);
     if (source.phase === 'moved') return { type: 'moved' };

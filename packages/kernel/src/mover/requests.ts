@@ -8,7 +8,7 @@ export type MoveSide = 'source' | 'target';
 
 export interface MovePlan extends Readonly<Record<MoveSide, MovePeer>> {
   readonly tenantId: number;
-  /** 32 random hex digits, new for each run. A move that is under way keeps its own id. */
+  /** 32 random hex digits, new for each attempt. A move that is under way keeps its own id. */
   readonly move: string;
   /** How long one attempt to switch may hold the tenant's writes. @default 1200 */
   readonly fenceMs?: number;
@@ -18,7 +18,7 @@ export interface MovePlan extends Readonly<Record<MoveSide, MovePeer>> {
 export type MoveStage = 'copying' | 'following' | 'building' | 'switching';
 
 export type MoveRequest =
-  /** Reads the tenant's row of `$moves`. A read that is not linearizable is safe, but may end the run early. */
+  /** Reads the tenant's row of `$moves`. A read that is not linearizable is safe, but may end the attempt early. */
   | { readonly type: 'record'; readonly at: MoveSide }
   /** The command must take effect at most once. */
   | { readonly type: 'command'; readonly at: MoveSide; readonly command: MoveTenant }

@@ -1,4 +1,4 @@
-import type { LoggedRun, MutationChanges } from '@kimberlite/language/commands';
+import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
 import { MutationReader, checkOf, entryKinds, messagesTable } from '@kimberlite/language/mutations';
 import { type Digest, isSameHash, type RowView } from '@kimberlite/language/packed';
 import { messageSeed, storeMessage } from '../commands/rows/apply-message.ts';
@@ -10,7 +10,7 @@ import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantDigest } from './tenant-digest.ts';
 
 /** The guard: whether the tenant is exactly as the run found it. The runs of one op come from one fork. */
-export function isCurrent(draft: Draft, tenantId: number, { position, digest }: LoggedRun): boolean {
+export function isCurrent(draft: Draft, tenantId: number, { position, digest }: LoggedMutation): boolean {
   if (position !== draft.position) return false;
   return digest === null ? draft.lastRunPosition === position - 1 : isSameHash(digest, tenantDigest(draft, tenantId));
 }

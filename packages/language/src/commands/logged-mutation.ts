@@ -20,7 +20,7 @@ export interface MutationChanges {
   readonly to: number;
 }
 
-export interface LoggedRun {
+export interface LoggedMutation {
   /** The position that it ran at. */
   readonly position: number;
   /** The `tenantDigest` that it ran on. Null if it ran on the result of the run at the previous position. */
@@ -29,18 +29,20 @@ export interface LoggedRun {
   readonly changes: MutationChanges | null;
 }
 
+export type { LoggedMutation as LoggedRun };
+
 /** A transaction that consists of a run and its ending. */
 export interface LoggedCall extends Omit<Transaction, 'if' | 'commands' | 'reads'> {
   readonly if: readonly never[];
   readonly commands: readonly never[];
   readonly result: string;
-  readonly run: LoggedRun;
+  readonly run: LoggedMutation;
 }
 
 /** `Transaction` does not declare the member, because it is a client's command too. */
-export const runOf = (transaction: object): LoggedRun | undefined => (transaction as Partial<LoggedCall>).run;
+export const runOf = (transaction: object): LoggedMutation | undefined => (transaction as Partial<LoggedCall>).run;
 
-export const guardedBy = <T extends object>(run: LoggedRun, transaction: T): T => ({ run, ...transaction });
+export const guardedBy = <T extends object>(run: LoggedMutation, transaction: T): T => ({ run, ...transaction });
 
 /** The writes that a transaction counts for. */
 export const partsOf = (transaction: { readonly commands: MutationChanges['parts'] }): MutationChanges['parts'] =>

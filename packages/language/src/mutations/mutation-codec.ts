@@ -5,7 +5,7 @@ import { isStoredRejection, type StoredRejection } from '../commands/stored-reje
 import { Digest } from '../packed/digest.ts';
 import { utf8Key } from '../packed/key.ts';
 import { VarintReader, writeVarint } from '../packed/varints.ts';
-import type { LoggedCall, LoggedRun, MutationChanges } from '../commands/logged-mutation.ts';
+import type { LoggedCall, LoggedMutation, MutationChanges } from '../commands/logged-mutation.ts';
 
 // The encoding of logged runs. Numbers are varints.
 //   run:  flags · position · digest? · (part count · part types · work · surcharge · rejection? · length · entries)?
@@ -43,7 +43,7 @@ const runFailures: readonly (CallFailureKind | undefined)[] = [
 const runFlags = { digest: 1, changes: 2, rejection: 4 } as const;
 const callFlags = { result: 1, key: 2 } as const;
 
-export function writeRun(writer: PackedWriter, { position, digest, changes }: LoggedRun): void {
+export function writeRun(writer: PackedWriter, { position, digest, changes }: LoggedMutation): void {
   writer.u8(
     (digest ? runFlags.digest : 0) | (changes ? runFlags.changes : 0) | (changes?.rejection ? runFlags.rejection : 0),
   );
@@ -88,7 +88,7 @@ function readChanges(reader: VarintReader, hasRejection: boolean): MutationChang
 }
 
 /** The result refers to the reader's memory. It is meaningless if the reader has failed. */
-export function readRun(reader: VarintReader): LoggedRun {
+export function readRun(reader: VarintReader): LoggedMutation {
   const flags = reader.u8();
   const position = reader.varint();
   const digest = flags & runFlags.digest ? new Digest(reader.u32(), reader.u32(), reader.u32(), reader.u32()) : null;
@@ -100,7 +100,7 @@ export function readRun(reader: VarintReader): LoggedRun {
 }
 
 /** Adds the run to a timer's transaction. Its changes replace the commands. */
-export function withRun(timer: TimerRun, run: LoggedRun | undefined): TimerRun {
+export function withRun(timer: TimerRun, run: LoggedMutation | undefined): TimerRun {
   if (run === undefined) return timer;
   const writer = new PackedWriter(64);
   writeRun(writer, run);
@@ -109,7 +109,7 @@ export function withRun(timer: TimerRun, run: LoggedRun | undefined): TimerRun {
 }
 
 /** Undefined if the bytes are malformed. */
-export function decodeRun(bytes: Uint8Array): LoggedRun | undefined {
+export function decodeRun(bytes: Uint8Array): LoggedMutation | undefined {
   const reader = VarintReader.of(bytes);
   const run = readRun(reader);
   return reader.isDone && !reader.failed ? run : undefined;
@@ -118,7 +118,7 @@ export function decodeRun(bytes: Uint8Array): LoggedRun | undefined {
 /** What a `LoggedCall` is made of. */
 export interface CallParts {
   readonly tenantId: number;
-  readonly run: LoggedRun;
+  readonly run: LoggedMutation;
   readonly ending: Pick<LoggedCall, 'result' | 'failure'>;
   readonly key: { readonly id: string; readonly fingerprint: string } | undefined;
 }

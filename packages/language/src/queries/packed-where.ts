@@ -7,7 +7,7 @@ export interface WhereShape {
   /** Each operand is a number here. */
   readonly template: Where;
   /** The number of operands of each operator, in order. Null if the conditions have no shape: the template then holds the operands. */
-  readonly runs: readonly number[] | null;
+  readonly arities: readonly number[] | null;
 }
 
 /** The guard of a parsed command: its shape, and a valid packed scalar for each number in the template. */
@@ -32,7 +32,7 @@ export class PackedWhere extends SelfPacking {
 
 /** The conditions as an object. */
 export function plainWhere(where: PackedWhere): Where {
-  if (where.shape.runs === null) return where.shape.template;
+  if (where.shape.arities === null) return where.shape.template;
   let at = where.from;
   const fill = (template: unknown): unknown => {
     if (typeof template === 'number') {

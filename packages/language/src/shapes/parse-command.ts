@@ -53,7 +53,7 @@ export function parseGuard(table: string, where: unknown): PackedWhere {
   if (where instanceof PackedWhere) return where;
   const from = freeSlab().length;
   const step = guards.writeWhere(currentRoots().guards.to(table), where);
-  if (step === null) return new PackedWhere({ template: where as Where, runs: null }, slab.bytes, slab.data, from);
+  if (step === null) return new PackedWhere({ template: where as Where, arities: null }, slab.bytes, slab.data, from);
   slab.range(guards.values.data, 0, guards.values.length);
   step.known ??= whereShapeOf(JSON.parse(step.json())[table] as Where);
   return new PackedWhere(step.known as WhereShape, slab.bytes, slab.data, from);

@@ -62,7 +62,7 @@ function operatorsIn(where: Where): readonly Operands[] {
 
 export const whereShapeOf = (template: Where, found = operatorsIn(template)): WhereShape => ({
   template,
-  runs: found.map(([, { length }]) => length),
+  arities: found.map(([, { length }]) => length),
 });
 
 /** Whether protocol version 3 has a shape for this member. */

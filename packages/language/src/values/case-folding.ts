@@ -1,5 +1,5 @@
 import { features, protocolVersion } from '@kimberlite/base';
-import { foldedExpansions, foldedRuns } from './case-folding-table.ts';
+import { foldedExpansions, foldedRanges } from './case-folding-table.ts';
 
 /**
  * How `ignoreCase` maps text. `partial` is the folding of protocol versions 2 and 3, which the indexes, checks and projections of
@@ -41,7 +41,7 @@ let table: ReadonlyMap<number, string> | undefined;
 export function foldingTable(): ReadonlyMap<number, string> {
   if (table !== undefined) return table;
   const built = new Map<number, string>();
-  for (const [first = 0, last = 0, step = 1, to = 0] of hexRows(foldedRuns)) {
+  for (const [first = 0, last = 0, step = 1, to = 0] of hexRows(foldedRanges)) {
     for (let code = first; code <= last; code += step) built.set(code, String.fromCodePoint(to + code - first));
   }
   for (const [code = 0, ...to] of hexRows(foldedExpansions)) built.set(code, String.fromCodePoint(...to));

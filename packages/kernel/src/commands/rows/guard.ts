@@ -54,7 +54,7 @@ class PreparedGuard {
     let at = from;
     for (let i = 0; i < leaves.length; i++) {
       const leaf = leaves[i] as Leaf;
-      for (let k = 0; k < (shape.runs?.[i] as number); k++) {
+      for (let k = 0; k < (shape.arities?.[i] as number); k++) {
         const end = packedEnd(data, at);
         const operand = end - from > operandBytesMax ? undefined : operandAt(columns[leaf.place] as Column, where, at);
         if (operand === undefined) return undefined;
@@ -84,7 +84,7 @@ function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: P
   const matcher = new Matcher(predicate.value, table);
   const isMet = matcher.matches(row);
   if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
-  else if (where.shape.runs !== null) {
+  else if (where.shape.arities !== null) {
     // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is kept.
     const guard = new PreparedGuard(table, predicate.value, draft.version);
     if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);

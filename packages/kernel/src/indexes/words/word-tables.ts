@@ -1,8 +1,8 @@
 // Frozen: scripts/word-tables.mjs derived these from Unicode 17.0. Index entries and outcomes depend on them, so newer tables
 // need a protocol version. All numbers are hexadecimal.
 
-/** The first code point of each run, and its kind (see words.ts). */
-export const kindRuns: string = `
+/** The first code point of each range, and its kind (see words.ts). */
+export const kindRanges: string = `
 0,0 30,1 3a,0 41,1 5b,0 61,1 7b,0 aa,1 ab,0 ad,4 ae,0 b2,1 b4,0 b5,1 b6,0 b9,1 bb,0 bc,1 bf,0 c0,1 d7,0 d8,1 f7,0 f8,1
 2bc,0 2bd,1 2c2,0 2c6,1 2d2,0 2e0,1 2e5,0 2ec,1 2ed,0 2ee,1 2ef,0 300,4 370,1 375,0 376,1 378,0 37a,1 37e,0 37f,1 380,0
 386,1 387,0 388,1 38b,0 38c,1 38d,0 38e,1 3a2,0 3a3,1 3f6,0 3f7,1 482,0 483,4 48a,1 530,0 531,1 557,0 559,1 55a,0 560,1
@@ -124,8 +124,8 @@ ffda,2 ffdd,0 fff0,4 fff9,0 10000,1 1000c,0 1000d,1 10027,0 10028,1 1003b,0 1003
 2ee5e,0 2f800,2 2fa1e,0 30000,2 3134b,0 31350,2 3347a,0 e0000,4 e1000,0
 `;
 
-/** Runs of letters that have a plainer form: the first, their number, and the code points of the first one's form. */
-export const plainRuns: string = `
+/** Ranges of letters that have a plainer form: the first, their number, and the code points of the first one's form. */
+export const plainRanges: string = `
 aa,1,61 b2,2,32 b9,1,31 ba,1,6f bc,1,31,2044,34 bd,1,31,2044,32 be,1,33,2044,34 e0,1,61 e1,1,61 e2,1,61 e3,1,61 e4,1,61
 e5,1,61 e6,1,61,65 e7,1,63 e8,1,65 e9,1,65 ea,1,65 eb,1,65 ec,1,69 ed,1,69 ee,1,69 ef,1,69 f0,1,64 f1,2,6e f3,1,6f
 f4,1,6f f5,1,6f f6,1,6f f8,1,6f f9,1,75 fa,1,75 fb,1,75 fc,1,75 fd,1,79 ff,1,79 101,1,61 103,1,61 105,1,61 107,1,63

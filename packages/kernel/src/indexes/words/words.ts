@@ -1,6 +1,6 @@
 import { wordBytesMax } from '@kimberlite/language';
 import { foldCase, hexRows } from '@kimberlite/language/values';
-import { kindRuns, plainRuns } from './word-tables.ts';
+import { kindRanges, plainRanges } from './word-tables.ts';
 
 // Splits text into words, without case and accents. Index entries depend on every rule here, so a change needs a protocol version.
 
@@ -16,9 +16,9 @@ let tables: Tables | undefined;
 
 function buildTables(): Tables {
   const kindOf = new Uint8Array(0x110000);
-  hexRows(kindRuns).forEach(([first, kind = 0], i, runs) => kindOf.fill(kind, first, runs[i + 1]?.[0]));
+  hexRows(kindRanges).forEach(([first, kind = 0], i, ranges) => kindOf.fill(kind, first, ranges[i + 1]?.[0]));
   const plainForms = new Map<number, readonly number[]>();
-  for (const [first = 0, count = 0, ...form] of hexRows(plainRuns)) {
+  for (const [first = 0, count = 0, ...form] of hexRows(plainRanges)) {
     for (let i = 0; i < count; i++)
       plainForms.set(
         first + i,

@@ -1,7 +1,7 @@
 import { keyBytesMax } from '@kimberlite/language';
 import { afterPrefix } from '@kimberlite/language/packed';
 import { above, below, equal } from '@kimberlite/language/queries';
-import { conjunctsOf, type Group, type Predicate } from '../../conditions/predicate.ts';
+import { conjunctsOf, type Compound, type Predicate } from '../../conditions/predicate.ts';
 
 // Derives from a condition the ranges of an index, or of the primary key, that hold every matching row.
 
@@ -93,20 +93,20 @@ function isDecidedBy(predicate: Predicate, place: number): boolean {
   return 'parts' in predicate && predicate.parts.every((part) => isDecidedBy(part, place));
 }
 
-function groupValues(group: Group, place: number): Values {
-  if (group.kind === 'not' && !isDecidedBy(group, place)) return anything;
+function compoundValues(compound: Compound, place: number): Values {
+  if (compound.kind === 'not' && !isDecidedBy(compound, place)) return anything;
   let shared = anything;
   let inputs = 0;
   const lists: Values[] = [];
-  for (const part of group.parts) {
+  for (const part of compound.parts) {
     const values = valuesOf(part, place);
     inputs += values.length;
     // Long lists go last, so that each is passed only once.
-    if (group.kind === 'and' && values.length <= rangesMax) shared = intersection(shared, values);
+    if (compound.kind === 'and' && values.length <= rangesMax) shared = intersection(shared, values);
     else lists.push(values);
   }
-  if (group.kind === 'and') return remembered(group, place, lists.reduce(intersection, shared), inputs);
-  return remembered(group, place, (group.kind === 'or' ? union : complement)(lists.flat()), inputs);
+  if (compound.kind === 'and') return remembered(compound, place, lists.reduce(intersection, shared), inputs);
+  return remembered(compound, place, (compound.kind === 'or' ? union : complement)(lists.flat()), inputs);
 }
 
 function valuesOf(predicate: Predicate, place: number): Values {
@@ -117,7 +117,7 @@ function valuesOf(predicate: Predicate, place: number): Values {
   if (kind === 'in' && predicate.place !== place) return anything;
   const known = longValues.get(predicate)?.get(place);
   if (known !== undefined) return known;
-  if (kind !== 'in') return groupValues(predicate, place);
+  if (kind !== 'in') return compoundValues(predicate, place);
   const values = union(predicate.operands.map((operand) => point(clip(operand))));
   return remembered(predicate, place, values, values.length);
 }

@@ -11,12 +11,12 @@ import { suggestIndex } from '../plan/suggest-index.ts';
 import { entriesPerWork, Scan, type Sink } from './scan.ts';
 
 // Chooses a route and follows it. There are no statistics about values, so the planner counts the keys in each route's
-// ranges, up to a budget that grows in rounds. Meanwhile the best route that is in the wanted order runs on a part of that
+// ranges, up to a budget that grows in stages. Meanwhile the best route that is in the wanted order runs on a part of that
 // budget, because it may fill the page long before any other has read all its rows.
 
 /** A route with at most this many rows is taken without further comparison. */
 const fewRows = 256;
-/** The factor by which the budget grows per round, and by which it exceeds the share of the ordered route. */
+/** The factor by which the budget grows per stage, and by which it exceeds the share of the ordered route. */
 const growth = 4;
 
 /** Supplies the cells of the columns that paths have added to a table. `Joins` implements and describes it. */

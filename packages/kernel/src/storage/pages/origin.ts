@@ -15,7 +15,7 @@ export interface Moment {
 /** What a tree needs from the cache of its stored pages. `PageCache` implements and describes it. */
 export interface PageLoader {
   readonly defersSearches: boolean;
-  readonly round: number;
+  readonly retainPass: number;
   load(tree: PageDirectory, bound: string | undefined): Page;
   patch(tree: PageDirectory, gap: Page, data: DataView, at: number): Page;
   account(tree: PageDirectory): void;

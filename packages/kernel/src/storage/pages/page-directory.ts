@@ -24,7 +24,7 @@ export abstract class PageDirectory {
   patchBytes = 0;
   gapCount = 0;
   /** Set while only old versions use the tree. The cache then ignores the bytes that it had, which a copy may share. */
-  retired: { readonly pageBytes: number; readonly round: number } | null = null;
+  retired: { readonly pageBytes: number; readonly retainPass: number } | null = null;
   writes = 0;
   /** Marks the next write. */
   generation = 1;
@@ -151,7 +151,7 @@ export abstract class PageDirectory {
   /** Leaves the tree's pages to the garbage collector, until it is next written. */
   retire(): void {
     this.endGeneration();
-    this.retired = { pageBytes: this.pageBytes, round: this.origin.base?.cache.round ?? 0 };
+    this.retired = { pageBytes: this.pageBytes, retainPass: this.origin.base?.cache.retainPass ?? 0 };
     this.report();
   }
 

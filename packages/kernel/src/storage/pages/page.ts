@@ -315,24 +315,24 @@ export class Page implements KeyRange {
   fill(records: readonly MarkedRecord[], startCleared: number): this {
     this.startCleared = startCleared;
     this.generation = startCleared;
-    let run = this.data;
-    let runFrom = 0;
-    let runBytes = 0;
+    let span = this.data;
+    let spanFrom = 0;
+    let spanBytes = 0;
     for (const { data, at, written, cleared } of records) {
-      if (data !== run || at !== runFrom + runBytes) {
-        copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
-        run = data;
-        runFrom = at;
-        runBytes = 0;
+      if (data !== span || at !== spanFrom + spanBytes) {
+        copyRange(this.data, this.used - spanBytes, span, spanFrom, spanBytes);
+        span = data;
+        spanFrom = at;
+        spanBytes = 0;
       }
       const sizeBytes = recordBytes(data, at);
       const generation = Math.max(written, cleared);
       const flags = (written > 0 ? writtenFlag : 0) | (cleared > 0 ? clearedFlag : 0);
       this.addSlot(headOfRecord(data, at, this.skip), flags | (generation << generationShift), sizeBytes);
       this.generation = Math.max(this.generation, generation);
-      runBytes += sizeBytes;
+      spanBytes += sizeBytes;
     }
-    copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
+    copyRange(this.data, this.used - spanBytes, span, spanFrom, spanBytes);
     return this;
   }
 
@@ -348,24 +348,24 @@ export class Page implements KeyRange {
   private appendSlots(source: DataView, firstSlot: number, from: number, to: number, sourceSkip: number): void {
     const { data, skip } = this;
     // Records that are adjacent in the source are copied together.
-    let runFrom = 0;
-    let runBytes = 0;
+    let spanFrom = 0;
+    let spanBytes = 0;
     for (let index = from; index < to; index++) {
       const sourceSlot = firstSlot - index * slotBytes;
       const word = source.getInt32(sourceSlot + 4, true);
       const at = word & offsetMask;
-      if (at !== runFrom + runBytes) {
-        copyRange(data, this.used - runBytes, source, runFrom, runBytes);
-        runFrom = at;
-        runBytes = 0;
+      if (at !== spanFrom + spanBytes) {
+        copyRange(data, this.used - spanBytes, source, spanFrom, spanBytes);
+        spanFrom = at;
+        spanBytes = 0;
       }
       const sizeBytes = recordBytes(source, at);
       const head = skip === sourceSkip ? source.getInt32(sourceSlot, true) : headOfRecord(source, at, skip);
       this.addSlot(head, word & ~offsetMask, sizeBytes);
-      runBytes += sizeBytes;
+      spanBytes += sizeBytes;
     }
     assert(this.freeBytes() >= 0, 'appended records fit into the page');
-    copyRange(data, this.used - runBytes, source, runFrom, runBytes);
+    copyRange(data, this.used - spanBytes, source, spanFrom, spanBytes);
   }
 
   private freeBytes(): number {

@@ -2,19 +2,19 @@ import { copyRange, keyOffset, recordBytes, valueLengthBytes, writeAbsent } from
 import { logBlockBytes } from './block.ts';
 import type { PageTree } from './page-tree.ts';
 
-// What each write replaced in a tree, oldest first. The log holds only its newest segment and segments link forwards, so a
-// segment is freed once no old version needs it.
+// What each write replaced in a tree, oldest first. The log holds only its newest buffer and buffers link forwards, so a
+// buffer is freed once no old version needs it.
 
-const segmentBytesMin = 1_024;
+const bufferBytesMin = 1_024;
 
-interface Segment {
+interface UndoBuffer {
   readonly data: DataView;
   readonly sizeBytes: number;
   length: number;
-  next: Segment | null;
+  next: UndoBuffer | null;
 }
 
-const newSegment = (sizeBytes: number): Segment => ({
+const newBuffer = (sizeBytes: number): UndoBuffer => ({
   data: new DataView(new ArrayBuffer(sizeBytes)),
   sizeBytes,
   length: 0,
@@ -26,28 +26,28 @@ export class UndoReader {
   data: DataView;
   /** The offset of the record that `next` moved to. */
   at = 0;
-  private segment: Segment;
+  private buffer: UndoBuffer;
   private end: number;
 
-  constructor(segment: Segment) {
-    this.segment = segment;
-    this.data = segment.data;
-    this.end = segment.length;
+  constructor(buffer: UndoBuffer) {
+    this.buffer = buffer;
+    this.data = buffer.data;
+    this.end = buffer.length;
   }
 
   /** Another reader from the same position. */
   copy(): UndoReader {
-    const copy = new UndoReader(this.segment);
+    const copy = new UndoReader(this.buffer);
     copy.end = this.end;
     return copy;
   }
 
   /** Moves to the next record. Returns false if there is none yet. */
   next(): boolean {
-    while (this.end === this.segment.length) {
-      if (this.segment.next === null) return false;
-      this.segment = this.segment.next;
-      this.data = this.segment.data;
+    while (this.end === this.buffer.length) {
+      if (this.buffer.next === null) return false;
+      this.buffer = this.buffer.next;
+      this.data = this.buffer.data;
       this.end = 0;
     }
     this.at = this.end;
@@ -59,7 +59,7 @@ export class UndoReader {
 export class UndoLog {
   records = 0;
   bytes = 0;
-  private tail = newSegment(0);
+  private tail = newBuffer(0);
 
   /** A reader of everything that is saved from now on. */
   reader(): UndoReader {
@@ -71,8 +71,8 @@ export class UndoLog {
     const found = tree.find(key);
     const sizeBytes =
       found === null ? keyOffset + key.length + valueLengthBytes : recordBytes(found.data, tree.foundAt);
-    // The newest segment is not counted against the budget, so it stays small beside the tree.
-    const usualBytes = Math.min(logBlockBytes, Math.max(segmentBytesMin, Math.floor(tree.liveBytes / 32)));
+    // The newest buffer is not counted against the budget, so it stays small beside the tree.
+    const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes / 32)));
     if (this.tail.length + sizeBytes > this.tail.sizeBytes) this.extend(Math.max(sizeBytes, usualBytes));
     const { data, length } = this.tail;
     if (found === null) writeAbsent(data, length, key);
@@ -83,14 +83,14 @@ export class UndoLog {
     if (sizeBytes > usualBytes) this.extend(0);
   }
 
-  /** Drops the newest segment, so that a map which is no longer written keeps none. */
+  /** Drops the newest buffer, so that a map which is no longer written keeps none. */
   shrink(): void {
     if (this.tail.sizeBytes > 0) this.extend(0);
   }
 
   private extend(sizeBytes: number): void {
-    const segment = newSegment(sizeBytes);
-    this.tail.next = segment;
-    this.tail = segment;
+    const buffer = newBuffer(sizeBytes);
+    this.tail.next = buffer;
+    this.tail = buffer;
   }
 }

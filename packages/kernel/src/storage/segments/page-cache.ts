@@ -49,7 +49,7 @@ export class PageCache implements PageLoader {
   /** While it is set, a write whose search has many misses throws `SearchDeferred`. */
   defersSearches = false;
   /** The number of calls of `retainMaps`. */
-  round = 0;
+  retainPass = 0;
   private readonly eviction: Eviction;
   private changesSinceTrim = 0;
 
@@ -61,6 +61,11 @@ export class PageCache implements PageLoader {
     this.changeBlocks = new DecodedCache(Math.min(historyBytesMax, changeBlockShare * cacheBytes));
     this.changeNodes = new DecodedCache(Math.min(historyBytesMax, changeNodeShare * cacheBytes));
     this.eviction = new Eviction(cacheBytes);
+  }
+
+  /** The released name of `retainPass`. */
+  get round(): number {
+    return this.retainPass;
   }
 
   get cachedBytes(): number {

@@ -75,7 +75,7 @@ function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
  */
 export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache): Generator<undefined, void, undefined> {
   const others = new Set(cache.trees());
-  const round = ++cache.round;
+  const retainPass = ++cache.retainPass;
   let work = 0;
   for (const map of maps) {
     if (++work % sliceWork === 0) yield;
@@ -84,7 +84,7 @@ export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache):
     others.delete(tree);
     map.shrinkUndoLog();
     // A tree that was copied during a pause is no longer the current state's.
-    if (tree.retired?.round !== round) tree.resume();
+    if (tree.retired?.retainPass !== retainPass) tree.resume();
     if (tree.changedPages.size === 0) continue;
     for (const stepWork of sweep(tree)) {
       work += stepWork;

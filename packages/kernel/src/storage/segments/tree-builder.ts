@@ -26,9 +26,9 @@ export class TreeBuilder {
   private leafWeight = 0;
   private lastAt = 0;
   /** The leaf's last records, which are adjacent in their source and not yet copied. */
-  private run: DataView = this.leaf.data;
-  private runFrom = 0;
-  private runBytes = 0;
+  private span: DataView = this.leaf.data;
+  private spanFrom = 0;
+  private spanBytes = 0;
   /** The unfinished branches, by the height of their children. */
   private readonly levels: { children: Child[]; weight: number }[] = [];
 
@@ -38,15 +38,15 @@ export class TreeBuilder {
 
   /** Returns true if the record ends a leaf. Its source must not change until `copyRecords` is called. */
   addRecord(data: DataView, at: number): boolean {
-    if (data !== this.run || at !== this.runFrom + this.runBytes) {
+    if (data !== this.span || at !== this.spanFrom + this.spanBytes) {
       this.copyRecords();
-      this.run = data;
-      this.runFrom = at;
+      this.span = data;
+      this.spanFrom = at;
     }
     const sizeBytes = recordBytes(data, at);
     const weight = recordWeight(sizeBytes);
-    this.lastAt = this.leafBytes + this.runBytes;
-    this.runBytes += sizeBytes;
+    this.lastAt = this.leafBytes + this.spanBytes;
+    this.spanBytes += sizeBytes;
     this.leafWeight += weight;
     if (!endsNode(this.leafWeight, weight, data, at, 0)) return false;
     this.endLeaf();
@@ -54,16 +54,16 @@ export class TreeBuilder {
   }
 
   copyRecords(): void {
-    const { leaf, leafBytes, runBytes } = this;
-    if (leafBytes + runBytes > leaf.bytes.length) {
-      assert(leafBytes + runBytes <= segmentBytesMax, 'a leaf fits into a segment');
-      this.leaf = takeBlock(leafBytes + runBytes);
+    const { leaf, leafBytes, spanBytes } = this;
+    if (leafBytes + spanBytes > leaf.bytes.length) {
+      assert(leafBytes + spanBytes <= segmentBytesMax, 'a leaf fits into a segment');
+      this.leaf = takeBlock(leafBytes + spanBytes);
       copyRange(this.leaf.data, 0, leaf.data, 0, leafBytes);
       releaseBlock(leaf);
     }
-    copyRange(this.leaf.data, leafBytes, this.run, this.runFrom, runBytes);
-    this.leafBytes += runBytes;
-    this.runBytes = 0;
+    copyRange(this.leaf.data, leafBytes, this.span, this.spanFrom, spanBytes);
+    this.leafBytes += spanBytes;
+    this.spanBytes = 0;
   }
 
   /** Whether a node of this height would begin here. */
