@@ -1,12 +1,173 @@
 import type { ClientCommand, MoveTenant, TransactionPart, UpdateWhere, WriteCommand } from '@kimberlite/language';
 import { bulkRowsMax, bulkWork, scheduledBytesMax, timerWork } from '@kimberlite/language';
+import type { CreateIndex, CreateProjection, DeleteWhere, Query, Where } from '@kimberlite/language';
+import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax } from '@kimberlite/language';
+import { bulkWorkMax, rowsExaminedMax } from '@kimberlite/language';
 import { addsData, type CommandWith } from '@kimberlite/language/commands';
 import { type Fields, namedKey } from '@kimberlite/language/packed';
-import type { KernelState } from '../state/state.ts';
-import { cellBytes, indexBudgetBytes, projectionBudgetBytes, rowsBudgetBytes } from './budget-growth.ts';
-import { smallTableRowsMax, WorkSum } from './work-sum.ts';
+import { ownConditions } from '@kimberlite/language/queries';
+import { compileGrouping } from '../aggregates/aggregate.ts';
+import { emptyGroupBytes } from '../aggregates/group.ts';
+import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
+import { compileWhere } from '../conditions/compile-where.ts';
+import { rowsWork } from '../draft/write-limits.ts';
+import { textIndexKeys } from '../indexes/text-index.ts';
+import { Effort, lookupWork } from '../query/plan/effort.ts';
+import { accessesOf } from '../query/plan/prepare-query.ts';
+import { relatedTablesOf } from '../query/plan/query-tables.ts';
+import { routesFor } from '../query/plan/routes.ts';
+import { Scan } from '../query/scan/scan.ts';
+import type { KernelState, TableState } from '../state/state.ts';
+import { indexEstimate, projectionEstimate, textIndexEstimate } from './build-estimate.ts';
 
 // What each command may cost, for the primary's batching and admission control. No outcome or hash depends on it.
+
+type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
+
+/** Keys that are counted in one range: some microseconds. */
+const countedKeysMax = 256;
+/** A search in a table of up to this many rows cannot cost much more than its estimate. */
+const smallTableRowsMax = 1_000;
+/** A search of up to this many rows has too few misses to be worth a trial. */
+const fewRowsMax = 64;
+/** Searches of one request that are tried, each for one slice. */
+const trialsMax = 4;
+
+/** The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row. */
+function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
+  const predicate = compileWhere(table, where);
+  // A condition on related rows does not compile here.
+  if (!predicate.ok) return relatedTablesOf(state, table, { where }).length > 0 ? 'scan' : 0;
+  const effort = new Effort(true);
+  const routes = routesFor(accessesOf(state, table), { predicate: predicate.value, order: [] }).filter(
+    ({ score }) => score > 0,
+  );
+  for (const route of routes) {
+    const keys = new Scan(table, route, null, effort);
+    effort.startSlice();
+    keys.advance(route.legs[0]?.access.kind === 'index' ? countedKeysMax * lookupWork : countedKeysMax);
+    if (keys.isDone) return keys.examined;
+  }
+  return routes.length > 0 ? 'wide' : 'scan';
+}
+
+/** A write stores the old and the new row in the change log. */
+const writeWork = (table: TableState, rows: number): number =>
+  rowsWork(table, rows, (2 * rows * table.rowBytes) / (table.rows.size || 1));
+
+/** Sums the estimated work of writes and searches, in the units of `bulkWorkMax`. */
+class WorkSum {
+  work = 0;
+  /** Whether a command inserts a large table's worth of rows, or searches one and so may cost far more than its estimate. */
+  isBulk = false;
+  /** Whether a write may have many misses while it finds its rows. */
+  needsSearch = false;
+  private trialsLeft = trialsMax;
+  private readonly state: KernelState;
+  /** The table of the latest command: requests mostly stay with one. */
+  private last: TableState | undefined;
+
+  constructor(state: KernelState) {
+    this.state = state;
+  }
+
+  table({ tenantId, table }: { readonly tenantId: number; readonly table: string }): TableState | undefined {
+    if (this.last?.tenantId !== tenantId || this.last.name !== table) {
+      this.last = this.state.tables.get(namedKey(tenantId, table));
+    }
+    return this.last;
+  }
+
+  addRows(table: TableState | undefined, rows: number): void {
+    this.work += table === undefined ? rows * bulkWork.row : writeWork(table, rows);
+    if (table === undefined) return;
+    for (const key of textIndexKeys(this.state, table)) {
+      const entriesPerRow = (this.state.indexes.get(key)?.entries.size ?? 0) / (table.rows.size || 1);
+      this.work += Math.ceil(rows * entriesPerRow * bulkWork.derived);
+    }
+  }
+
+  addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
+    const table = this.table(command);
+    const rows = this.addSearch(table, command);
+    if (table !== undefined && rows > fewRowsMax && this.trialsLeft-- > 0)
+      this.needsSearch ||= needsSearchAhead(this.state, table, command);
+    this.addRows(table, Math.min(rows, command.limit ?? bulkRowsMax));
+  }
+
+  /** Returns the number of rows that it is assumed to examine. */
+  addSearch(table: TableState | undefined, search: Search): number {
+    const isLarge = table !== undefined && table.rows.size > smallTableRowsMax;
+    const rows = Math.min(table?.rows.size ?? 0, isLarge ? this.examinedRows(table, search) : smallTableRowsMax);
+    this.work += bulkWork.command + rows;
+    this.isBulk ||= isLarge;
+    return rows;
+  }
+
+  private examinedRows(table: TableState, { where = {}, limit, search, offset = 0, computed }: Search): number {
+    if (search !== undefined) return rowsExaminedMax;
+    // Counting takes time, and a higher sum would change nothing.
+    if (this.work > bulkWorkMax) return 0;
+    const stored = computed === undefined ? where : ownConditions(where, (name) => !Object.hasOwn(computed, name));
+    const candidates = countCandidates(this.state, table, stored);
+    if (typeof candidates === 'number') return candidates;
+    const endsEarly = candidates === 'wide' || Object.keys(where).length === 0;
+    return endsEarly && computed === undefined
+      ? Math.min(offset + (limit ?? rowsExaminedMax), rowsExaminedMax)
+      : rowsExaminedMax;
+  }
+}
+
+/** A cell's tag with its number or length. */
+const cellBytes = 9;
+/** The most text that a decimal has when it is sent as a number, or a uuid when it is generated. */
+const expandedCellBytes = 41;
+/** A write stores its row in the table, and the old and new row in the change log. */
+const rowCopies = 3;
+/** Bytes of a text index for each byte of text, if no word repeats. */
+const wordBytesPerByte = 24;
+
+/** For `rows` rows, each with values of `sentBytes`. */
+function rowsBudgetBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: number, rows: number): number {
+  const table = state.tables.get(namedKey(write.tenantId, write.table));
+  if (table === undefined) return 0;
+  const { rowBytes: rowOverheadBytes, entryBytes } = overheads[state.accounting];
+  let rowBytes = sentBytes;
+  // An assigned value can copy the row's other columns.
+  if (write.type === 'UpdateWhere' && write.assign !== undefined) rowBytes += table.rowBytes / (table.rows.size || 1);
+  for (const cell of table.omitted) {
+    rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
+  }
+  for (const { type } of table.columns) if (type === 'decimal' || type === 'uuid') rowBytes += expandedCellBytes;
+  const keyBytes = Math.min(keyBytesMax, rowBytes);
+  let derivedBytes = table.indexes.length * (2 * keyBytes + entryBytes);
+  for (const key of table.projections) {
+    const projection = state.projections.get(key);
+    if (projection !== undefined) derivedBytes += emptyGroupBytes(projection.grouping, '') + keyBytes;
+  }
+  const allRowsBytes = Math.min(bulkBytesMax, rows * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes));
+  // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.
+  const storedBytes = (rows * table.rowBytes) / (table.rows.size || 1);
+  const resultBytes = write.returning === undefined ? 0 : Math.min(returnedBytesMax, allRowsBytes + storedBytes);
+  const wordBytes = textIndexKeys(state, table).length * wordBytesPerByte * Math.min(allRowsBytes, rows * sentBytes);
+  return Math.ceil(rowCopies * allRowsBytes + wordBytes + rows * derivedBytes + resultBytes);
+}
+
+function indexBudgetBytes(state: KernelState, command: CreateIndex): number {
+  const table = state.tables.get(namedKey(command.tenantId, command.table));
+  if (table === undefined || state.indexes.has(namedKey(command.tenantId, command.index))) return 0;
+  const places = command.columns.flatMap((name) => table.places.get(name) ?? []);
+  if (places.length !== command.columns.length) return 0;
+  if (!command.search) return indexEstimate(state, table, places);
+  return places.every((place) => table.columns[place]?.type === 'text') ? textIndexEstimate(state, table, places) : 0;
+}
+
+function projectionBudgetBytes(state: KernelState, command: CreateProjection): number {
+  const table = state.tables.get(namedKey(command.tenantId, command.table));
+  if (table === undefined || state.projections.has(namedKey(command.tenantId, command.projection))) return 0;
+  const grouping = compileGrouping(table, command.groupBy, command.aggregates);
+  return grouping.ok ? projectionEstimate(table, grouping.value) : 0;
+}
 
 /** A written row's share of the objects that manage its page and its change. The row itself is outside the heap. */
 const writeBytes = 64;
@@ -115,10 +276,20 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
 
 const estimate = (command: Estimated): Estimate => estimates[command.type] ?? addsNothing;
 
-/** Sums the estimated work of commands. */
-export class WorkEstimate extends WorkSum {
+/** Sums the estimated work of commands. `WorkSum` describes the totals. */
+export class WorkEstimate {
+  work = 0;
+  isBulk = false;
+  needsSearch = false;
+  private readonly sum: WorkSum;
+
+  constructor(state: KernelState) {
+    this.sum = new WorkSum(state);
+  }
+
   add(command: Estimated): void {
-    estimate(command).work(this, command);
+    estimate(command).work(this.sum, command);
+    ({ work: this.work, isBulk: this.isBulk, needsSearch: this.needsSearch } = this.sum);
   }
 }
 
