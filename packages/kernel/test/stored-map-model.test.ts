@@ -1,6 +1,7 @@
-import { SegmentUnavailable } from '@kimberlite/base';
+import { assert, SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { dropEdit, type Edit, endEdit, forkBranch, newEdit } from '../src/storage/collections/ordered-map.ts';
+import { isBelow } from '../src/storage/pages/page.ts';
 import { Draw } from './histories/draw.ts';
 import { keyOf, MapStore, rootFromScratch } from './map-store.ts';
 import { empty, expectEqual, put, someKey, type TextMap } from './text-maps.ts';
@@ -8,6 +9,24 @@ import { empty, expectEqual, put, someKey, type TextMap } from './text-maps.ts';
 interface Version {
   map: TextMap;
   readonly model: Map<string, string>;
+}
+
+/** The invariants that are too costly to assert: pages divide the keys among them, and the totals agree with the pages. */
+function expectConsistentPages({ newestTree: tree }: TextMap): void {
+  const left = { pageBytes: tree.pageBytes, patchBytes: tree.patchBytes, gapCount: tree.gapCount };
+  let end: string | undefined = '';
+  for (const at = tree.pages.ascend(); at.key !== undefined; at.next()) {
+    const page = at.value;
+    const keys = Array.from({ length: page.count }, (_, i) => page.keyAt(i));
+    assert(page.low === end && page.low === at.key, 'each page begins where the previous one ends');
+    const isOrdered = keys.every((key, i) => key >= page.low && isBelow(key, keys[i + 1] ?? page.high));
+    assert(isOrdered, 'keys ascend within the range of their page');
+    assert(page.generation < tree.since || tree.changedPages.get(page.low) === page, 'each changed page is listed');
+    left[page.isGap ? 'patchBytes' : 'pageBytes'] -= page.memoryBytes;
+    left.gapCount -= Number(page.isGap);
+    end = page.high;
+  }
+  expect({ end, ...left }).toEqual({ end: undefined, pageBytes: 0, patchBytes: 0, gapCount: 0 });
 }
 
 /** Random work on the versions of one map, each beside a model. */
@@ -150,6 +169,7 @@ test.each(Array.from({ length: 16 }, (_, seed) => seed))(
         [2, () => history.read(draw.oneOf(history.versions))],
         [2, () => history.checkpoint()],
       ]);
+      for (const { map } of history.versions) if (!map.isIdle) expectConsistentPages(map);
     }
     const { map, model } = history.current;
     expectEqual(map, model, someKey(draw));

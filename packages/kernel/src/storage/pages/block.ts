@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import type { Memory } from '@kimberlite/language/packed';
 
 /** A buffer outside the object heap, with both views of it. */
@@ -50,6 +51,7 @@ export function releaseBlock(block: Block): void {
   const sizeBytes = block.bytes.length;
   if (sizeBytes > pooledBytesMax) return;
   const blocks = free.get(sizeBytes);
+  assert(!blocks?.includes(block), 'a block is released once');
   if (blocks === undefined) free.set(sizeBytes, [block]);
   else if (blocks.length < freeBlocksMax) blocks.push(block);
 }

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import { type StoredBase, type Moment, Origin } from './origin.ts';
 import { Page } from './page.ts';
@@ -102,6 +103,7 @@ export abstract class PageDirectory {
    * read the change is made to a copy of the directory, which is assigned last.
    */
   replace(old: readonly Page[], fresh: readonly Page[], isInRead = false): void {
+    assert(old[0]?.low === fresh[0]?.low, 'new pages begin where those that they replace began');
     const { edit, since } = this;
     let { pageBytes, patchBytes, gapCount, lastPage } = this;
     const pages = isInRead ? this.pages.apart(edit) : this.pages;
@@ -166,6 +168,8 @@ export abstract class PageDirectory {
 
   /** Prepares an own page for its first write in this generation. */
   protected enterGeneration(page: Page): void {
+    assert(page.owner === this.edit && !page.isGap, 'a shared page or a gap never changes');
+    assert(page.generation < this.generation, 'the generation of a page only grows');
     const { since } = this;
     if (this.retired !== null) this.resume();
     if (page.generation < since) this.changed?.set(page.low, page, this.edit);

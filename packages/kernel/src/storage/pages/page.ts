@@ -332,6 +332,7 @@ export class Page implements KeyRange {
       this.generation = Math.max(this.generation, generation);
       spanBytes += sizeBytes;
     }
+    assert(this.count === records.length && this.freeBytes() >= 0, 'a page is filled once, with records that fit');
     copyRange(this.data, this.used - spanBytes, span, spanFrom, spanBytes);
     return this;
   }

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import type { PageDirectory } from '../pages/page-directory.ts';
 import { type Page, pageLoads } from '../pages/page.ts';
 import { reduceToGap } from './gaps.ts';
@@ -102,6 +103,7 @@ export class Eviction {
     this.oldest = oldest.next;
     if (oldest.next === null) this.newest = null;
     this.queuedBytes -= oldest.sizeBytes;
+    assert((this.oldest === null) === (this.queuedBytes === 0), 'the queue counts the bytes of its entries');
     return oldest;
   }
 

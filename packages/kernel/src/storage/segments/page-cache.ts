@@ -1,4 +1,4 @@
-import type { Checksum, Hasher, SegmentSource } from '@kimberlite/base';
+import { assert, type Checksum, type Hasher, type SegmentSource } from '@kimberlite/base';
 import type { MapRoot, PageLoader } from '../pages/origin.ts';
 import type { PageDirectory } from '../pages/page-directory.ts';
 import { type Page, pageLoads } from '../pages/page.ts';
@@ -100,6 +100,7 @@ export class PageCache implements PageLoader {
   load(tree: PageDirectory, bound: string | undefined): Page {
     this.evict(this.limitBytes + Math.min(this.limitBytes, excessBytesMax), this.paced(missWorkMax, 1), true);
     const gap = tree.pages.descend(bound).value;
+    assert(gap.isGap, 'only a gap is loaded');
     const page = readPage(tree, gap, this.reader.locate(tree.origin.base?.root ?? null, gap, bound), this.reader);
     pageLoads.count += 1;
     insertPage(tree, gap, page);

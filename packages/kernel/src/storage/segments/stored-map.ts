@@ -1,4 +1,4 @@
-import type { SegmentSteps } from '@kimberlite/base';
+import { assert, type SegmentSteps } from '@kimberlite/base';
 import { ByteMap } from '../pages/byte-map.ts';
 import { adoptBase, type MapRoot } from '../pages/origin.ts';
 import type { PageDirectory } from '../pages/page-directory.ts';
@@ -45,6 +45,7 @@ export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: Check
     });
     if (map.size === 0) return stored(null);
     if (base?.cache === cache && moments.at(-1)?.writes === base.writes) return stored(base.root);
+    assert((moments.at(-1)?.writes ?? 0) >= (base?.writes ?? 0), 'a version is never stored against a newer base');
     const writer = new MapWriter(map, cache, check);
     for (const steps = writer.write(); map.base === base; ) {
       const step = steps.next();

@@ -71,8 +71,8 @@ export class TreeBuilder {
     return this.leafWeight === 0 && this.levels.every(({ weight }, level) => level >= height || weight === 0);
   }
 
-  /** Adds a node at a boundary of its height. */
   addChild(child: Child, height: number): void {
+    assert(this.isAtBoundary(height), 'a node begins at a boundary of its height');
     while (this.levels.length <= height) this.levels.push({ children: [], weight: 0 });
     const [level, weight] = [this.levels[height], childWeight(child)];
     assert(level !== undefined, 'the level exists');
@@ -103,9 +103,9 @@ export class TreeBuilder {
     this.copyRecords();
     const { bytes, data } = this.leaf;
     data.setInt32(0, 0);
+    this.leafWeight = 0;
     this.emit(bytes.subarray(0, this.leafBytes), `${keyAt(data, this.lastAt)}\u0000`, 0);
     this.leafBytes = countsBytes;
-    this.leafWeight = 0;
   }
 
   private endBranch(children: readonly Child[], height: number): void {
