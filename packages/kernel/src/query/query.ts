@@ -1,16 +1,18 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import type { Column, KernelError, Plan, Query, QueryAnswer, StoredRow } from '@kimberlite/language';
+import type { Cell, Column, KernelError, Plan, Query, QueryAnswer, StoredRow } from '@kimberlite/language';
+import { nullPart, readCell } from '@kimberlite/language/packed';
 import { splitAggregates } from '@kimberlite/language/queries';
 import { isSystemTable } from '@kimberlite/language/validation';
+import type { Fold, Grouping } from '../aggregates/aggregate.ts';
+import type { Cells } from '../conditions/cells.ts';
 import { Matcher } from '../conditions/matcher.ts';
-import type { Predicate } from '../conditions/predicate.ts';
+import { type Predicate, testOf } from '../conditions/predicate.ts';
 import { groupTable } from '../indexes/projection.ts';
 import { queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { movedProblem } from '../state/gates.ts';
 import type { QueryTable } from '../state/state.ts';
 import { rulesIn } from '../versions/rules.ts';
-import { aggregateDirectly } from './aggregate-shortcuts.ts';
 import { version1Query } from './legacy/query.ts';
 import { historicalTable } from './past/historical-table.ts';
 import { SoughtWords } from './past/sought-words.ts';
@@ -29,7 +31,7 @@ import { joinedTable } from './plan/joined-table.ts';
 import { accessesOf, findTable, isGrouped, type Prepared, prepare, type QueryState } from './plan/prepare-query.ts';
 import { oncePerForm } from './plan/query-forms.ts';
 import type { Tables } from './plan/reference-path.ts';
-import type { Route } from './plan/routes.ts';
+import type { Route, Wanted } from './plan/routes.ts';
 import { compileQueryWhere } from './relations/computed-where.ts';
 import { withJoins } from './relations/joins.ts';
 import { prepareRows } from './relations/prepare-rows.ts';
@@ -37,7 +39,8 @@ import { searchRelated } from './relations/related-search.ts';
 import { RelatedTables } from './relations/related-tables.ts';
 import { WithRows } from './relations/with-rows.ts';
 import type { Groups } from './scan/groups.ts';
-import { describeRoute, fetchRow, type Found, type Source } from './scan/search.ts';
+import { type Offer, Scan, type Sink } from './scan/scan.ts';
+import { advanceScan, describeRoute, fetchRow, type Found, plan, type Source } from './scan/search.ts';
 import { afterOf, awaitRow, heapWork, Selection } from './scan/selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './scan/time-groups.ts';
 import { searchText, selectText } from './text/search-text.ts';
@@ -268,4 +271,96 @@ export function answerColumns(own: QueryTable, asked: Query, state?: Tables): re
   if (!resolved.ok) return [];
   const shown = state && joinedTable(state, resolved.value.groups, split);
   return shown?.ok ? shown.value.columns : resolved.value.grouping.columns;
+}
+
+// Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
+// minimum or maximum is at one end of an index.
+
+interface Computed {
+  readonly cell: Cell;
+  readonly route: Route;
+}
+
+/** Null: a limit was reached, so the caller must try reading the rows. */
+type Shortcut = () => Steps<Computed | null>;
+
+/** Keeps one column's value in the row that sorts first by it. */
+class Extreme implements Sink {
+  readonly places: readonly number[];
+  readonly isSatisfied: (() => boolean) | null;
+  cell: Cell = null;
+  private best: ReturnType<Cells['comparable']> = null;
+  private readonly fold: Fold;
+
+  constructor(fold: Fold, isOrdered: boolean) {
+    this.fold = fold;
+    this.places = [fold.place];
+    this.isSatisfied = isOrdered ? () => this.cell !== null : null;
+  }
+
+  take({ cells }: Offer): void {
+    const { kind, place } = this.fold;
+    if (this.best !== null && cells.compare(place, this.best) * (kind === 'min' ? 1 : -1) >= 0) return;
+    this.best = cells.comparable(place);
+    this.cell = readCell(cells.memory, cells.offsets[place] as number);
+  }
+}
+
+/** Adds that the fold's column is not null. */
+function withValue({ table }: Source, predicate: Predicate, { place }: Fold): Predicate {
+  if (place < 0 || !(table.columns[place] as Column).nullable) return predicate;
+  return { kind: 'and', parts: [predicate, testOf(place, 'ne', nullPart, null)] };
+}
+
+function countShortcut(source: Source, predicate: Predicate): Shortcut | undefined {
+  const { table, effort } = source;
+  const route = plan(source, { predicate, order: [] }).find(({ legs }) => legs.every((leg) => !leg.filter));
+  if (route === undefined) return undefined;
+  return function* () {
+    if (route.score === 0) return { cell: table.rows.size, route };
+    const keys = new Scan(table, route, null, effort);
+    yield* advanceScan(keys, effort);
+    effort.examined += keys.examined;
+    return keys.isDone && !keys.isOverLimit ? { cell: keys.examined, route } : null;
+  };
+}
+
+function extremeShortcut(source: Source, predicate: Predicate, fold: Fold): Shortcut | undefined {
+  const order = [{ place: fold.place, descending: fold.kind === 'max' }];
+  const wanted: Wanted = { predicate, order };
+  if (!plan(source, wanted).some(({ orderedColumns }) => orderedColumns > 0)) return undefined;
+  return function* () {
+    const sinkFor = ({ orderedColumns }: Route): Extreme => new Extreme(fold, orderedColumns > 0);
+    const found = yield* searchRelated(source, { predicate, order, askedOrder: order, sortWork: 0, sinkFor });
+    return found.ok ? { cell: found.value.sink.cell, route: found.value.route } : null;
+  };
+}
+
+/** The aggregates' values and the last route used, or null unless every aggregate has a shortcut. */
+function* aggregateDirectly(
+  source: Source,
+  predicate: Predicate,
+  { by, folds }: Grouping,
+): Steps<{ readonly cells: readonly Cell[]; readonly route: Route } | null> {
+  const shortcuts: Shortcut[] = [];
+  for (const fold of by.length === 0 && source.joins === undefined ? folds : []) {
+    const own = withValue(source, predicate, fold);
+    const isExtreme = fold.kind === 'min' || fold.kind === 'max';
+    const shortcut =
+      fold.kind === 'count' ? countShortcut(source, own) : isExtreme ? extremeShortcut(source, own, fold) : undefined;
+    if (shortcut === undefined || source.effort.examined > source.effort.rowsMax) return null;
+    shortcuts.push(shortcut);
+    if (source.effort.isDue) yield;
+  }
+  const cells: Cell[] = [];
+  let route: Route | undefined;
+  for (const shortcut of shortcuts) {
+    // In the log, the shortcuts share one limit.
+    const computed = source.effort.examined > source.effort.rowsMax ? null : yield* shortcut();
+    if (computed === null) return null;
+    cells.push(computed.cell);
+    route = computed.route;
+    if (source.effort.isDue) yield;
+  }
+  return route === undefined ? null : { cells, route };
 }
