@@ -45,11 +45,11 @@ export interface Injected {
   readonly evidence: () => Promise<string>;
 }
 
-export interface Round {
+export interface FaultRound {
   readonly isLast: boolean;
 }
 
-export type Inject = (stage: Stage, round: Round) => Promise<Injected>;
+export type Inject = (stage: Stage, round: FaultRound) => Promise<Injected>;
 
 /** The replicas other than `primary`, in the order in which they would succeed it. */
 export function successors({ cluster }: Stage, primary: number): number[] {

@@ -17,7 +17,7 @@ import { nodeHasher } from '@kimberlite/node';
 import { CliFailure } from '@kimberlite/tooling';
 import { ByteQueue } from '../objects/byte-queue.ts';
 import { type PackFile, recordHeadBytes } from '../segments/pack-file.ts';
-import { type Base, baseFileName, type LogFile, logFileName, type Pack, packFileName } from './catalog.ts';
+import { type ArchivedBase, baseFileName, type LogFile, logFileName, type Pack, packFileName } from './catalog.ts';
 
 const chunkBytesMin = 262_144;
 
@@ -130,7 +130,7 @@ export function checkedManifest(bytes: Uint8Array, checksum: string): Checkpoint
 /** Checks a base's file, and passes its parts to the function that `begin` returns. Throws `ArchiveDamage`. */
 export async function readBase(
   files: ArchiveFiles,
-  base: Pick<Base, 'op' | 'checkpoint'>,
+  base: Pick<ArchivedBase, 'op' | 'checkpoint'>,
   begin: (ref: CheckpointRef) => (part: Uint8Array) => void = () => () => {},
 ): Promise<void> {
   if (base.checkpoint === null) return;

@@ -57,7 +57,7 @@ const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unkn
 export type State = z.infer<typeof state>;
 export type Pack = z.infer<typeof pack>;
 export type BaseSegments = z.infer<typeof segments>;
-export type Base = z.infer<typeof base>;
+export type ArchivedBase = z.infer<typeof base>;
 export type LogFile = z.infer<typeof logFileSchema>;
 export type Range = z.infer<typeof range>;
 export type Catalog = z.infer<typeof catalogSchema>;
@@ -76,11 +76,11 @@ export const lastRange = ({ ranges }: Catalog): Range => ranges.at(-1) as Range;
 export const firstLog = ({ logs }: Range): LogFile => logs[0] as LogFile;
 export const lastLog = ({ logs }: Range): LogFile => logs.at(-1) as LogFile;
 export const hasBase = ({ bases }: Range): boolean => bases.length > 0;
-export const basesOf = ({ ranges }: Catalog): Base[] => ranges.flatMap(({ bases }) => bases);
+export const basesOf = ({ ranges }: Catalog): ArchivedBase[] => ranges.flatMap(({ bases }) => bases);
 export const hasSegments = (catalog: Catalog): boolean => basesOf(catalog).some((each) => each.segments !== undefined);
 
 /** What locates a base's data. */
-export type BaseFiles = Pick<Base, 'op' | 'checkpoint' | 'segments'>;
+export type BaseFiles = Pick<ArchivedBase, 'op' | 'checkpoint' | 'segments'>;
 
 /** The size of each file that the bases need, by its name. */
 export function filesOfBases(bases: readonly BaseFiles[]): Map<string, number> {

@@ -1,5 +1,5 @@
 import { packBytesMax } from '../segments/pack-file.ts';
-import type { Base, Pack } from './catalog.ts';
+import type { ArchivedBase, Pack } from './catalog.ts';
 
 // A new base shares the previous one's packs, or copies its segments out of them. Pruning therefore only deletes whole files.
 
@@ -16,7 +16,7 @@ export type PackUsage = ReadonlyMap<Pack, number>;
 
 /** Whether a new base's packs must hold nothing but its own state. */
 export const needsPurge = (
-  previous: Pick<Base, 'segments' | 'timestamp'> | undefined,
+  previous: Pick<ArchivedBase, 'segments' | 'timestamp'> | undefined,
   timestamp: number,
   erasureId: string,
 ): boolean =>

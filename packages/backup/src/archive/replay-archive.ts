@@ -14,7 +14,7 @@ import {
   rangeRows,
   timeText,
 } from './archive.ts';
-import { type Base, baseFileName, hasBase, lastLog, type Range } from './catalog.ts';
+import { type ArchivedBase, baseFileName, hasBase, lastLog, type Range } from './catalog.ts';
 import { ChangedMachine, expectState, loadBase, type Replaying, replayLogs } from './replay-range.ts';
 
 /** Rethrows damage as the failure of a command. */
@@ -27,7 +27,7 @@ export function explainDamage(error: unknown): never {
 }
 
 /** The bases of a range from which a replay reaches `until`, best first. */
-export function basesFor({ bases }: Range, until: Until | undefined): readonly Base[] {
+export function basesFor({ bases }: Range, until: Until | undefined): readonly ArchivedBase[] {
   const newestFirst = bases.toReversed();
   if (until === undefined) return newestFirst;
   if (until.type === 'timestamp') return newestFirst.filter(({ timestamp }) => timestamp <= until.timestamp);
@@ -54,8 +54,12 @@ function outOfReach({ catalog }: Archive, until: Until, range: Range | undefined
   );
 }
 
-async function loadFirstIntact(options: Replaying, bases: readonly Base[], reporter: Reporter): Promise<Replay> {
-  const [base, ...others] = bases as [Base, ...Base[]];
+async function loadFirstIntact(
+  options: Replaying,
+  bases: readonly ArchivedBase[],
+  reporter: Reporter,
+): Promise<Replay> {
+  const [base, ...others] = bases as [ArchivedBase, ...ArchivedBase[]];
   try {
     return await loadBase(options, base);
   } catch (error) {

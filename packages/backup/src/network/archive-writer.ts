@@ -8,7 +8,7 @@ import type { Spool } from '../store/spool.ts';
 import type { ArchiveFiles } from '../archive/archive-files.ts';
 import { extendLog, markOf, openArchive } from '../archive/archive.ts';
 import {
-  type Base,
+  type ArchivedBase,
   type Catalog,
   filesOfBases,
   hasBase,
@@ -147,7 +147,7 @@ export class ArchiveWriter {
   }
 
   /** Lists a verified base, in place of an earlier copy. */
-  addBase(range: Range, base: Base): void {
+  addBase(range: Range, base: ArchivedBase): void {
     range.bases = [...range.bases.filter(({ op }) => op < base.op), base];
     this.catalog.isUnverified = false;
     this.save();

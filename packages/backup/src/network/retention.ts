@@ -2,10 +2,18 @@ import { neverAborted, sliced } from '../objects/object-store.ts';
 import { type ArchiveFiles, checkPack, readBase, readPrepares } from '../archive/archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from '../archive/archive.ts';
-import { type Base, basesOf, firstLog, hasBase, type LogFile, logFileName, type Range } from '../archive/catalog.ts';
+import {
+  type ArchivedBase,
+  basesOf,
+  firstLog,
+  hasBase,
+  type LogFile,
+  logFileName,
+  type Range,
+} from '../archive/catalog.ts';
 
 /** The base that a restore to `cutoff` would use, or the oldest one. */
-function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: Base } | undefined {
+function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: ArchivedBase } | undefined {
   const all = ranges.flatMap((range) => range.bases.map((base) => ({ range, base })));
   return all.findLast(({ base }) => base.timestamp <= cutoff) ?? all[0];
 }
@@ -34,7 +42,7 @@ async function copyTail(
  */
 async function checkNewerPacks(
   { catalog, spool, local }: ArchiveWriter,
-  { segments }: Base,
+  { segments }: ArchivedBase,
   signal: AbortSignal,
 ): Promise<void> {
   if (segments === undefined) return;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles } from '../archive/archive-files.ts';
 import {
-  type Base,
+  type ArchivedBase,
   basesOf,
   type Catalog,
   filesOfBases,
@@ -40,7 +40,7 @@ export const spoolDamaged = (spoolPath: string, reason: string): CliFailure =>
   );
 
 const logsOf = ({ ranges }: Catalog): LogFile[] => ranges.flatMap(({ logs }) => logs);
-const packFilesOf = (base: Base | undefined): string[] => base?.segments?.packs.map(packFileName) ?? [];
+const packFilesOf = (base: ArchivedBase | undefined): string[] => base?.segments?.packs.map(packFileName) ?? [];
 const baseFilesOf = (catalog: Catalog): string[] => [...filesOfBases(basesOf(catalog)).keys()];
 
 /**

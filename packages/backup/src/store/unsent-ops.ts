@@ -4,7 +4,7 @@ import type { backupProtocol } from '@kimberlite/node';
 import { ArchiveDamage, type ArchiveFiles, readPrepares } from '../archive/archive-files.ts';
 import type { Archive } from '../archive/archive.ts';
 import {
-  type Base,
+  type ArchivedBase,
   baseFileName,
   basesOf,
   type Catalog,
@@ -40,7 +40,7 @@ function localRanges({ path, catalog }: Archive, stored: Contents | null): Range
   const storedFiles = filesOfBases(stored === null ? [] : basesOf(stored.catalog));
   const hasPack = (file: string): boolean => storedFiles.has(file) || existsSync(join(path, file));
   // A base may share packs that have left the spool.
-  const isComplete = (base: Base): boolean =>
+  const isComplete = (base: ArchivedBase): boolean =>
     existsSync(join(path, baseFileName(base))) && (base.segments?.packs ?? []).map(packFileName).every(hasPack);
   return catalog.ranges.flatMap((range) => {
     const runs: LogFile[][] = [[]];
@@ -85,7 +85,7 @@ export async function unsentRanges(spool: Archive, stored: Contents | null): Pro
 
 /** A stored base, and the stored log files between it and a range of the spool. */
 export interface Lead {
-  readonly base: Base;
+  readonly base: ArchivedBase;
   readonly logs: readonly LogFile[];
 }
 

@@ -1,6 +1,6 @@
 import { type Database, KimberliteError, type Table } from '@kimberlite/client';
 import { answerMsMax } from '../evidence.ts';
-import type { Injected, Round, Stage } from '../faults.ts';
+import type { Injected, FaultRound, Stage } from '../faults.ts';
 import type { Rig } from '../rig/rig.ts';
 import { waitFor } from '../wait.ts';
 
@@ -10,7 +10,10 @@ export interface RiggedStage extends Stage {
   readonly rig: Rig;
 }
 
-export type RiggedInject = (stage: RiggedStage, round: Round) => Promise<Omit<Injected, 'kind' | 'measuresRepair'>>;
+export type RiggedInject = (
+  stage: RiggedStage,
+  round: FaultRound,
+) => Promise<Omit<Injected, 'kind' | 'measuresRepair'>>;
 
 /** The `client` of calls that a scenario adds to the history. Probes are -1. */
 export const extraClient = -2;

@@ -2,7 +2,7 @@ import { features } from '@kimberlite/base';
 
 // Earlier releases exported these. New code uses `features` and `LoggedMutation`.
 
-export type { LoggedRun } from '@kimberlite/language/commands';
+export type { LoggedMutation as LoggedRun } from '@kimberlite/language/commands';
 export const constraintsVersion = features.constraints;
 export const fairSharesVersion = features['fair-shares'];
 export const functionsVersion = features.functions;

@@ -29,8 +29,6 @@ export interface LoggedMutation {
   readonly changes: MutationChanges | null;
 }
 
-export type { LoggedMutation as LoggedRun };
-
 /** A transaction that consists of a run and its ending. */
 export interface LoggedCall extends Omit<Transaction, 'if' | 'commands' | 'reads'> {
   readonly if: readonly never[];

@@ -1,7 +1,7 @@
 import { commandsPerRequestMax } from '@kimberlite/base';
 import type { CallParts } from '@kimberlite/language/mutations';
 import { changedRows, readLoggedCall, readRun, writeLoggedCall, writeRun } from '@kimberlite/language/mutations';
-import type { LoggedCall, LoggedRun } from '@kimberlite/language/commands';
+import type { LoggedCall, LoggedMutation } from '@kimberlite/language/commands';
 import { PackedWriter, VarintReader } from '@kimberlite/language/packed';
 import { plainCommand } from '@kimberlite/language/shapes';
 import { compactMarker } from './marker.ts';
@@ -33,7 +33,7 @@ export class ExpandedBodyWriter {
   }
 
   /** Adds the next command of the ordinary body, with the run that guards it. */
-  addOther(run?: LoggedRun): void {
+  addOther(run?: LoggedMutation): void {
     this.items.u8(run === undefined ? itemTags.other : itemTags.guarded);
     if (run === undefined) return;
     writeRun(this.items, { position: run.position, digest: run.digest, changes: null });
@@ -68,7 +68,7 @@ export interface ExpandedItem {
   /** Undefined for the next command of the ordinary body. */
   readonly call: LoggedCall | undefined;
   readonly isChained: boolean;
-  readonly guard: LoggedRun | undefined;
+  readonly guard: LoggedMutation | undefined;
   /** Its offset in the body. */
   readonly at: number;
 }
