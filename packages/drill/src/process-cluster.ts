@@ -31,6 +31,8 @@ export interface ProcessClusterOptions {
   readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
   /** Returns additional environment variables for a node that starts with this build. */
   readonly environment?: (replica: number, bin: string) => Readonly<Record<string, string>>;
+  /** Formats the data directory that a configuration file names. Default: the `format` command of `bin`. */
+  readonly format?: (configFile: string) => Promise<unknown>;
   /** Requires TLS and tokens. Clients connect with `access`. */
   readonly secure?: boolean;
   /** Another cluster, whose CA and signing key this one shares and whose ports it avoids. */
@@ -93,7 +95,8 @@ export class ProcessCluster implements StruckCluster {
     const cluster = new ProcessCluster(options, clusterId, credentials);
     await cluster.choosePorts(nodes);
     for (let replica = 0; replica < nodes; replica++) await cluster.configure(replica);
-    await Promise.all(cluster.members.map(({ config }) => runCli(bin, ['format', '--config', config])));
+    const { format = (config) => runCli(bin, ['format', '--config', config]) } = options;
+    await Promise.all(cluster.members.map(({ config }) => format(config)));
     return cluster;
   }
 
