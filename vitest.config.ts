@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { sharedPool } from './test/support/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
@@ -48,13 +49,18 @@ const workspace = (fromBuild: boolean) => ({
   },
 });
 
+const propertySeed = `${root}/test/support/property-seed.ts`;
+
+/** Loading the packages takes longer than most files' tests, so files share a process while they leave it clean. */
+const shared = { isolate: false, pool: sharedPool, setupFiles: [propertySeed, `${root}/test/support/report-clean.ts`] };
+
 function project(name: string, test: { exclude?: string[] } & Record<string, unknown>, fromSource = false) {
   const skipped = process.env['TEST_ALL_CASES'] === '1' ? [] : [named('long')];
   return {
     plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1')],
     test: {
       name,
-      setupFiles: [`${root}/test/support/property-seed.ts`],
+      setupFiles: [propertySeed],
       testTimeout: 120_000,
       hookTimeout: 60_000,
       maxWorkers: availableParallelism(),
@@ -68,7 +74,7 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
 /** A few simulator seeds, and one cluster with functions and live queries through failovers. */
 const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.ts'];
 
-/** These packages are pure, so their unit tests share a process and load the code once. */
+/** These packages are pure, so their unit tests always share a process. */
 const core = 'packages/{base,language,kernel,vsr,log,host}/test/**/*.test.ts';
 const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 
@@ -76,7 +82,7 @@ const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 const parts = {
   quick: [
     project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
-    project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit] }),
+    project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit], ...shared }),
     project('smoke', { include: smoke, maxWorkers: 2, sequence: { groupOrder: 1 } }),
   ],
   rest: [
