@@ -8,6 +8,9 @@ import { sharedPool } from './test/support/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
+// Node 20 parses these certificates and all of its own at every start. Tests reach only servers that they set up.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 // A test's file name says how it runs; test/README.md has the table.
 const named = (kind: 'slow' | 'mock' | 'alone' | 'long'): string => `{packages,sim,test}/**/*.${kind}.test.ts`;
 
