@@ -8,7 +8,8 @@ import { sharedPool } from './test/support/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
-// Node 20 parses these certificates and all of its own at every start. Tests reach only servers that they set up.
+// Node 20 parses these certificates and all of its own at every start. Only the build of an earlier release needs them.
+process.env['INSTALL_CA_CERTS'] ||= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
 // A test's file name says how it runs; test/README.md has the table.

@@ -20,6 +20,7 @@ export function buildCommit(commit, root) {
   }
   execFileSync('tar', ['-xf', unfinished, '-C', root]);
   const env = { ...process.env, NODE_PATH: undefined };
+  if (env.INSTALL_CA_CERTS) env.NODE_EXTRA_CA_CERTS = env.INSTALL_CA_CERTS;
   execFileSync('npm', ['run', 'build'], { cwd: root, env, stdio: ['ignore', 2, 2] });
   rmSync(unfinished);
   return root;
