@@ -36,6 +36,11 @@ export interface Caller extends Grant {
    * @internal
    */
   readonly lacksSubject?: true;
+  /**
+   * Whose time a call uses if `subject` does not tell its callers apart, such as the address of a route's visitor.
+   * @internal
+   */
+  readonly account?: string;
 }
 
 /** What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`. */

@@ -116,6 +116,8 @@ export const features = {
   'separate-run-keys': 5,
   /** An op may begin with a limit for the rows of its bulk writes and due work, so that full disks can store its changes. */
   'limited-ops': 5,
+  /** Nodes pass the calls of HTTP requests, actions and routes to the primary over one link, each with its caller. */
+  'forwarded-calls': 5,
   /** Replicas report to each other how much their checkpoints may write. */
   'checkpoint-space': 5,
 } as const satisfies Readonly<Record<string, number>>;

@@ -1,22 +1,41 @@
-// `@kimberlite/client/embedded`: the SDK inside a node, where it serves the HTTP API, and what the CLI shares with that. It is not public.
+// `@kimberlite/client/embedded`: the parts of the SDK that a node uses, and what the CLI shares with that. It is not public.
 import type { Duplex } from 'node:stream';
-import { assert, err, ok, type Result } from '@kimberlite/base';
-import type { CommandInput, Outcome } from '@kimberlite/language';
-import { encodeCommand, validate } from '@kimberlite/wire/client';
+import { assert, err, features, isInForce, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
+import type { CommandInput, Outcome, Query } from '@kimberlite/language';
+import {
+  batchOverheadBytes,
+  encodeCommand,
+  encodeQuery,
+  encodeShapedCommand,
+  encodeShapedQuery,
+  validate,
+  validateQuery,
+} from '@kimberlite/wire/client';
 import { TokenSource } from './access/token-source.ts';
-import { Database } from './api/database.ts';
+import type { Database } from './api/database.ts';
 import { checkCommand } from './calls/command-guards.ts';
+import { convertInput, untyped } from './calls/convert-input.ts';
 import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
-import { retryableWithKey } from './calls/retryable.ts';
 import { routedTenant } from './calls/routed-tenant.ts';
+import type { Driver } from './driver/driver.ts';
 import { TableDriver } from './driver/table-driver.ts';
-import { type FunctionCalls, functionCalls, type FunctionOptions } from './functions/function-calls.ts';
+import { functionCalls, type FunctionOptions } from './functions/function-calls.ts';
 import { callWithJson, type JsonCallReport } from './functions/json-call.ts';
-import type { CallFailure } from './session/failure.ts';
+import { type CallFailure, failure, KimberliteError } from './session/failure.ts';
 import { rejection } from './session/rejection.ts';
 import { nodePlatform } from './transport/node-platform.ts';
 import { type Platform, safely } from './transport/socket.ts';
+
+export { awaitTimestamp } from './calls/await-timestamp.ts';
+export { answerOf } from './calls/read-results.ts';
+export { retryableWithKey } from './calls/retryable.ts';
+export { failedReport, successText } from './functions/json-call.ts';
+export { mayRepeat } from './session/crowded-out.ts';
+export { closedFailure } from './session/failure.ts';
+export { diskFullText } from './session/refusals.ts';
+export { statusWith } from './status/status.ts';
+export { type Driver, failure, type JsonCallReport };
 
 /** Stands for the enclosing node. It is never resolved. */
 const ownEndpoint = 'ws://this-node';
@@ -43,7 +62,7 @@ function movedPlatformOf({ ca, requiresTls, headers }: MovedAccess): Platform {
  * as unreachable, so the client asks that node to forward. Calls wait until it has connected. Only with `moved` does it
  * follow a tenant to another cluster.
  */
-export function embeddedClient(token: string | undefined, openStream: () => Duplex, moved?: MovedAccess): Database {
+export function embeddedDriver(token: string | undefined, openStream: () => Duplex, moved?: MovedAccess): Driver {
   const here = nodePlatform(openStream);
   const dial: Platform['dial'] = (endpoint, listener) => {
     if (endpoint !== ownEndpoint && !endpoint.startsWith(`${ownEndpoint}/`)) throw new Error('not dialled by nodes');
@@ -56,24 +75,7 @@ export function embeddedClient(token: string | undefined, openStream: () => Dupl
     tokens: new TokenSource(token),
     requiresTls: false,
   };
-  return new Database(new TableDriver(access, [ownEndpoint], {}, () => {}), 'auto');
-}
-
-export { callWithJson, type JsonCallReport };
-
-/** Calls a tenant's functions with inputs and results as encoded text. */
-export function callsOf(client: Database, tenantId: number): FunctionCalls {
-  const driver = internals.get(client)?.driver;
-  assert(driver !== undefined, 'every client has internals');
-  return functionCalls(driver, tenantId);
-}
-
-/**
- * Sends a tenant's next calls to the enclosing node again. The cluster that the client had followed it to may be retired, or may have
- * forgotten it.
- */
-export function returnHome(client: Database, tenantId: number): void {
-  internals.get(client)?.driver.router.routes.delete(tenantId);
+  return new TableDriver(access, [ownEndpoint], {}, () => {});
 }
 
 /** Calls a function with an input that was parsed from JSON. */
@@ -82,7 +84,9 @@ export function callFunction(
   { tenantId, name, input }: { readonly tenantId: number; readonly name: string; readonly input: unknown },
   options: FunctionOptions,
 ): Promise<JsonCallReport> {
-  return callWithJson(input, (text, finish) => callsOf(client, tenantId).call(name, text, options, finish));
+  const driver = internals.get(client)?.driver;
+  assert(driver !== undefined, 'every client has internals');
+  return callWithJson(input, (text, finish) => functionCalls(driver, tenantId).call(name, text, options, finish));
 }
 
 export interface EncodedCommand {
@@ -98,14 +102,6 @@ export interface EncodedCommand {
 
 export type CommandResult = Result<Extract<Outcome, { readonly ok: true }>, CallFailure>;
 
-/** `Database.exec` in two steps, for a caller that forms the batches itself. */
-export interface CommandSender {
-  /** Validates a command that was parsed from JSON. */
-  readonly encode: (command: unknown) => Result<EncodedCommand, CallFailure>;
-  /** The commands of one event-loop iteration form one request, if they fit and the client has no other calls. */
-  readonly send: (command: EncodedCommand, timeoutMs: number) => Promise<CommandResult>;
-}
-
 function encoded(packed: Uint8Array, command: CommandInput): Result<EncodedCommand, never> {
   const isQuery = command.type === 'Query';
   const hasId = 'idempotencyId' in command;
@@ -119,23 +115,37 @@ function encoded(packed: Uint8Array, command: CommandInput): Result<EncodedComma
   });
 }
 
-export function commandSender(client: Database): CommandSender {
-  const driver = internals.get(client)?.driver;
-  assert(driver !== undefined, 'every client has internals');
-  return {
-    encode: (command) => {
-      const mistake = checkCommand(command);
-      if (mistake !== null) return err(mistake);
-      const shaped = driver.encodeShort(command as CommandInput);
-      if (shaped !== null) return encoded(shaped, command as CommandInput);
-      const valid = validate(command);
-      return valid.ok ? encoded(encodeCommand(valid.value), command as CommandInput) : err(rejection(valid.error));
-    },
-    send: async ({ packed, hasId, tenantId }, timeoutMs) => {
-      const sent = await driver.command(packed, { timeoutMs }, undefined, undefined, tenantId);
-      const result = hasId ? retryableWithKey(sent) : sent;
-      assert(result.type !== 'answer', 'a command has an outcome');
-      return result.type === 'failure' ? err(result.failure) : ok(result.outcome);
-    },
-  };
+const shapesVersion = (version: number): number => Math.min(version, features['all-shapes']);
+
+/** Validates a command that was parsed from JSON, for a cluster in which this protocol version is in force. */
+export function encodeJsonCommand(command: unknown, version: number): Result<EncodedCommand, CallFailure> {
+  const mistake = checkCommand(command);
+  if (mistake !== null) return err(mistake);
+  const given = command as CommandInput;
+  const shaped =
+    isInForce('shaped-calls', version) && encodeShapedCommand(given, undefined, true, shapesVersion(version));
+  if (shaped) return encoded(shaped, given);
+  const valid = validate(command);
+  return valid.ok ? encoded(encodeCommand(valid.value), given) : err(rejection(valid.error));
+}
+
+/** The same for a query, but it throws a `KimberliteError`. */
+export function encodeJsonQuery(
+  given: object,
+  version: number,
+): { readonly packed: Uint8Array; readonly at: Query['at'] } {
+  const query = convertInput(given, untyped);
+  const shaped = isInForce('shaped-calls', version) && encodeShapedQuery(query, shapesVersion(version));
+  if (shaped) return { packed: shaped, at: (query as Query).at };
+  const valid = validateQuery(query);
+  if (!valid.ok) throw new KimberliteError(rejection(valid.error));
+  return { packed: encodeQuery(valid.value), at: valid.value.at };
+}
+
+/** Null if the command or query fits a request. */
+export function sizeFailure({ length }: Uint8Array): CallFailure | null {
+  const bytesMax = requestBodyBytesMax - batchOverheadBytes;
+  if (length <= bytesMax) return null;
+  const text = `The command or query has ${length} bytes, but the limit is ${bytesMax}. Split it into smaller ones.`;
+  return failure('RequestTooLarge', 'not-applied', text);
 }

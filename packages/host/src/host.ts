@@ -22,6 +22,7 @@ import { HostActions } from './actions/host-actions.ts';
 import { AccessGuard } from './clients/access-guard.ts';
 import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
+import type { SingleCall } from './clients/single-calls.ts';
 import { EffectRunner } from './effect-runner.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './context/host-options.ts';
 import type { SpareSpace } from './memory/spare-space.ts';
@@ -187,6 +188,19 @@ export class Host<State> {
    */
   receiveClientInSteps(connection: ConnectionId, frame: Uint8Array): Iterable<number | TokenCheck> {
     return this.clients.receiveInSteps(connection, frame);
+  }
+
+  /**
+   * Opens a connection for one call, and returns its steps like `receiveClientInSteps`. `clientClosed` cancels it.
+   * @internal
+   */
+  receiveCall(connection: ConnectionId, call: SingleCall): Iterable<number | TokenCheck> {
+    return this.clients.receiveCall(connection, call);
+  }
+
+  /** @internal */
+  currentView(): ReturnType<ClientIntake<State>['currentView']> {
+    return this.clients.currentView();
   }
 
   /** Counts time that a subject's inputs took, so that the handlers of other callers go first. */

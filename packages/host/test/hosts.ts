@@ -163,7 +163,7 @@ export class Hosts {
     this.host(replica).receiveClient(connection, codec.encodeClientFrame([message as ClientMessage], 1));
   }
 
-  private after(ms: number, work: () => void): void {
+  after(ms: number, work: () => void): void {
     const atMs = this.nowMs + Math.ceil(ms);
     if (!this.due.get(atMs)?.push(work)) this.due.set(atMs, [work]);
   }

@@ -9,7 +9,11 @@ import { createProof } from '../src/fleet/node-proof.ts';
 import { RequestForwarder } from '../src/fleet/request-forwarder.ts';
 import { formatSource, forwardedSource, relaySource, sourceHeader } from '../src/network/client/source.ts';
 import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
-import { internalToken, ownRelayKey, vouchFor } from '../src/fleet/relay.ts';
+import { runCaller } from '../src/actions/run-calls.ts';
+import { ownRelayKey, vouchFor } from '../src/fleet/relay.ts';
+
+const internalToken = (tenantId, caller, holder) =>
+  vouchFor(runCaller({ job: { tenantId, caller }, holder }), tenantId);
 
 const [source, target, other] = ['a', 'b', 'c'].map((digit) => digit.repeat(32));
 const shared = await createAuthority({ name: 'fleet' });

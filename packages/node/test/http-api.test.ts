@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { protocolVersion } from '@kimberlite/base';
-import { Database } from '@kimberlite/client';
+import { protocolVersion, sha256Hasher } from '@kimberlite/base';
 import { subjectLimitsDefault } from '@kimberlite/host';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../src/fleet/fleet.ts';
-import { ClientPool } from '../src/http-api/client-pool.ts';
+import { Flights } from '../src/gateway/flights.ts';
+import { Gateway } from '../src/gateway/gateway.ts';
+import { SdkClients } from '../src/gateway/sdk-clients.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
 import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/callers/http-limits.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
@@ -27,7 +28,19 @@ const wait = { timeout: 20_000 };
 
 async function start(changes: Partial<HttpApiOptions> = {}) {
   const [logger, metrics] = [new RecordingLogger(), quietMetrics()];
+  const deliver = vi.fn(() => () => {});
+  const flights = new Flights({
+    self: 0,
+    members: () => [0],
+    view: () => ({ view: 0, primary: 0 }),
+    deliverTo: () => deliver,
+    newClient: () => 'a'.repeat(32),
+    hasher: sha256Hasher,
+    nowMs: () => performance.now(),
+    after: (ms, work) => setTimeout(work, ms),
+  });
   const api = new HttpApi({
+    gateway: new Gateway({ flights, fleet, isMutation: () => true, versionInForce: () => protocolVersion }),
     fleet,
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
@@ -39,8 +52,6 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     subjectLimits: () => subjectLimitsDefault,
     callWaitMs: () => 0,
     budget: new SocketBudget('client', 100, logger),
-    openStream: silentStream,
-    capacityProblem: () => null,
     versionInForce: () => protocolVersion,
     unreadBytesMax: 1_000_000,
     logger,
@@ -68,7 +79,7 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
   };
   /** 503 while the node is full, and otherwise 400. */
   const probe = async (): Promise<number> => (await post('/v1/query', '1')).status;
-  return { api, call, post, raw, probe };
+  return { api, call, post, raw, probe, deliver };
 }
 
 const requestText = (path: string, body: string, length = body.length): string =>
@@ -101,11 +112,10 @@ test.each<[string, string, RequestInit['body'], object, number]>([
   ['bytes; split', '/v1/exec', ' '.repeat(bodyBytesMax + 1), {}, 413],
   ['larger than', '/v1/exec', new Blob([' '.repeat(bodyBytesMax + 1)]).stream(), {}, 413],
 ])('a refusal states: %s', async (message, path, body, headers, status) => {
-  const openStream = vi.fn(silentStream);
-  const { post } = await start({ openStream });
+  const { post, deliver } = await start();
   const error = { message: expect.stringContaining(message), outcome: 'not-applied', retryable: false };
   expect(await post(path, body, headers)).toMatchObject({ status, body: { ok: false, error } });
-  expect(openStream).not.toHaveBeenCalled();
+  expect(deliver).not.toHaveBeenCalled();
 });
 
 test('only an allowed origin passes the preflight, and only POST runs', async () => {
@@ -131,10 +141,9 @@ test('a web page can read when to try again', async () => {
 });
 
 test('a request keeps its own timeout behind a batch that is stuck', async () => {
-  const openStream = vi.fn(silentStream);
-  const { post } = await start({ openStream });
+  const { post, deliver } = await start();
   const stuck = post('/v1/exec', anyCommand).catch(() => {});
-  await vi.waitUntil(() => openStream.mock.calls.length > 0, wait);
+  await vi.waitUntil(() => deliver.mock.calls.length > 0, wait);
   const answer = await Promise.race([stuck, post('/v1/exec?timeoutMs=20', anyCommand)]);
   expect(answer).toMatchObject({ status: 503, body: [{ error: { code: 'Timeout', outcome: 'not-applied' } }] });
 });
@@ -153,15 +162,13 @@ test('a command that never left the node times out as not applied', async () => 
 
 test('requests are bounded, and a disconnect cancels their queries', async () => {
   const { raw, probe } = await start();
-  const query = vi.spyOn(Database.prototype, 'query');
+  const query = vi.spyOn(Gateway.prototype, 'query');
   const socket = raw(requestText('/v1/query', anyQuery).repeat(requestsMax));
   await vi.waitUntil(() => query.mock.calls.length === requestsMax, wait);
   expect(await probe()).toBe(503);
   socket.destroy();
-  const results = await Promise.allSettled(query.mock.results.map(({ value }) => value));
-  expect(new Set(results.map((result) => result.status === 'rejected' && result.reason.code))).toEqual(
-    new Set(['Aborted']),
-  );
+  const results = await Promise.all(query.mock.results.map(({ value }) => value));
+  expect(new Set(results.map((result) => result.failure?.code))).toEqual(new Set(['Aborted']));
   await vi.waitUntil(async () => (await probe()) === 400, wait);
 });
 
@@ -176,18 +183,20 @@ test('unfinished bodies are bounded together, until their connections close', as
 
 test('a response beyond the bound on unread bytes is replaced by an error', async () => {
   const { post } = await start({ unreadBytesMax: 150_000 });
-  const answer = (length: number) => ({ rows: [{ text: 'x'.repeat(length) }], position: 1, timestamp: 1 });
-  const query = vi.spyOn(Database.prototype, 'query').mockResolvedValue(answer(100_000));
+  const answer = (length: number) => ({
+    type: 'answer',
+    answer: { rows: [{ text: 'x'.repeat(length) }], position: 1, timestamp: 1 },
+  });
+  const query = vi.spyOn(Gateway.prototype, 'query').mockResolvedValue(answer(100_000));
   for (let i = 0; i < 3; i++) expect((await post('/v1/query', anyQuery)).status).toBe(200);
   query.mockResolvedValue(answer(200_000));
   expect(await post('/v1/query', anyQuery)).toMatchObject({ status: 503, body: { error: { code: 'Overloaded' } } });
 });
 
 test('a stopping node answers the requests that it cannot finish', async () => {
-  const openStream = vi.fn(silentStream);
-  const { api, post } = await start({ openStream });
+  const { api, post, deliver } = await start();
   const answer = post('/v1/exec', anyCommand);
-  await vi.waitUntil(() => openStream.mock.calls.length > 0, wait);
+  await vi.waitUntil(() => deliver.mock.calls.length > 0, wait);
   await api.stop();
   const error = { code: 'Unavailable', outcome: 'not-applied', retryable: true };
   expect(await answer).toMatchObject({ status: 503, body: [{ error }] });
@@ -195,21 +204,28 @@ test('a stopping node answers the requests that it cannot finish', async () => {
 });
 
 test('the pool shares a client only for equal keys, and replaces only idle ones', async () => {
-  const pool = new ClientPool(
+  const pool = new SdkClients(
     { fleet, openStream: silentStream, capacityProblem: () => null, versionInForce: () => 1 },
     2,
   );
   onTestFinished(() => pool.close());
-  const lease = async (token: string, isEncrypted = false) => {
-    const leased = await pool.lease({ token, isEncrypted, purpose: 'exec' });
-    if (!leased.ok) throw new Error(leased.error);
-    return leased.value;
+  const lease = (token: string, isEncrypted = false) => {
+    const held = {};
+    held.ended = pool.use(
+      { token, isEncrypted },
+      1,
+      'query',
+      (driver) => new Promise((release) => Object.assign(held, { driver, release })),
+    );
+    return held;
   };
-  const [plain, again, encrypted] = [await lease('a'), await lease('a'), await lease('a', true)];
-  expect([again.client === plain.client, encrypted.client === plain.client]).toEqual([true, false]);
+  const [plain, again, encrypted] = [lease('a'), lease('a'), lease('a', true)];
+  expect([again.driver === plain.driver, encrypted.driver === plain.driver]).toEqual([true, false]);
   plain.release();
-  await expect(lease('b')).rejects.toThrow('try again');
+  await plain.ended;
+  expect((await lease('b').ended).failure.message).toContain('try again');
   again.release();
-  await lease('b');
-  await expect(plain.client.exec({ type: 'Checkpoint' })).rejects.toMatchObject({ code: 'Closed' });
+  await again.ended;
+  expect(lease('b').driver).toBeDefined();
+  expect(await plain.driver.command(new Uint8Array(1), {})).toMatchObject({ failure: { code: 'Closed' } });
 });

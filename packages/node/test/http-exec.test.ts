@@ -1,9 +1,7 @@
 import { clientId, err, ok, op, protocolVersion, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
-import type { ClusterStatus, Database } from '@kimberlite/client';
-import { type CommandResult, type CommandSender, commandSender, embeddedClient } from '@kimberlite/client/embedded';
+import type { CommandResult } from '@kimberlite/client/embedded';
 import { createKernelStateMachine, decodeOutcomes, joinCommands } from '@kimberlite/wire';
-import { PassThrough } from 'node:stream';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../src/callers/answers.ts';
 import { ClaimSupport } from '../src/http-api/claim-support.ts';
 import { CommandQueue } from '../src/http-api/command-queue.ts';
@@ -14,9 +12,6 @@ import { Slots } from '../src/platform/slots.ts';
 import { accountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
 
 // `/v1/exec` in front of the real state machine, without sockets or replication.
-
-const unconnected = embeddedClient(undefined, () => new PassThrough());
-afterAll(() => unconnected.close());
 
 const notes = { tenantId: 1, table: 'notes' };
 const insert = (id: number, text = '') => ({ type: 'Insert', ...notes, row: { id, text, n: 0 } });
@@ -47,16 +42,13 @@ async function start(version = protocolVersion, budgetBytes = 1e9) {
       );
     }
   };
-  const sender: CommandSender = {
-    encode: commandSender(unconnected).encode,
-    send: ({ packed }) => new Promise((settle) => calls.push({ packed, settle }) === 1 && setImmediate(commit)),
-  };
-  const queue = new CommandQueue({ sender, slots: new Slots(1), canChain: () => cluster.version > 2 });
+  const send = ({ packed }) => new Promise((settle) => calls.push({ packed, settle }) === 1 && setImmediate(commit));
+  const queue = new CommandQueue({ send, slots: new Slots(1), canChain: () => cluster.version > 2 });
   const post = (body: unknown, key?: string, resize: (bytes: number) => void = () => {}) =>
     new InputScheduler().run(
       accountOf(undefined, 1),
       exec(Buffer.from(JSON.stringify(body)), key, {
-        ...{ sender, queue, budget, resize },
+        ...{ version: cluster.version, queue, budget, resize },
         deadlineMs: performance.now() + 60_000,
         supportsClaims: async () => cluster.version > 2,
       }),
@@ -199,6 +191,6 @@ test.each([
     versionInForce: row?.[0],
     versionNewest: row?.[1],
   }));
-  const client = { status: async () => ({ primary: 0, replicas }) as unknown as ClusterStatus } as Database;
-  expect(await new ClaimSupport(() => 2).ask(client, 0, () => false)).toBe(verdict);
+  const status = async () => ({ primary: 0, replicas });
+  expect(await new ClaimSupport(() => 2).ask(status, 0, () => false)).toBe(verdict);
 });

@@ -8,6 +8,7 @@ import { HttpCallers } from '../src/callers/http-callers.ts';
 import { bodyBytesMax, requestsMax } from '../src/callers/http-limits.ts';
 import { SubjectQuotas } from '../src/callers/subject-quotas.ts';
 import { addressOf, proxyList } from '../src/network/client/source.ts';
+import { Authenticator } from '../src/security/authenticator.ts';
 import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
 import { partialBytesMax, Visitors } from '../src/security/visitors.ts';
 
@@ -96,8 +97,8 @@ test('running HTTP requests and their bodies are limited for each address and fo
 
 test("a call's token is verified once, and one that waits for its provider gets no verdict", async () => {
   const credentials = { caller: { subject: 'ada' }, isVerified: true };
-  const login = vi.fn((token) => (token === 'stalled' ? new Promise(() => {}) : Promise.resolve(ok({ credentials }))));
-  const checker = new CallTokenChecker({ login });
+  const login = vi.fn((token) => (token === 'stalled' ? new Promise(() => {}) : Promise.resolve(ok(credentials))));
+  const checker = new CallTokenChecker(new Authenticator({ verifier: { verify: login } }));
   for (const tokens of [['stalled', 'good'], ['good']]) {
     const verdicts = new Map();
     for (const step of checker.check({ tokens: new Set(tokens), verdicts }, { address: 'a' })) await step;

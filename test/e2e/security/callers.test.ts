@@ -5,12 +5,15 @@ import { protocolVersion } from '@kimberlite/base';
 import { defineFunctions, mutation, query, z } from '@kimberlite/functions';
 import { encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ownClientsMax } from '../../../packages/node/src/callers/http-limits.ts';
-import { internalToken, ownRelayKey } from '../../../packages/node/src/fleet/relay.ts';
+import { runCaller } from '../../../packages/node/src/actions/run-calls.ts';
+import { ownRelayKey, vouchFor } from '../../../packages/node/src/fleet/relay.ts';
 import { randomId } from '../../support/nodes.ts';
 import { RawClient, request } from '../../support/raw-client.ts';
 import { until } from '../../support/wait.ts';
 import { startPublicCluster } from './callers-fixture.ts';
+
+const internalToken = (tenantId, caller, holder) =>
+  vouchFor(runCaller({ job: { tenantId, caller }, holder }), tenantId);
 
 const open = { public: true };
 const form = z.strictObject({ email: z.email('Not an address'), items: z.array(z.object({ count: z.int().min(1) })) });
@@ -160,7 +163,9 @@ describe('visitors', () => {
     const before = await sessions();
     expect(await from('192.0.2.5', 'x'.repeat(400_000))).toMatchObject({ status: 200 });
     expect(await from('192.0.2.5', {})).toMatchObject({ status: 429, headers: { 'retry-after': expect.any(String) } });
-    const others = await Promise.all(range(30).map((i) => from(`198.51.100.${i}`, {})));
+    const others = [];
+    while (others.length < 30)
+      others.push(...(await Promise.all(range(3).map((i) => from(`198.51.100.${others.length + i}`, {})))));
     expect(others.map(({ result }) => result)).toEqual(range(30).map(() => 'anonymous'));
     expect((await sessions()) - before).toBeLessThanOrEqual(4);
   });
@@ -200,11 +205,14 @@ describe('visitors', () => {
     expect(all.find(({ problem }) => problem).problem).toContain('clientsMax');
     const tokens = await tokensOf(range(clientsMax + 10).map((i) => `http ${i}`));
 
-    // Together with the visitors, the clients of these requests exceed clientsMax. So would one client for each token.
+    // A connection for each token would exceed clientsMax. Only the requests that run at once need a session each.
     const before = await sessions();
-    const answers = await Promise.all(tokens.map((token) => post('/v1/call/sign', {}, token, {}, primary)));
+    const sign = (token) => post('/v1/call/sign', {}, token, {}, primary);
+    const answers = [];
+    while (answers.length < tokens.length)
+      answers.push(...(await Promise.all(tokens.slice(answers.length, answers.length + 256).map(sign))));
     expect(answers.map(({ result, error }) => result ?? error)).toEqual(tokens.map((_, i) => `http ${i}`));
-    expect((await sessions()) - before).toBeLessThanOrEqual(ownClientsMax + 4);
+    expect((await sessions()) - before).toBeLessThanOrEqual(256);
 
     const never = { type: 'at-least', position: 2 ** 50 };
     for (const raw of admitted) raw.send(range(19).map((i) => ask(i, bodyOf(), never)));

@@ -8,7 +8,7 @@ export interface Account<Tenant = unknown, Key = unknown> {
 
 /** Identifies a token's subject across its connections. A caller without one is identified by `otherwise`, such as its client. */
 export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
-  caller === undefined || caller.subject === null ? otherwise : `${caller.issuer ?? ''}\n${caller.subject}`;
+  caller?.account ?? (caller?.subject == null ? otherwise : `${caller.issuer ?? ''}\n${caller.subject}`);
 
 const keys = new WeakMap<Caller, string>();
 

@@ -1,9 +1,11 @@
 import { isRecord, toBase64 } from '@kimberlite/language/values';
 import type { JsonValue } from '@kimberlite/language';
 import { formatIsoTime } from '../calls/dates.ts';
+import { answerText } from '../calls/named-calls.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import { encodeInput, returnedValue } from './results.ts';
+import { decodeValue } from './values.ts';
 
 // Calls for the HTTP API and the CLI, whose callers have only JSON. Nodes convert the input where its schema asks for more.
 
@@ -41,29 +43,48 @@ function plain(value: unknown): JsonValue {
   );
 }
 
-function succeeded(ended: CallResult): JsonCallReport {
-  const result = plain(returnedValue(ended));
-  if (ended.type === 'answer')
-    return { ok: true, result, position: ended.answer.position, timestamp: ended.answer.timestamp };
-  const { position, timestamp, isReplay } = (ended as Extract<CallResult, { type: 'outcome' }>).outcome;
-  return { ok: true, result, position, timestamp, ...(isReplay !== undefined && { isReplay }) };
+/** A tagged value that holds no others. Nothing inside a string matches, because its quotes are escaped. */
+const taggedLeaf = /\{"\$":"(?:date|bigint|bytes|number|undefined)","v":[^{}]*\}/g;
+
+const converted = (text: string): string => JSON.stringify(plain(decodeValue(text)));
+
+/** Converts the text of `encodeValue` to plain JSON. It parses only what is tagged. */
+export function plainText(text: string): string {
+  if (!text.includes('"$":')) return text || 'null';
+  const replaced = text.replace(taggedLeaf, converted);
+  return replaced.includes('"$":') ? converted(text) : replaced;
 }
 
-function failed({ code, message, outcome, retryable, details, position }: KimberliteError): JsonCallReport {
+/** The JSON text of a successful `JsonCallReport`. Throws a `KimberliteError` for any other end. */
+export function successText(ended: CallResult): string {
+  if (ended.type === 'answer') {
+    const { position, timestamp } = ended.answer;
+    return `{"ok":true,"result":${plainText(answerText(ended.answer) ?? '')},"position":${position},"timestamp":${timestamp}}`;
+  }
+  const outcome = ended.type === 'outcome' ? ended.outcome : undefined;
+  const json = (outcome?.result as { readonly row?: { readonly json: string } } | undefined)?.row?.json;
+  const result = json === undefined ? JSON.stringify(plain(returnedValue(ended))) : plainText(json);
+  const replay = outcome?.isReplay === undefined ? '' : `,"isReplay":${outcome.isReplay}`;
+  return `{"ok":true,"result":${result},"position":${outcome?.position},"timestamp":${outcome?.timestamp}${replay}}`;
+}
+
+/** Rethrows anything but a `KimberliteError`. The fields of a table's error may still hold bigints and bytes. */
+export function failedReport(error: unknown): Extract<JsonCallReport, { readonly ok: false }> {
+  if (!(error instanceof KimberliteError)) throw error;
+  const { code, message, outcome, retryable, details, position } = error;
   const fields =
     code === 'FunctionRejected' ? { reason: details['code'], details: plain(details['details']) } : details;
   return { ok: false, error: { ...fields, code, message, outcome, retryable }, ...(position !== null && { position }) };
 }
 
-/** Resolves for a failure too. The fields of a table's error may still hold bigints and bytes. */
+/** Resolves for a failure too. */
 export async function callWithJson(
   input: unknown,
   send: (input: string, finish: (result: CallResult) => JsonCallReport) => Promise<JsonCallReport>,
 ): Promise<JsonCallReport> {
   try {
-    return await send(encodeInput(input), succeeded);
+    return await send(encodeInput(input), (ended) => JSON.parse(successText(ended)));
   } catch (error) {
-    if (!(error instanceof KimberliteError)) throw error;
-    return failed(error);
+    return failedReport(error);
   }
 }

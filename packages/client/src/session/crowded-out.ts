@@ -10,7 +10,7 @@ export const isLarge = ({ replyShare }: Call): boolean => replyShare >= 0.5;
 export const isCrowdedOut = (error: KernelError): boolean => error.code === 'QuotaExceeded' && error.scope === 'batch';
 
 /** Whether the call has changed nothing, and its next run is likely to succeed. */
-export function mayRepeat({ isMutation }: Call, outcome: Outcome): boolean {
+export function mayRepeat({ isMutation }: Pick<Call, 'isMutation'>, outcome: Outcome): boolean {
   if (outcome.ok) return false;
   const { code, retryable } = outcome.error;
   // A chained call shares the rejection of a Query before it that has met the limits of the op.

@@ -187,7 +187,8 @@ export class FunctionRunner {
     this.loads += 1;
   }
 
-  private readonly find = (name: string): Functions[string] | undefined => this.functions?.get(name);
+  /** @internal */
+  readonly find = (name: string): Functions[string] | undefined => this.functions?.get(name);
 
   private definitionOf(name: string): Functions[string] | undefined {
     return name === '_schedule' ? scheduleCall : name === '_batch' ? batchCall : this.find(name);

@@ -80,6 +80,11 @@ export class AccessGuard<State> {
     // Earlier releases ignore an unverified token without a grant, and its client must keep its session through an upgrade.
     if (credentials.isVerified || credentials.isMapped !== true)
       this.identities.set(connection, identityOf(credentials));
+    this.setCaller(connection, credentials);
+  }
+
+  /** @internal */
+  setCaller(connection: ConnectionId, credentials: Credentials): void {
     if (credentials.isVerified) this.callers.set(connection, credentials.caller);
     else this.unverified.set(connection, { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null });
     if (this.version() !== this.checkedVersion) this.checkedVersion = null;
@@ -200,7 +205,8 @@ export class AccessGuard<State> {
   /** Logs a denial if the token is revoked. False while the replica has no state, and so no data to serve. */
   isRevoked(caller: Caller): boolean {
     const state = this.state();
-    if (state === null || caller.isVisitor === true || !this.policy.isRevoked(state, caller)) return false;
+    const hasToken = caller.internalRole === undefined ? caller.isVisitor !== true : caller.isPerCall === true;
+    if (state === null || !hasToken || !this.policy.isRevoked(state, caller)) return false;
     this.audit.denial(caller, revokedMessage);
     return true;
   }

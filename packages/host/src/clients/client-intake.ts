@@ -38,6 +38,7 @@ import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks, type RefusalCause } from './message-checks.ts';
+import { endOf, type SingleCall, whyNotHere } from './single-calls.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
 
 const requestOf = (
@@ -105,6 +106,7 @@ export class ClientIntake<State> {
     post: (event) => this.intake.post(event),
   });
   private readonly requestTimer: RequestTimer | undefined;
+  private readonly singleCalls = new Map<ConnectionId, SingleCall>();
   private isFlushScheduled = false;
   private arrived: Arrival[] = [];
   private queries: ClientQuery[] = [];
@@ -181,9 +183,10 @@ export class ClientIntake<State> {
   }
 
   close(connection: ConnectionId): void {
-    const client = this.access.callerOf(connection) && this.connections.clientOf(connection);
+    const isLasting = !this.singleCalls.delete(connection);
+    const client = isLasting && this.access.callerOf(connection) && this.connections.clientOf(connection);
     this.connections.close(connection);
-    this.watches.connectionClosed(connection);
+    if (isLasting) this.watches.connectionClosed(connection);
     this.requestTimer?.close(connection);
     this.access.close(connection);
     if (client) this.intake.post({ type: 'client-left', client });
@@ -201,10 +204,35 @@ export class ClientIntake<State> {
       this.disconnect(connection, errorCodeOf(messages.error.code), messages.error.message);
       return;
     }
+    yield* this.receiveMessages(connection, messages.value);
+  }
+
+  receiveCall(connection: ConnectionId, call: SingleCall): Iterable<number | TokenCheck> {
+    const { client, login, message } = call;
+    this.singleCalls.set(connection, call);
+    this.connections.open(connection);
+    this.connections.identify(connection, client, this.options.codec.versions.newest);
+    const credentials = login.ok ? login.value : undefined;
+    let refusal = whyNotHere(this.replica, call);
+    if (!login.ok) refusal ??= { reason: 'denied', retryAfterMs: 0, ...login.error };
+    if (credentials?.isVerified === true && this.access.isRevoked(credentials.caller))
+      refusal = { reason: 'denied', retryAfterMs: 0, code: 'Unauthenticated', message: revokedMessage };
+    if (refusal !== null) {
+      this.refuse(connection, message, refusal);
+      return [];
+    }
+    if (credentials !== undefined) this.access.setCaller(connection, credentials);
+    return this.receiveMessages(connection, [message]);
+  }
+
+  private *receiveMessages(
+    connection: ConnectionId,
+    messages: readonly ClientMessage[],
+  ): Generator<number | TokenCheck, void> {
     let freeQueries = 0;
     let check: TokenCheck | undefined;
     let next = 0;
-    for (const message of messages.value) {
+    for (const message of messages) {
       next += 1;
       const bytes = bodyBytesOf(message);
       const isSmall = message.type === 'query' && bytes <= smallQueries.bytesMax;
@@ -227,7 +255,7 @@ export class ClientIntake<State> {
       if (check === undefined || !covers(check, calls)) {
         // A visitor has only the tokens checked that its rate has paid for.
         const ahead = this.access.callerOf(connection)?.isVisitor === true ? 0 : queriesAheadMax;
-        yield (check = tokenCheckOf(calls, messages.value.slice(next, next + ahead)));
+        yield (check = tokenCheckOf(calls, messages.slice(next, next + ahead)));
         if (!this.connections.isOpen(connection)) return;
       }
       const callers = this.checks.callersOf(connection, message, calls, check);
@@ -390,7 +418,11 @@ export class ClientIntake<State> {
     if (reply.type === 'outcome') this.checks.replied(connection, reply.body);
     const tooMuch =
       reply.type === 'answer' &&
-      !this.connections.admitAnswer(connection, reply.body.length, this.ports.clients.waitingBytes(connection));
+      !this.connections.admitAnswer(
+        connection,
+        reply.body.length,
+        this.singleCalls.get(connection)?.unreadBytes?.() ?? this.ports.clients.waitingBytes(connection),
+      );
     if (!tooMuch) return this.send(connection, { type: 'reply', reply: this.access.visibleReply(connection, reply) });
     const refusal = { reason: 'overloaded', retryAfterMs: 100, ...this.currentView() } as const;
     this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: reply.query, refusal } });
@@ -411,9 +443,17 @@ export class ClientIntake<State> {
   }
 
   private disconnect(connection: ConnectionId, code: ConnectionErrorCode, message: string): void {
+    const call = this.singleCalls.get(connection);
+    if (call !== undefined) return this.endCall(connection, call, [{ type: 'error', code, message }]);
     this.ports.clients.send(connection, this.options.codec.encodeServerFrame([{ type: 'error', code, message }]));
     this.close(connection);
     this.ports.clients.close(connection, message);
+  }
+
+  private endCall(connection: ConnectionId, call: SingleCall, messages: readonly ServerMessage[]): void {
+    if (messages.length === 0) return;
+    this.close(connection);
+    call.replied(messages);
   }
 
   private scheduleFlush(): void {
@@ -439,12 +479,16 @@ export class ClientIntake<State> {
     for (const connection of this.access.newlyRevoked()) this.disconnect(connection, 'unauthenticated', revokedMessage);
     this.watches.runSlice();
     const failed: ConnectionId[] = [];
+    const ended: Parameters<typeof this.endCall>[] = [];
     this.connections.flush((connection, messages, version) => {
+      const call = this.singleCalls.get(connection);
+      if (call !== undefined) return void ended.push([connection, call, endOf(call, messages)]);
       const frames = this.encode(messages, version);
       if (frames === null) failed.push(connection);
       else for (const frame of frames) this.ports.clients.send(connection, frame);
     });
     this.requestTimer?.flushed();
+    for (const each of ended) this.endCall(...each);
     for (const connection of failed)
       this.disconnect(connection, 'too-large', 'the node cannot encode its reply; see its log');
   }

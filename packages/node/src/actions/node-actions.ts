@@ -10,14 +10,14 @@ import { ActionChild, runInThisProcess } from './action-process.ts';
 import { ActionRuns, type ActionRunsOptions, type RunRequest } from './action-runs.ts';
 import { actionMemoryBytesDefault, actionsMaxDefault, waitMsMax } from './protocol/limits.ts';
 import type { RunEnd } from './protocol/messages.ts';
-import type { Relays } from './relays.ts';
+import type { RunCalls } from './run-calls.ts';
 import { Reruns } from './reruns.ts';
 import type { Launch } from './supervisor.ts';
 
 export interface NodeActionsOptions {
   readonly config: NodeConfig;
   readonly functions: NodeFunctions;
-  readonly relays: Relays;
+  readonly calls: RunCalls;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
@@ -55,11 +55,11 @@ export class NodeActions {
   private isStopping = false;
 
   constructor(options: NodeActionsOptions) {
-    const { config, functions, relays, logger, metrics } = options;
+    const { config, functions, calls, logger, metrics } = options;
     this.options = options;
     const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
-      answer: (request, question) => relays.answer(request, question),
+      answer: (request, question) => calls.answer(request, question),
       observe: (request, end, tookMs) => this.observe(request, end, tookMs),
       uncaught: ({ message, stack }) =>
         functions.failures.late({ owner: undefined, message, stack }, 'the functions module'),
@@ -120,7 +120,6 @@ export class NodeActions {
   async stop(graceMs: number): Promise<void> {
     this.isStopping = true;
     await Promise.all([this.runs.stop(graceMs), this.reruns.stop()]);
-    await this.options.relays.close();
   }
 
   private use(source: FunctionSource): void {

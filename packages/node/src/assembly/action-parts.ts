@@ -1,6 +1,6 @@
 import { ActionCallers } from '../actions/action-callers.ts';
 import { NodeActions } from '../actions/node-actions.ts';
-import { Relays } from '../actions/relays.ts';
+import { RunCalls } from '../actions/run-calls.ts';
 import { TokenSigner } from '../actions/token-signer.ts';
 import type { StartOptions } from './running-node.ts';
 import type { NodeAssembly } from './node-assembly.ts';
@@ -15,12 +15,8 @@ export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOpti
       return login.ok ? null : login.error.message;
     },
   });
-  const relays = new Relays({
-    signer,
-    fleet: node.fleet,
-    openLocal: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
-  });
-  return new NodeActions({ config, functions, relays, logger, metrics });
+  const calls = new RunCalls({ signer, gateway: () => node.gateway });
+  return new NodeActions({ config, functions, calls, logger, metrics });
 }
 
 export const createActionCallers = (node: NodeAssembly): ActionCallers =>

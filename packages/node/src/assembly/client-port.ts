@@ -7,6 +7,7 @@ import { InputScheduler } from '../network/client/input-scheduler.ts';
 import { flushCorked } from '../network/cork-socket.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
+import { versionInForce } from './gateway-parts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 /** Sends a due heartbeat at once. Call it during work that keeps timers from firing. */
@@ -41,9 +42,8 @@ export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: S
     inputs: node.inputs,
     subjectLimits: () => node.settings.subjectLimits,
     callWaitMs: (caller) => node.host.callWaitMs(caller),
-    openStream: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
-    capacityProblem: () => node.clients.capacityProblem(),
-    versionInForce: () => node.host.status()?.versionInForce ?? 0,
+    gateway: node.gateway,
+    versionInForce: () => versionInForce(node),
     unreadBytesMax: node.config.clientQueueBytesTotal,
     logger: node.logger,
     metrics: node.metrics,

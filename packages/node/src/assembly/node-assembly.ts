@@ -19,6 +19,8 @@ import { Refusals } from '../containment/refusals.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { forwardedOf } from '../fleet/forwarded.ts';
 import { type FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
+import type { CallLinks } from '../gateway/call-links.ts';
+import type { Gateway } from '../gateway/gateway.ts';
 import type { HttpApi } from '../http-api/http-api.ts';
 import { createLogger, NodeLogger } from '../logging/logger.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
@@ -53,6 +55,7 @@ import { ZoneKeeper } from '../zones/zone-keeper.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
 import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';
+import { createGateway } from './gateway-parts.ts';
 import { hostOptionsOf } from './host-options.ts';
 import { createPeerNetwork } from './peer-port.ts';
 
@@ -96,6 +99,8 @@ export class NodeAssembly {
   readonly pauses: PauseNotices;
   readonly inputs: InputScheduler;
   readonly clients: ClientNetwork;
+  readonly gateway: Gateway;
+  readonly callLinks: CallLinks;
   readonly api: HttpApi;
   readonly admin: AdminHttp;
   readonly host: Host<unknown>;
@@ -181,6 +186,7 @@ export class NodeAssembly {
       primary: () => this.host.status()?.primary,
     });
     this.inputs = createInputScheduler(this);
+    ({ gateway: this.gateway, callLinks: this.callLinks } = createGateway(this));
     const access = originCheckOf(
       this.settings,
       () => this.members(),

@@ -1,6 +1,7 @@
 import type { RandomState } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
 import { formatAddress } from '../config/address.ts';
+import { isCallLink } from '../peers/peer-forwarding.ts';
 import { PeerNetwork } from '../peers/peer-network.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import type { NodeAssembly } from './node-assembly.ts';
@@ -34,7 +35,8 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
     codec: node.codec,
     queueBytesMax: peerQueueBytes,
     budget: new SocketBudget('peer', node.descriptors.sockets.peer, node.logger),
-    forwarded: (upgrade) => node.clients.acceptForwarded(upgrade),
+    forwarded: (upgrade) =>
+      isCallLink(upgrade.request) ? node.callLinks.accept(upgrade) : node.clients.acceptForwarded(upgrade),
     random,
     receive: (from, frame) => {
       node.host.receivePeer(from, frame);

@@ -10,18 +10,6 @@ export const commandsMax = 10_000;
 /** Requests that run at once on a node, from their login until their response is sent. */
 export const requestsMax = 4096;
 
-/** SDK clients that a node keeps for HTTP callers. Each is a connection, and those that write have a session. */
-export const clientsMax = 1024;
-
-/** From this many clients, the calls of further tokens share relays, so that they need no further connections and sessions. */
-export const ownClientsMax = 256;
-
-/** Tenants are spread over groups of relays, and their callers over the relays of a group. Visitors have as many again. */
-export const relaysMax = { tenants: 8, callers: 4 } as const;
-
-/** How long an unused client is kept. Registering its session again costs one op. */
-export const clientIdleMs = 60_000;
-
 /** The largest `timeoutMs`. A write keeps its place among `requestsMax` that long, even after its caller has left. */
 export const timeoutMsMax = 600_000;
 

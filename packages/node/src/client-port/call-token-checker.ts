@@ -3,12 +3,9 @@ import type { TokenCheck, TokenVerdict } from '@kimberlite/host';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Source } from '../network/client/source.ts';
 import { expire } from '../platform/expire.ts';
-import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
+import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';
 import { foreignCaller, vouchedCaller } from '../fleet/relay.ts';
 
-/** The size of each of the cache's two generations. One holds about 20,000 usual tokens. */
-const generationBytesMax = 16_777_216;
-const entryBytes = 512;
 /** Signatures that one connection has checked at a time. They share Node's thread pool with the log's writes. */
 const signaturesMax = 16;
 /** After this long, a check is taken to wait for the identity provider, and the next ones start. */
@@ -16,24 +13,16 @@ const signaturesMs = 20;
 /** The connection's other calls wait meanwhile. It exceeds the wait for a token's issue time. */
 const waitMsMax = 1_000;
 
-interface Known {
-  readonly caller: Caller;
-  readonly lapsed: Login['lapsed'];
-}
-
 const refuse = (message: string): TokenVerdict => err({ code: 'Unauthenticated', message });
 
 /** A relay resends calls through a failover, so one can arrive long after its node has checked the token. */
 const unexpired = (caller: Caller): TokenVerdict =>
   Date.now() < caller.expiresAtMs ? ok(caller) : refuse('the token has expired; get a new one');
 
-/** Verifies the tokens of single calls. It checks a signature once, and the expiry and the signing key at every use. */
+/** Verifies the tokens of single calls. */
 export class CallTokenChecker {
   private readonly authenticator: Pick<Authenticator, 'login'>;
   private readonly fleet: Pick<Fleet, 'mayActFor'>;
-  private recent = new Map<string, Known>();
-  private older = new Map<string, Known>();
-  private recentBytes = 0;
 
   constructor(authenticator: Pick<Authenticator, 'login'>, fleet: Pick<Fleet, 'mayActFor'>) {
     this.fleet = fleet;
@@ -64,36 +53,25 @@ export class CallTokenChecker {
     }
     const vouched = vouchedCaller(token, relayKey);
     if (vouched !== null) return unexpired(vouched);
-    const known = this.recent.get(token) ?? this.older.get(token);
-    if (known !== undefined) return this.use(token, known);
     const login = this.authenticator.login(token, address);
-    return login instanceof Promise ? login.then((result) => this.accept(token, result)) : this.accept(token, login);
+    return login instanceof Promise ? login.then(verdictOf) : verdictOf(login);
   }
+}
 
-  private accept(token: string, login: LoginResult): TokenVerdict {
-    if (!login.ok) {
-      const { code, message } = login.error;
-      return code === 'unauthenticated' ? refuse(message) : err({ code: 'Overloaded', message });
-    }
-    const { credentials, lapsed } = login.value;
-    if (credentials === undefined) return refuse('the token is not a JWT; create one with `kimberlite token create`');
-    // As for a connection, a node without authentication believes the subject and allows everything.
-    const caller: Caller = credentials.isVerified
-      ? { isPerCall: true, ...credentials.caller }
-      : { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null };
-    return this.use(token, { caller, lapsed });
-  }
+/** One object for each login, so that what is derived from a caller is computed once. */
+const callers = new WeakMap<Caller, Caller>();
 
-  private use(token: string, known: Known): TokenVerdict {
-    const problem = known.lapsed?.() ?? null;
-    if (problem !== null) return refuse(problem);
-    if (this.recent.has(token)) return ok(known.caller);
-    if (this.recentBytes > generationBytesMax) {
-      [this.older, this.recent] = [this.recent, new Map<string, Known>()];
-      this.recentBytes = 0;
-    }
-    this.recent.set(token, known);
-    this.recentBytes += token.length + entryBytes;
-    return ok(known.caller);
+function verdictOf(login: LoginResult): TokenVerdict {
+  if (!login.ok) {
+    const { code, message } = login.error;
+    return code === 'unauthenticated' ? refuse(message) : err({ code: 'Overloaded', message });
   }
+  if (login.value.credentials === undefined) return refuse(notJwtMessage);
+  const { caller: holder, isVerified } = login.value.credentials;
+  // As for a connection, a node without authentication believes the subject and allows everything.
+  const caller: Caller =
+    callers.get(holder) ??
+    (isVerified ? { isPerCall: true, ...holder } : { ...holder, role: 'admin', tenantId: 'all', tables: null });
+  callers.set(holder, caller);
+  return ok(caller);
 }

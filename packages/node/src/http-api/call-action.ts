@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import { callWithJson } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { Steps } from '../network/client/input-scheduler.ts';
@@ -42,17 +41,14 @@ export async function callAction(
   options: CallActionOptions,
 ): Promise<Answer | null> {
   const { budget, resize, timeoutMs, schedule } = options;
-  const invoke: CallOptions['invoke'] = (value, key) =>
-    callWithJson(value, (input, finish) => awaitAction(admitted, input, key, timeoutMs).then(finish));
+  const invoke: CallOptions['invoke'] = (input, key) => awaitAction(admitted, input, key, timeoutMs);
   try {
     const problem = bodyProblem(request);
     if (problem !== null) return problem;
     const body = await readBody(request, admitted.reserve);
     if (!body.ok) return body.error;
     if (admitted.moved !== undefined) return await options.forward(body.value, admitted.moved);
-    return await schedule(
-      call(body.value, request.headers['idempotency-key']?.toString(), { invoke, budget, resize, isAction: true }),
-    );
+    return await schedule(call(body.value, request.headers['idempotency-key']?.toString(), { invoke, budget, resize }));
   } finally {
     admitted.release();
   }

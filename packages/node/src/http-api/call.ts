@@ -1,18 +1,10 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import type { Database, ReadOptions } from '@kimberlite/client';
-import { callFunction, type JsonCallReport } from '@kimberlite/client/embedded';
+import { failedReport, successText } from '@kimberlite/client/embedded';
+import { type CallResult, encodeInput } from '@kimberlite/client/internal';
 import { isName } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import {
-  type Answer,
-  errorAnswer,
-  jsonAnswer,
-  lengthOf,
-  refusal,
-  reportOf,
-  retryHeaders,
-  statusOf,
-} from '../callers/answers.ts';
+import { type Answer, errorAnswer, jsonAnswer, refusal, reportOf, retryHeaders, statusOf } from '../callers/answers.ts';
+import { type FunctionCall, linearizable } from '../gateway/gateway.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { keyOf } from './idempotency-key.ts';
 import { largeLengthOf } from './large-json.ts';
@@ -28,14 +20,12 @@ export const callPath = '/v1/call/';
 export interface CallTarget {
   readonly name: string;
   readonly tenantId: number;
-  readonly consistency: ReadOptions['consistency'];
+  readonly level: FunctionCall['level'];
 }
 
 export interface CallOptions {
-  /** Calls the function with the parsed input and the idempotency key. */
-  readonly invoke: (input: unknown, key: string | undefined) => Promise<JsonCallReport>;
-  /** An action has had its effects, so its result is never dropped. */
-  readonly isAction?: true;
+  /** Calls the function with the encoded input and the idempotency key. */
+  readonly invoke: (input: string, key: string | undefined) => Promise<CallResult>;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -48,15 +38,17 @@ const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 
 const naturalOf = (text: string): number | null =>
   /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null;
 
-function consistencyOf(parameters: URLSearchParams): Result<CallTarget['consistency'], Answer> {
+function levelOf(parameters: URLSearchParams): Result<CallTarget['level'], Answer> {
   const [level, position] = [parameters.get('consistency') ?? undefined, parameters.get('atLeast')];
   if (position === null) {
-    const isKnown = level === undefined || level === 'local' || level === 'linearizable';
-    return isKnown ? ok(level) : wrongUsage('consistency must be linearizable or local');
+    if (level === undefined || level === 'linearizable') return ok(linearizable);
+    return level === 'local' ? ok({ type: level }) : wrongUsage('consistency must be linearizable or local');
   }
   if (level !== undefined) return wrongUsage('the URL has both consistency and atLeast; use only one of them');
   const atLeast = naturalOf(position);
-  return atLeast === null ? wrongUsage('atLeast must be a position (a non-negative integer)') : ok({ atLeast });
+  return atLeast === null
+    ? wrongUsage('atLeast must be a position (a non-negative integer)')
+    : ok({ type: 'at-least', position: atLeast });
 }
 
 /** `ownTenant` is the token's, or the visitors' default, or else `all`. */
@@ -76,20 +68,8 @@ export function callTargetOf(
   if (tenantId === null || tenantId === 0) {
     return wrongUsage('select the tenant with a positive integer, such as ?tenantId=1, or use a token for one tenant');
   }
-  const consistency = consistencyOf(parameters);
-  return consistency.ok ? ok({ name, tenantId, consistency: consistency.value }) : consistency;
-}
-
-/** Calls a mutation or a query. `token` is set if the client is a relay. */
-export function invokeWith(
-  client: Database,
-  target: CallTarget,
-  timeoutMs: number,
-  token: string | undefined,
-): CallOptions['invoke'] {
-  const { name, tenantId, consistency } = target;
-  const settings = { timeoutMs, ...(consistency && { consistency }), ...(token !== undefined && { token }) };
-  return (input, idempotencyKey) => callFunction(client, { tenantId, name, input }, { idempotencyKey, ...settings });
+  const level = levelOf(parameters);
+  return level.ok ? ok({ name, tenantId, level: level.value }) : level;
 }
 
 /** A call goes on without its caller, as a command does. */
@@ -102,22 +82,30 @@ export function* call(body: Buffer, header: string | undefined, options: CallOpt
   if (!key.ok) return key.error;
   // The result of a mutation that has committed is never dropped, so the budget must be checked first.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
-  return invoke(input.value, key.value).then(answering(options));
+  try {
+    return answer(invoke(encodeInput(input.value), key.value), options);
+  } catch (error) {
+    return failed(error);
+  }
 }
 
-/** Made outside `call`, whose variables would keep the parsed input alive. */
-const answering = (options: CallOptions) => (report: JsonCallReport) => answerOf(report, options);
+function failed(thrown: unknown): Answer {
+  const report = failedReport(thrown);
+  const { code, message, outcome, retryable, ...details } = report.error;
+  const error = reportOf({ code, message, outcome, retryable, details });
+  const headers = retryHeaders(error);
+  return { ...jsonAnswer(statusOf(error), { ...report, error }), error, ...(headers && { headers }) };
+}
 
-function answerOf(report: JsonCallReport, { budget, resize, isAction }: CallOptions): Answer {
-  if (!report.ok) {
-    const { code, message, outcome, retryable, ...details } = report.error;
-    const error = reportOf({ code, message, outcome, retryable, details });
-    const headers = retryHeaders(error);
-    return { ...jsonAnswer(statusOf(error), { ...report, error }), error, ...(headers && { headers }) };
+/** A mutation or an action has had its effects, so only the result of a query can be dropped. */
+async function answer(ending: Promise<CallResult>, { budget, resize }: CallOptions): Promise<Answer> {
+  try {
+    const ended = await ending;
+    const body = Buffer.from(`${successText(ended)}\n`);
+    if (ended.type === 'answer' && !budget.admits(body.length)) return errorAnswer(tooManyResponses);
+    resize(body.length);
+    return { status: 200, chunks: [body] };
+  } catch (error) {
+    return failed(error);
   }
-  const answer = jsonAnswer(200, report);
-  if ((report.isReplay ?? isAction) === undefined && !budget.admits(lengthOf(answer)))
-    return errorAnswer(tooManyResponses);
-  resize(lengthOf(answer));
-  return answer;
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isInForce } from '@kimberlite/base';
-import type { ClusterStatus, Database } from '@kimberlite/client';
+import type { ClusterStatus } from '@kimberlite/client';
 
 /** How long a survey's answer is used. */
 const surveyKeptMs = 250;
@@ -24,12 +24,15 @@ export class ClaimSupport {
   }
 
   /** Null if there is no answer by the deadline, a `performance.now()` value, or once `isStopping` is true. */
-  async ask(client: Database, deadlineMs: number, isStopping: () => boolean): Promise<boolean | null> {
+  async ask(
+    status: () => Promise<ClusterStatus>,
+    deadlineMs: number,
+    isStopping: () => boolean,
+  ): Promise<boolean | null> {
     for (;;) {
       if (isInForce('claimed-keys', this.versionInForce())) return true;
       // This replica may lag behind the others.
-      this.survey ??= client
-        .status()
+      this.survey ??= status()
         .then(verdictOf)
         .finally(() => setTimeout(() => (this.survey = undefined), surveyKeptMs).unref());
       const verdict = await this.survey;

@@ -1,5 +1,5 @@
 import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
-import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
+import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
 import { isCrowdedOut } from '@kimberlite/kernel';
 import { batchOverheadBytes, chainCommand, compactItemBytesMax } from '@kimberlite/wire/client';
 import { type ErrorReport, notApplied } from '../callers/answers.ts';
@@ -19,7 +19,8 @@ export interface Job {
 }
 
 export interface CommandQueueOptions {
-  readonly sender: CommandSender;
+  /** The commands of one event-loop iteration form one request, if they fit. */
+  readonly send: (command: EncodedCommand, deadlineMs: number) => Promise<CommandResult>;
   /** One is held for each batch that can have a large reply. */
   readonly slots: Slots;
   readonly canChain: () => boolean;
@@ -53,7 +54,7 @@ const mayResend = (result: CommandResult): boolean =>
   !result.ok && isCrowdedOut({ ...result.error.details, code: result.error.code, retryable: result.error.retryable });
 
 /**
- * Runs the jobs that share a client, one batch at a time and in rotation. A batch is one request to the cluster, so a
+ * Runs the jobs of one lane, one batch at a time and in rotation. A batch is one request to the cluster, so a
  * reply is bounded, and commands that met a shared limit can be sent again before any later one of their job.
  */
 export class CommandQueue {
@@ -106,7 +107,7 @@ export class CommandQueue {
       const release = this.queued().every(({ isSmall }) => isSmall) ? undefined : await this.options.slots.take();
       await Promise.all(this.sendBatch());
       release?.();
-      // A closed client fails calls at once, which must not keep the event loop busy.
+      // A closed gateway fails calls at once, which must not keep the event loop busy.
       await new Promise(setImmediate);
     }
     this.isDraining = false;
@@ -132,12 +133,11 @@ export class CommandQueue {
   }
 
   private async runSlice(job: Running, slice: readonly EncodedCommand[]): Promise<void> {
-    const { sender, canChain } = this.options;
-    const timeoutMs = leftMs(job);
+    const { send, canChain } = this.options;
     const isChained = slice.length > 1 && canChain();
     const results = await Promise.all(
       slice.map((command, i) =>
-        sender.send(isChained && i > 0 ? { ...command, packed: chainCommand(command.packed) } : command, timeoutMs),
+        send(isChained && i > 0 ? { ...command, packed: chainCommand(command.packed) } : command, job.deadlineMs),
       ),
     );
     // Without chains, a later command may have run. Sending an earlier one again would then change their order.

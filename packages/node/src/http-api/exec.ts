@@ -1,5 +1,5 @@
 import { err, ok, type Result, type Role } from '@kimberlite/base';
-import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
+import { type CommandResult, type EncodedCommand, encodeJsonCommand } from '@kimberlite/client/embedded';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import {
   type Answer,
@@ -21,7 +21,8 @@ import type { ResponseBudget } from './response-budget.ts';
 // `POST /v1/exec`, from the body to the answer.
 
 export interface ExecOptions {
-  readonly sender: CommandSender;
+  /** The protocol version in force. */
+  readonly version: number;
   readonly queue: Pick<CommandQueue, 'run'>;
   /** Of a verified token. */
   readonly role?: Role | undefined;
@@ -75,7 +76,7 @@ function* commandsOf(body: Buffer): Steps<Result<readonly unknown[], Answer>> {
 function* planOf(
   body: Buffer,
   header: string | undefined,
-  { sender, budget, resize, counted, role }: ExecOptions,
+  { version, budget, resize, counted, role }: ExecOptions,
 ): Steps<Result<Plan, Answer>> {
   const given = yield* commandsOf(body);
   if (!given.ok) return given;
@@ -97,7 +98,7 @@ function* planOf(
     }
     yield largeLengthOf(command);
     const keyed = key === undefined ? command : withId(command, count === 1 ? key : `${key}#${i}`);
-    const encoded = sender.encode(keyed);
+    const encoded = encodeJsonCommand(keyed, version);
     if (encoded.ok) commands.push(encoded.value);
     else invalid.set(i, reportOf(encoded.error));
   }
@@ -106,7 +107,7 @@ function* planOf(
   resize(response.expectedBytes);
   if (key === undefined || count < 2) return ok({ response, commands, claims: [], unclaimedFirst: undefined });
   const encodeAll = (all: readonly unknown[]): readonly EncodedCommand[] =>
-    all.map((command) => sender.encode(command)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
+    all.map((command) => encodeJsonCommand(command, version)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
   const claims = encodeAll(yield* claimsOf(key, given.value));
   if (invalid.has(0)) return ok({ response, commands, claims, unclaimedFirst: undefined });
   yield largeLengthOf(given.value[0]);

@@ -2,7 +2,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import { returnHome } from '@kimberlite/client/embedded';
 import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -14,7 +13,7 @@ import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import { vouchFor } from '../fleet/relay.ts';
+import type { Sender } from '../gateway/delivery.ts';
 import {
   type Answer,
   endpointsHeader,
@@ -25,22 +24,21 @@ import {
   refusal,
   stoppingMessage,
 } from '../callers/answers.ts';
-import { call, callPath, type CallTarget, callTargetOf, invokeWith } from './call.ts';
+import { call, type CallOptions, callPath, type CallTarget, callTargetOf } from './call.ts';
 import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
-import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
+import { CommandLanes, type CommandLanesOptions } from './command-lanes.ts';
 import type { Job } from './command-queue.ts';
 import { exec } from './exec.ts';
 import { HttpCallers, type HttpCallersOptions, type Identity } from '../callers/http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from '../callers/http-limits.ts';
-import { runInLanes } from './moved-commands.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
 import { serveRoute } from './routes.ts';
 import { type Share, shareMax } from '../callers/subject-quotas.ts';
 
-export interface HttpApiOptions extends ClientPoolOptions, HttpCallersOptions {
+export interface HttpApiOptions extends CommandLanesOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;
   readonly actionCallers: ActionCallers;
   readonly access: OriginCheck;
@@ -52,7 +50,7 @@ export interface HttpApiOptions extends ClientPoolOptions, HttpCallersOptions {
   readonly metrics: NodeMetrics;
 }
 
-type Purpose = ClientKey['purpose'];
+type Purpose = Work['purpose'];
 
 /** What the URL asks for. */
 type Work = { readonly timeoutMs: number } & (
@@ -62,7 +60,7 @@ type Work = { readonly timeoutMs: number } & (
 
 /** A request whose headers were accepted. */
 interface Admitted {
-  readonly key: ClientKey;
+  readonly sender: Sender;
   readonly work: Work;
   readonly account: InputAccount;
   /** A visitor, or the holder of a verified token. */
@@ -132,7 +130,7 @@ function workOf(purpose: Purpose, path: string, search: string, ownTenant: Calle
 export class HttpApi {
   readonly callers: HttpCallers;
   private readonly options: HttpApiOptions;
-  private readonly pool: ClientPool;
+  private readonly lanes: CommandLanes;
   private readonly responses: ResponseBudget;
   /** Apart from the others, so that the responses that visitors leave unread cannot block those. */
   private readonly visitorResponses: ResponseBudget;
@@ -147,7 +145,7 @@ export class HttpApi {
 
   constructor(options: HttpApiOptions) {
     this.options = options;
-    this.pool = new ClientPool(options);
+    this.lanes = new CommandLanes(options);
     this.responses = new ResponseBudget(options.unreadBytesMax);
     this.visitorResponses = new ResponseBudget(shareMax * options.unreadBytesMax);
     this.callers = new HttpCallers(options);
@@ -184,7 +182,7 @@ export class HttpApi {
     this.refuseNew();
     await Promise.race([Promise.allSettled(this.running), expire(closeGraceMs)]);
     this.forwarder.close();
-    await this.pool.close();
+    await this.options.gateway.close();
   }
 
   private begin(request: IncomingMessage, response: ServerResponse): Exchange {
@@ -233,10 +231,8 @@ export class HttpApi {
     const token = bearerToken(headers);
     const { visitors, isPublic } = this.options;
     // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
-    const login = await this.callers.identify(
-      token,
-      token === undefined ? visitors.addressOf(request) : String(socket.remoteAddress),
-    );
+    const address = token === undefined ? visitors.addressOf(request) : String(socket.remoteAddress);
+    const login = await this.callers.identify(token, address);
     if (!login.ok) return refuse(login.error);
     const holder = login.value?.caller;
     const caller = login.value?.isVerified === true ? holder : undefined;
@@ -260,9 +256,8 @@ export class HttpApi {
       share.value.end();
       return refuse(problem);
     }
-    const key = { token, purpose, isEncrypted: isEncrypted(socket) };
     await this.serveAdmitted(exchange, {
-      key,
+      sender: { token, caller: token === undefined ? caller : undefined, address, isEncrypted: isEncrypted(socket) },
       work: work.value,
       account: accountOf(holder, socket),
       caller,
@@ -331,7 +326,7 @@ export class HttpApi {
       if (!body.ok) return body.error;
       if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
       const known = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
-      const answer = known === undefined ? await this.runWithClient(exchange, admitted, body.value) : null;
+      const answer = known === undefined ? await this.runHere(exchange, admitted, body.value) : null;
       const moved = known ?? answer?.error;
       if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return answer;
       return await this.forwarder.forward({ moved, body: body.value, timeoutMs: work.timeoutMs, ...exchange });
@@ -340,14 +335,9 @@ export class HttpApi {
     }
   }
 
-  private async runWithClient(exchange: Exchange, admitted: Admitted, body: Buffer): Promise<Answer> {
-    const { key, work, caller, account, tenants } = admitted;
-    const relay = caller && work.purpose === 'call' ? this.pool.relayFor(key, caller, work.target.tenantId) : null;
-    const token = caller && relay ? (key.token ?? vouchFor(caller)) : undefined;
-    const lease = await this.pool.lease(relay ?? key);
-    if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
-    const steps = this.perform(exchange, admitted, body, lease.value, token);
-    const answer = await this.options.inputs.run(account, steps).finally(lease.value.release);
+  private async runHere(exchange: Exchange, admitted: Admitted, body: Buffer): Promise<Answer> {
+    const { caller, account, tenants } = admitted;
+    const answer = await this.options.inputs.run(account, this.perform(exchange, admitted, body));
     const [tenantId] = tenants;
     const isCovered = caller === undefined || caller.tenantId === 'all' || caller.tenantId === tenantId;
     if (tenants.size === 1 && isCovered) nameEndpoints(exchange.response, this.options.fleet.movedError(tenantId));
@@ -361,32 +351,43 @@ export class HttpApi {
     return moved === undefined ? null : this.forwarder.admit(moved, signal);
   }
 
-  private perform(
-    exchange: Exchange,
-    admitted: Admitted,
-    body: Buffer,
-    lease: Lease,
-    token: string | undefined,
-  ): Steps<Answer | Promise<Answer>> {
-    const { work, share } = admitted;
-    const role = admitted.caller?.role;
-    const { request, signal, budget, resize } = exchange;
-    const { client, sender } = lease;
-    const { timeoutMs } = work;
-    const reached = (tenantId: number): ErrorReport | null => {
-      if (this.options.fleet.hasArrived(tenantId)) returnHome(client, tenantId);
-      return this.reach(exchange, admitted, tenantId);
-    };
-    if (work.purpose === 'query') return query(body, { client, reached, role, budget, resize, signal, timeoutMs });
+  private perform(exchange: Exchange, admitted: Admitted, body: Buffer): Steps<Answer | Promise<Answer>> {
+    const { gateway, versionInForce } = this.options;
+    const { sender, work, share } = admitted;
+    const { request, budget, resize } = exchange;
+    const deadlineMs = performance.now() + work.timeoutMs;
     const key = request.headers['idempotency-key']?.toString();
-    if (work.purpose === 'call')
-      return call(body, key, { invoke: invokeWith(client, work.target, timeoutMs, token), budget, resize });
-    const leaseLane = (lane: string) => this.pool.lease({ lane, ...admitted.key });
-    const lanes = { reached, queue: lease.queue, fleet: this.options.fleet, lease: leaseLane };
-    const queue = { run: (job: Job) => runInLanes(job, lanes) };
-    const deadlineMs = performance.now() + timeoutMs;
-    const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
-    return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });
+    if (work.purpose === 'call') {
+      const { tenantId, name, level } = work.target;
+      const invoke: CallOptions['invoke'] = async (input, idempotencyKey) =>
+        (await gateway.call({ sender, tenantId, deadlineMs }, { name, input, idempotencyKey, level })).result;
+      return call(body, key, { invoke, budget, resize });
+    }
+    const [role, version] = [admitted.caller?.role, versionInForce()];
+    const reached = (tenantId: number): ErrorReport | null => this.reach(exchange, admitted, tenantId);
+    if (work.purpose === 'query') {
+      const ask = (tenantId: number, packed: Uint8Array) =>
+        gateway.query({ sender, tenantId, deadlineMs }, packed, exchange.ended);
+      return query(body, { ask, reached, role, version, budget, resize });
+    }
+    const run = async (job: Job): Promise<ErrorReport | null> =>
+      job.commands.map(({ tenantId }) => reached(tenantId)).find(Boolean) ?? this.lanes.run(sender, job);
+    const supportsClaims = (): Promise<boolean | null> =>
+      this.claims.ask(
+        () => gateway.clients.status(sender),
+        deadlineMs,
+        () => this.isStopping,
+      );
+    return exec(body, key, {
+      queue: { run },
+      role,
+      version,
+      budget,
+      resize,
+      deadlineMs,
+      supportsClaims,
+      counted: share.counted,
+    });
   }
 
   /** Null means that a handler or another cluster has responded. */

@@ -1,5 +1,7 @@
 import { isNatural, type Role } from '@kimberlite/base';
-import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
+import { KimberliteError } from '@kimberlite/client';
+import { answerOf, awaitTimestamp, encodeJsonQuery } from '@kimberlite/client/embedded';
+import type { CallResult } from '@kimberlite/client/internal';
 import { isRecord } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import {
@@ -16,8 +18,10 @@ import { largeLengthOf } from './large-json.ts';
 import { parseBody, roleProblem, sizeProblem } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
-export interface QueryOptions extends CallOptions {
-  readonly client: Database;
+export interface QueryOptions {
+  readonly ask: (tenantId: number, packed: Uint8Array) => Promise<CallResult>;
+  /** The protocol version in force. */
+  readonly version: number;
   /** Of a verified token. */
   readonly role: Role | undefined;
   /** Called with the tenant of the query. Returns a refusal, or null. */
@@ -27,7 +31,7 @@ export interface QueryOptions extends CallOptions {
   readonly resize: (bytes: number) => void;
 }
 
-/** `POST /v1/query`. The steps end when the SDK has validated and encoded the query, so the parsed body is garbage then. */
+/** `POST /v1/query`. The steps end when the query has been validated and encoded, so the parsed body is garbage then. */
 export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answer>> {
   const parsed = yield* parseBody(body, false);
   if (!parsed.ok) return Promise.resolve(parsed.error);
@@ -43,20 +47,28 @@ export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answe
   const refused = isNatural(tenantId) ? options.reached(tenantId) : null;
   if (refused !== null) return Promise.resolve(errorAnswer(refused));
   yield largeLengthOf(parsed.value);
-  return send(parsed.value as unknown as QueryInput, options);
+  try {
+    return send(Number(tenantId), encodeJsonQuery(parsed.value, options.version), options).catch(failed);
+  } catch (error) {
+    return Promise.resolve(failed(error));
+  }
 }
 
-function send(input: QueryInput, { client, budget, resize, signal, timeoutMs }: QueryOptions): Promise<Answer> {
-  return client.query(input, { signal, timeoutMs }).then(
-    (document) => {
-      const answer = jsonAnswer(200, document);
-      if (!budget.admits(lengthOf(answer))) return errorAnswer(tooManyResponses);
-      resize(lengthOf(answer));
-      return answer;
-    },
-    (error: unknown) => {
-      if (!(error instanceof KimberliteError)) throw error;
-      return errorAnswer(reportOf(error));
-    },
-  );
+function failed(error: unknown): Answer {
+  if (!(error instanceof KimberliteError)) throw error;
+  return errorAnswer(reportOf(error));
+}
+
+async function send(
+  tenantId: number,
+  { packed, at }: ReturnType<typeof encodeJsonQuery>,
+  { ask, budget, resize }: QueryOptions,
+): Promise<Answer> {
+  const askOnce = (): Promise<CallResult> => ask(tenantId, packed);
+  const result = await (at !== undefined && 'timestamp' in at ? awaitTimestamp(askOnce) : askOnce());
+  const { rows, position, timestamp, cursor, plan } = answerOf(result).answer;
+  const answer = jsonAnswer(200, { rows, position, timestamp, cursor, plan });
+  if (!budget.admits(lengthOf(answer))) return errorAnswer(tooManyResponses);
+  resize(lengthOf(answer));
+  return answer;
 }

@@ -5,13 +5,15 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { err, isInForce, ok, type ReplicaId, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
+import { WebSocket } from 'ws';
+import type { Wire } from '../gateway/call-links.ts';
 import { type Address, formatAddress } from '../config/address.ts';
 import { actionHeader } from '../admin/admin-actions.ts';
 import { sourceHeader } from '../network/client/source.ts';
-import type { NodeTls } from '../security/node-tls.ts';
+import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
 import type { PeerNames } from './peer-names.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
-import { handshakeTimeoutMs } from '../network/socket-limits.ts';
+import { dialOptions, handshakeTimeoutMs } from '../network/socket-limits.ts';
 import { closeTogether, joinSockets } from '../network/tunnel.ts';
 import type { Upgrade } from '../network/websocket-upgrade.ts';
 
@@ -32,6 +34,14 @@ interface Route {
   choice: number;
 }
 
+interface Reached {
+  readonly target: Socket;
+  readonly peer: ConnectedPeer;
+  readonly address: Address;
+  /** Logs why the target has not answered, and returns that text. */
+  readonly explain: (cause: string) => string;
+}
+
 const fromHeader = 'x-kimberlite-forwarded-by';
 const proofHeader = 'x-kimberlite-forwarding-proof';
 /** The client's headers that the target needs. `Host` and `Origin` are checked by the node that the client dialled. */
@@ -39,10 +49,14 @@ const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', 
 
 export const isForwarded = (request: IncomingMessage): boolean => request.headers[fromHeader] !== undefined;
 
+/** No client can have this source, because an address has no space. */
+const callLinkSource = 'own calls';
+export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
+
 const proofOf = (
   key: Uint8Array,
   from: number,
-  { url, headers }: IncomingMessage,
+  { url, headers }: { readonly url?: string | undefined; readonly headers: Readonly<Record<string, unknown>> },
   source: string | undefined,
 ): string =>
   createHmac('sha256', key)
@@ -90,6 +104,38 @@ export class PeerForwarding {
 
   /** Forwards a client's upgrade and all that follows it. Returns the socket to the target, or why there is no route. */
   open(to: ReplicaId, upgrade: Upgrade, source?: string): Result<Duplex, string> {
+    const reached = this.reach(to, isEncrypted(upgrade.socket), ({ target, peer, address }) => {
+      const known = isInForce('callers', peer.version) ? source : undefined;
+      target.write(this.requestHead(peer, address, upgrade.request, known), 'latin1');
+      target.write(upgrade.head);
+      joinSockets(upgrade.socket, target);
+    });
+    if (!reached.ok) return reached;
+    closeTogether(upgrade.socket, reached.value.target, reached.value.explain);
+    return ok(reached.value.target);
+  }
+
+  /** Opens the link that carries this node's own calls. */
+  openCallLink(to: ReplicaId, needsTls: boolean): Result<Wire, string> {
+    let connected = (): void => {};
+    const reached = this.reach(to, needsTls, () => connected());
+    if (!reached.ok) return reached;
+    const { target, peer, explain } = reached.value;
+    const socket = new WebSocket('ws://peer/', {
+      ...dialOptions,
+      headers: { [fromHeader]: String(this.replica), [sourceHeader]: callLinkSource },
+      createConnection: () => target,
+      finishRequest: (request) => {
+        const headers = Object.fromEntries(copiedHeaders.map((name) => [name, request.getHeader(name)?.toString()]));
+        request.setHeader(proofHeader, proofOf(peer.key, this.replica, { url: '/', headers }, callLinkSource));
+        connected = () => request.end();
+      },
+    });
+    socket.on('error', ({ message }) => explain(message));
+    return ok({ socket, raw: target });
+  }
+
+  private reach(to: ReplicaId, needsTls: boolean, connected: (reached: Reached) => void): Result<Reached, string> {
     const problem = (cause: string): string => `replica ${this.replica} cannot forward to replica ${to}: ${cause}`;
     const route = this.routes.get(to);
     if (route === undefined) return err(problem('they have no peer connection'));
@@ -99,14 +145,9 @@ export class PeerForwarding {
     const address = addresses[choice % addresses.length];
     if (address === undefined) return err(problem('its peer address is not known yet'));
     if (this.names.isStalled(address.host)) return err(problem(`waiting for the DNS lookup of ${address.host}`));
-    const target = this.dial(address, upgrade.socket, () => {
-      target.write(
-        this.requestHead(peer, address, upgrade.request, isInForce('callers', peer.version) ? source : undefined),
-        'latin1',
-      );
-      target.write(upgrade.head);
-      joinSockets(upgrade.socket, target);
-    });
+    const target = this.dial(address, needsTls, () => connected(reached));
+    const explain = (cause: string): string => this.warn(problem(`${cause} at ${formatAddress(address)}`));
+    const reached: Reached = { target, peer, address, explain };
     track(route, target);
     // Assume the address is wrong until it has upgraded a connection.
     let isUpgraded = false;
@@ -116,8 +157,7 @@ export class PeerForwarding {
     target.once('close', () => {
       if (!isUpgraded && route.choice === choice) route.choice += 1;
     });
-    closeTogether(upgrade.socket, target, (cause) => this.warn(problem(`${cause} at ${formatAddress(address)}`)));
-    return ok(target);
+    return ok(reached);
   }
 
   /** Whether a forwarded upgrade comes from a connected peer. If so, its socket closes with that peer's connection. */
@@ -133,7 +173,7 @@ export class PeerForwarding {
   }
 
   /** With TLS, `connected` is called only after the peer's certificate has been verified. */
-  private dial(address: Address, client: Duplex, connected: () => void): Socket {
+  private dial(address: Address, needsTls: boolean, connected: () => void): Socket {
     let deadline: NodeJS.Timeout | undefined;
     const startDeadline = (): void => {
       const late = (): void => void target.destroy(new Error(`no answer within ${handshakeTimeoutMs} ms`));
@@ -150,7 +190,7 @@ export class PeerForwarding {
       clearTimeout(deadline);
       connected();
     };
-    const tls = this.tls?.dialOptions(client);
+    const tls = this.tls?.dialOptions(needsTls);
     const target = tls ? connectTls({ ...address, ...tls, lookup }, ready) : connect({ ...address, lookup }, ready);
     return target.setNoDelay();
   }

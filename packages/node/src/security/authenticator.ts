@@ -31,6 +31,12 @@ const missingToken: TokenRefusal = {
     'this cluster requires a token; pass `token` to the SDK, --token-file to the CLI, or a Bearer token over HTTP',
 };
 
+export const notJwtMessage = 'the token is not a JWT; create one with `kimberlite token create`';
+
+/** The size of each of the cache's two generations. One holds about 20,000 usual tokens. */
+const generationBytesMax = 16_777_216;
+const entryBytes = 512;
+
 export const bearerToken = ({ authorization = '' }: IncomingHttpHeaders): string | undefined =>
   /^Bearer +(\S+)$/i.exec(authorization)?.[1];
 
@@ -47,12 +53,15 @@ function unverifiedLogin(token: string): Login {
 /** Failed logins that are logged per second. Anyone can cause them, from any number of addresses. */
 const loggedFailuresMax = 10;
 
-/** Turns a token, or its absence, into a login. */
+/** Turns a token, or its absence, into a login. It checks a signature once, and the expiry and the signing key at every use. */
 export class Authenticator {
   readonly isRequired: boolean;
   private readonly options: AuthenticatorOptions;
   private readonly throttle = new LogThrottle();
   private logged = { second: 0, count: 0 };
+  private recent = new Map<string, Login>();
+  private older = new Map<string, Login>();
+  private recentBytes = 0;
 
   constructor(options: AuthenticatorOptions) {
     this.options = options;
@@ -67,15 +76,25 @@ export class Authenticator {
       metrics.count('anonymous_logins_total', 1);
       return ok({});
     }
-    if (verifier === null) {
-      const issued = this.options.issuedTokens?.get(token);
-      return ok(issued === undefined ? unverifiedLogin(token) : { credentials: { caller: issued, isVerified: true } });
-    }
+    const issued = verifier === null ? this.options.issuedTokens?.get(token) : undefined;
+    if (issued !== undefined) return ok({ credentials: { caller: issued, isVerified: true } });
+    const known = this.recent.get(token) ?? this.older.get(token);
+    if (known !== undefined && (known.lapsed?.() ?? null) === null) return this.keep(token, known);
+    if (verifier === null) return this.keep(token, unverifiedLogin(token));
     return verifier.verify(token).then((verified) => {
       if (!verified.ok) return this.refuse(verified.error, address);
       const { caller, isMapped, lapsed } = verified.value;
-      return ok({ credentials: { caller, isVerified: true, isMapped }, lapsed });
+      return this.keep(token, { credentials: { caller, isVerified: true, isMapped }, lapsed });
     });
+  }
+
+  private keep(token: string, login: Login): LoginResult {
+    if (this.recent.get(token) === login) return ok(login);
+    if (this.recentBytes > generationBytesMax)
+      [this.older, this.recent, this.recentBytes] = [this.recent, new Map(), 0];
+    this.recent.set(token, login);
+    this.recentBytes += token.length + entryBytes;
+    return ok(login);
   }
 
   private refuse(refusal: TokenRefusal, address: string | undefined): LoginResult {

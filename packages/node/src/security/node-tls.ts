@@ -77,8 +77,8 @@ export class NodeTls {
   }
 
   /** Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without. */
-  dialOptions(forwardedClient?: Duplex): ConnectionOptions | null {
-    if (this.options.mode === 'allow' && !(forwardedClient !== undefined && isEncrypted(forwardedClient))) return null;
+  dialOptions(forwardsEncrypted = false): ConnectionOptions | null {
+    if (this.options.mode === 'allow' && !forwardsEncrypted) return null;
     return {
       secureContext: this.options.certificates().dialContext,
       rejectUnauthorized: true,

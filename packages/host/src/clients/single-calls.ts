@@ -1,0 +1,43 @@
+import type { ClientId, Result } from '@kimberlite/base';
+import type { Replica } from '@kimberlite/vsr';
+import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
+import type { Credentials } from './access-guard.ts';
+import type { CallDenial } from './call-tokens.ts';
+import type { RefusalCause } from './message-checks.ts';
+
+/** A request or a query that a node makes for a caller. It counts as a connection that closes with the reply. */
+export interface SingleCall {
+  readonly client: ClientId;
+  readonly login: Result<Credentials | undefined, CallDenial>;
+  readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
+  /** The backlog of the link that carries the reply. */
+  readonly unreadBytes?: (() => number) | undefined;
+  /** Called once, from a later flush. A `view` or an `error` means that the outcome of a request is unknown. */
+  readonly replied: (messages: readonly ServerMessage[]) => void;
+}
+
+/** Refuses, before the caller is charged, what the replica would refuse or leave unanswered. */
+export function whyNotHere<State>(replica: Replica<State> | undefined, { message }: SingleCall): RefusalCause | null {
+  if (replica?.shutdown.stopping === true) return { reason: 'stopping', retryAfterMs: 0 };
+  if (message.type === 'query' && message.query.level.type !== 'linearizable') return null;
+  if (replica?.intake.serving !== true) return { reason: 'not-primary', retryAfterMs: 0 };
+  const mayLackSession = message.type === 'request' && replica.applied < message.request.session;
+  return mayLackSession ? { reason: 'recovering', retryAfterMs: 0 } : null;
+}
+
+/** The messages that end the call. A late reply to an earlier request of its session may be another caller's. */
+export function endOf({ message: asked }: SingleCall, messages: readonly ServerMessage[]): readonly ServerMessage[] {
+  const own = messages.filter((message) => {
+    if (asked.type === 'query') return message.type === 'reply';
+    if (message.type !== 'reply') return message.type === 'view';
+    const { reply } = message;
+    if (reply.type === 'evicted') return reply.session === asked.request.session;
+    return asked.request.number === ('number' in reply ? reply.number : 0);
+  });
+  if (own.length < 2) return own;
+  const find = (type: string) => own.find((message) => message.type === 'reply' && message.reply.type === type);
+  const success = find('outcome') ?? find('registered');
+  // A refusal before an eviction shows that the request has not run.
+  const failures = [find('refused'), find('evicted')].filter((message) => message !== undefined);
+  return success === undefined ? (failures.length > 0 ? failures : own.slice(0, 1)) : [success];
+}

@@ -1,0 +1,136 @@
+import { type Caller, err, ok, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
+import { defaultTiming } from '@kimberlite/client';
+import { failure } from '@kimberlite/client/embedded';
+import type { SignTokenOptions } from '@kimberlite/functions';
+import { isName } from '@kimberlite/kernel';
+import { describeThrown } from '../containment/places.ts';
+import type { Sender } from '../gateway/delivery.ts';
+import { type Gateway, linearizable } from '../gateway/gateway.ts';
+import type { RunRequest } from './action-runs.ts';
+import type { CallReply, Question, Reply } from './protocol/messages.ts';
+import type { TokenSigner } from './token-signer.ts';
+
+export interface RunCallsOptions {
+  readonly gateway: () => Pick<Gateway, 'call' | 'isMutation'>;
+  readonly signer: TokenSigner;
+}
+
+type Call = Omit<Extract<Question, { type: 'call' }>, 'type'>;
+
+/** Reads nothing, but is admitted and ordered like any query. */
+const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined, token: undefined };
+
+/** Queries that a run has in flight. Each is a flight of its own, so this bounds what a node's runs send to the primary at once. */
+const queriesMax = 32;
+
+/** Consecutive calls of a run that can be sent together: queries, or mutations with one token. */
+interface Stage {
+  readonly isMutation: boolean;
+  readonly token: string | undefined;
+  readonly results: Promise<unknown>[];
+  /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
+  begins: Promise<unknown> | null;
+}
+
+/**
+ * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an unrestricted caller.
+ * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
+ */
+export function runCaller({ job, holder }: Pick<RunRequest, 'job' | 'holder'>): Caller {
+  const { id, role, issuer } = job.caller;
+  const lacksSubject = holder === undefined ? id === 'anonymous' : holder.subject === null;
+  const token = holder?.isPerCall === true ? holder : undefined;
+  const { tokenId, issuedAtMs, expiresAtMs } = token ?? withoutToken;
+  const caller: { -readonly [Name in keyof Caller]: Caller[Name] } = {
+    role: 'admin',
+    tables: null,
+    // Any tenant's revocation ends a token for all tenants.
+    tenantId: token?.tenantId === 'all' ? 'all' : job.tenantId,
+    issuer,
+    subject: id,
+    internalRole: role,
+    tokenId,
+    // Revoking the subject "anonymous" must not reach a token that only has that id.
+    issuedAtMs: token?.subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
+    expiresAtMs,
+  };
+  if (lacksSubject) caller.lacksSubject = true;
+  if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
+  if (token !== undefined) caller.isPerCall = true;
+  if (token?.tables) caller.internalTables = token.tables;
+  return caller;
+}
+
+function senderOf(run: RunRequest, token: string | undefined): Sender {
+  const { address, runId } = run.job;
+  const caller = token === undefined ? runCaller(run) : token === '' ? visitorAt(address ?? runId) : undefined;
+  return { token: token || undefined, caller, address: address ?? 'started', isEncrypted: false, isOfRun: true };
+}
+
+/** Answers the questions of handlers. The run decides the tenant, whatever the child sends. */
+export class RunCalls {
+  private readonly options: RunCallsOptions;
+  private readonly lastStages = new WeakMap<RunRequest, Stage>();
+
+  constructor(options: RunCallsOptions) {
+    this.options = options;
+  }
+
+  /** Never rejects. */
+  async answer(run: RunRequest, question: Question): Promise<Reply> {
+    try {
+      if (question.type === 'sign') return await this.sign(run, question.options);
+      if (!isName(question.name)) throw new TypeError('name: is not a valid name for a function');
+      const { token = '' } = question;
+      if (token.length <= tokenLengthMax && !/\p{Cs}/u.test(token)) return ok(await this.call(run, question));
+      return err(
+        failure('Unauthenticated', 'not-applied', `token: must be text of at most ${tokenLengthMax} characters`),
+      );
+    } catch (error) {
+      const { message } = describeThrown(error);
+      return err({ code: 'InvalidCommand', message, outcome: 'not-applied', retryable: false });
+    }
+  }
+
+  /** A run's calls take effect in the order in which it makes them, also if it does not await them. */
+  private call(run: RunRequest, { name, input, idempotencyKey, token }: Call): Promise<CallReply> {
+    const gateway = this.options.gateway();
+    const deadlineMs = performance.now() + defaultTiming.callTimeoutMs;
+    const to = { sender: senderOf(run, token?.trim()), tenantId: run.job.tenantId, deadlineMs };
+    const send = (): Promise<CallReply> => gateway.call(to, { name, input, idempotencyKey, level: linearizable });
+    const { begins, results } = this.stageFor(run, gateway.isMutation(name), token);
+    const result = begins === null ? send() : begins.then(send);
+    results.push(result.then(ignore, ignore));
+    return result;
+  }
+
+  private stageFor(run: RunRequest, isMutation: boolean, token: string | undefined): Stage {
+    const last = this.lastStages.get(run);
+    if (last?.isMutation === isMutation) {
+      const hasSpace = isMutation ? last.begins !== null && last.token === token : last.results.length < queriesMax;
+      if (hasSpace) return last;
+    }
+    const stage: Stage = {
+      isMutation,
+      token,
+      results: [],
+      begins: last === undefined ? null : Promise.all(last.results),
+    };
+    void stage.begins?.then(() => (stage.begins = null));
+    this.lastStages.set(run, stage);
+    return stage;
+  }
+
+  /**
+   * A revoked token must not get a new one from a lagging node, so the primary checks it. The check comes last: a later revocation
+   * of the subject then covers the new token too.
+   */
+  private async sign(run: RunRequest, options: SignTokenOptions): Promise<Reply> {
+    const token = await this.options.signer.sign(run.job.tenantId, options);
+    if (run.holder?.isPerCall !== true) return ok(token);
+    const { result } = await this.call(run, emptyRead);
+    return result.type === 'failure' ? err(result.failure) : ok(token);
+  }
+}
+
+function ignore(): void {}

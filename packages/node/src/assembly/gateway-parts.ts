@@ -1,0 +1,62 @@
+import { randomBytes } from 'node:crypto';
+import { type ClientId, replicaId } from '@kimberlite/base';
+import { membersOf, trustedState } from '@kimberlite/vsr';
+import { CallTokenChecker } from '../client-port/call-token-checker.ts';
+import { CallLinks } from '../gateway/call-links.ts';
+import { CallServer } from '../gateway/call-server.ts';
+import { Flights } from '../gateway/flights.ts';
+import { Gateway } from '../gateway/gateway.ts';
+import { nodeHasher } from '../platform/checksums.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+export const versionInForce = (node: NodeAssembly): number => node.host.inspect()?.versions.inForce ?? 0;
+
+/** The count comes first, so that no id ends like a visitor's. */
+function clientIds(): () => ClientId {
+  const suffix = randomBytes(10).toString('hex');
+  let count = 0;
+  return () => (String(++count).padStart(12, '0').slice(-12) + suffix) as ClientId;
+}
+
+export function createGateway(node: NodeAssembly): { readonly gateway: Gateway; readonly callLinks: CallLinks } {
+  const { fleet, inputs, codec } = node;
+  const { authenticator } = node.security;
+  const self = node.config.replica;
+  const tokens = new CallTokenChecker(authenticator, fleet);
+  const { deliver } = new CallServer({
+    authenticator,
+    inputs,
+    host: () => node.host,
+    checkTokens: (check, source) => tokens.check(check, source),
+  });
+  const callLinks = new CallLinks({
+    codec,
+    serve: deliver,
+    dial: (to, isEncrypted) => node.peers.forwarding.openCallLink(to, isEncrypted),
+  });
+  const flights = new Flights({
+    self,
+    members: () => membersOf(node.host.group()).map(replicaId),
+    view: () => node.host.currentView(),
+    hasApplied: (op, position) => {
+      const replica = node.host.inspect();
+      if (replica === undefined || trustedState(replica) === null) return false;
+      return replica.applied >= op && replica.machine.position(replica.state) >= position;
+    },
+    deliverTo: (replica) => (replica === self ? deliver : callLinks.deliverTo(replica)),
+    newClient: clientIds(),
+    hasher: nodeHasher,
+    nowMs: () => performance.now(),
+    // The sockets are read first: after a stall of this process, the reply may be waiting there.
+    after: (delayMs, work) => (delayMs === 0 ? setImmediate(work) : setTimeout(() => setImmediate(work), delayMs)),
+  });
+  const gateway = new Gateway({
+    flights,
+    fleet,
+    isMutation: (name) => node.functions.runner.find(name)?.kind === 'mutation',
+    openStream: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
+    capacityProblem: () => node.clients.capacityProblem(),
+    versionInForce: () => versionInForce(node),
+  });
+  return { gateway, callLinks };
+}

@@ -1,0 +1,100 @@
+import { type Caller, err, ok, type Result, withoutToken } from '@kimberlite/base';
+import type { Credentials, Host, TokenCheck } from '@kimberlite/host';
+import { accountOf, type InputScheduler, type Step } from '../network/client/input-scheduler.ts';
+import type { Source } from '../network/client/source.ts';
+import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';
+import type { Delivery, DeliveryEnd, Sender } from './delivery.ts';
+
+export interface CallServerOptions {
+  readonly host: () => Pick<Host<unknown>, 'receiveCall' | 'clientClosed'>;
+  readonly authenticator: Authenticator;
+  readonly inputs: InputScheduler;
+  /** Verifies the tokens inside the commands of `/v1/exec`. */
+  readonly checkTokens: (check: TokenCheck, source: Source) => Iterable<Step>;
+}
+
+type Verdict = Result<Credentials | undefined, { code: 'Unauthenticated' | 'Overloaded'; message: string }>;
+
+const refuse = (message: string): Verdict => err({ code: 'Unauthenticated', message });
+
+const unrestricted: Caller = {
+  role: 'admin',
+  tenantId: 'all',
+  tables: null,
+  issuer: null,
+  subject: null,
+  ...withoutToken,
+};
+
+function verdictOf(login: LoginResult, { address, isOfRun }: Sender): Verdict {
+  if (!login.ok) {
+    const { code, message } = login.error;
+    return code === 'unauthenticated' ? refuse(message) : err({ code: 'Overloaded', message });
+  }
+  if (isOfRun === true && login.value.credentials === undefined) return refuse(notJwtMessage);
+  const { caller: holder = unrestricted, isVerified = false } = login.value.credentials ?? {};
+  const caller = holder.subject === null ? { account: holder.tokenId ?? address, ...holder } : holder;
+  return ok({ caller: isOfRun === true && isVerified ? { isPerCall: true, ...caller } : caller, isVerified });
+}
+
+/** Hands deliveries to this node's host, with the same scheduling and admission as the frames of an SDK. */
+export class CallServer {
+  private readonly options: CallServerOptions;
+  /** The ids of WebSocket connections are positive. */
+  private lastConnection = 0;
+
+  constructor(options: CallServerOptions) {
+    this.options = options;
+  }
+
+  /** A `Deliver`. `unreadBytes` is given for a delivery from another node, and measures the backlog of its link. */
+  readonly deliver = (
+    delivery: Delivery,
+    ended: (end: DeliveryEnd) => void,
+    unreadBytes?: () => number,
+  ): (() => void) => {
+    const { host, inputs, checkTokens } = this.options;
+    const { client, sender, message } = delivery;
+    const connection = --this.lastConnection;
+    let isWanted = true;
+    function* handle(login: Verdict): Generator<Step, void> {
+      if (!isWanted) return;
+      const steps = host().receiveCall(connection, {
+        client,
+        login,
+        message,
+        unreadBytes,
+        replied: (messages) => isWanted && ended({ type: 'replied', messages }),
+      });
+      for (const step of steps) {
+        if (typeof step === 'number') yield step;
+        else yield* checkTokens(step, { address: sender.address });
+      }
+    }
+    const schedule = (login: Verdict): void => {
+      const caller = login.ok ? login.value?.caller : undefined;
+      inputs.add(accountOf(caller, sender.address, unreadBytes === undefined), handle(login));
+    };
+    const login = this.login(delivery);
+    if (login instanceof Promise) void login.then(schedule);
+    else schedule(login);
+    return () => {
+      isWanted = false;
+      host().clientClosed(connection);
+    };
+  };
+
+  /** A call is sent again through a failover, so it can arrive long after its own node has checked the token. */
+  private login({ sender, message }: Delivery): Verdict | Promise<Verdict> {
+    const { authenticator } = this.options;
+    const { token, caller, address } = sender;
+    // The session is the node's, so no sender pays for its registration.
+    if (message.type === 'request' && message.request.number === 0) return ok(undefined);
+    if (caller !== undefined)
+      return Date.now() < caller.expiresAtMs
+        ? ok({ caller, isVerified: true })
+        : refuse('the token has expired; get a new one');
+    const login = token === undefined && !authenticator.isRequired ? ok({}) : authenticator.login(token, address);
+    return login instanceof Promise ? login.then((result) => verdictOf(result, sender)) : verdictOf(login, sender);
+  }
+}

@@ -1,0 +1,31 @@
+import type { Caller, ClientId } from '@kimberlite/base';
+import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
+
+/** For whom a node makes a call. Without a `token` and a `caller`, it is unrestricted where the serving node allows that. */
+export interface Sender {
+  /** The serving node verifies it. */
+  readonly token?: string | undefined;
+  /** A visitor, or the caller of an action or a route. The serving node believes it. */
+  readonly caller?: Caller | undefined;
+  /** Stands for a sender without a subject when time is shared. */
+  readonly address: string;
+  /** Whether the request came over TLS. It is then never forwarded without. */
+  readonly isEncrypted: boolean;
+  /** Whether an action or a route makes the call. */
+  readonly isOfRun?: boolean;
+}
+
+/** One transmission of a request or a query. */
+export interface Delivery {
+  readonly client: ClientId;
+  readonly sender: Sender;
+  readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
+}
+
+export type DeliveryEnd =
+  | { readonly type: 'replied'; readonly messages: readonly ServerMessage[] }
+  /** Only a lost one may have reached the replica. */
+  | { readonly type: 'unsent' | 'lost'; readonly why: string };
+
+/** Returns a function that gives the delivery up. `ended` is called at most once: never after that, and never before the return. */
+export type Deliver = (delivery: Delivery, ended: (end: DeliveryEnd) => void) => () => void;

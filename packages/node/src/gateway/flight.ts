@@ -1,0 +1,178 @@
+import {
+  type ClientId,
+  commandsPerRequestMax,
+  type Hasher,
+  type ReplicaId,
+  requestBodyBytesMax,
+  requestNumber,
+  sessionNumber,
+} from '@kimberlite/base';
+import type { CallFailure } from '@kimberlite/client';
+import { failure, mayRepeat } from '@kimberlite/client/embedded';
+import { type CallResult, rejection } from '@kimberlite/client/internal';
+import type { ClientQuery, ClientReply, Refusal } from '@kimberlite/vsr';
+import {
+  batchOverheadBytes,
+  chainCommand,
+  compactItemBytesMax,
+  decodeOutcomes,
+  decodeQueryAnswer,
+  joinCommands,
+} from '@kimberlite/wire/client';
+import type { Delivery, Sender } from './delivery.ts';
+
+export interface Call {
+  readonly packed: Uint8Array;
+  readonly isMutation: boolean;
+  readonly deadlineMs: number;
+  /** Null once the call has ended. */
+  settle: ((result: CallResult) => void) | null;
+}
+
+/** A session in the replicas' table. One flight at a time uses it, so it has at most one request in flight. */
+export interface Session {
+  readonly client: ClientId;
+  /** 0 until it is registered. */
+  number: number;
+  lastRequest: number;
+}
+
+const isPending = ({ settle }: Call): boolean => settle !== null;
+
+function end(call: Call, result: CallResult): void {
+  call.settle?.(result);
+  call.settle = null;
+}
+
+/** Why a refusal ends calls, and the indexes of those. Null if all are sent again. */
+function verdictOf({ reason, message = reason, heap, ...named }: Refusal): [CallFailure, (readonly number[])?] | null {
+  const outcome = 'not-applied';
+  if (reason === 'denied') return [failure(named.code ?? 'PermissionDenied', outcome, message), named.denied ?? []];
+  if (reason === 'invalid')
+    return [{ code: 'InvalidCommand', message, outcome, retryable: false }, [named.command ?? -1]];
+  if (heap === undefined) return null;
+  const { commands, ...use } = heap;
+  const [code, scope] = reason === 'disk-full' ? (['DiskFull', 'disk'] as const) : (['QuotaExceeded', 'heap'] as const);
+  return [{ code, message, outcome, retryable: true, details: { scope, ...use } }, commands];
+}
+
+/** One query, or commands of one sender that run in order. It depends on no other flight. */
+export class Flight {
+  readonly sender: Sender;
+  /** Null for commands. */
+  readonly level: ClientQuery['level'] | null;
+  /** A query's is never registered. */
+  session: Session;
+  calls: Call[] = [];
+  /** The current transmission. */
+  sent: { readonly to: ReplicaId; readonly cancel: () => void } | null = null;
+  /** When to give up that transmission, or to make the next. */
+  dueMs = Number.POSITIVE_INFINITY;
+  /** Transmissions in a row without progress, and why the last made none. */
+  misses = 0;
+  obstacle: Refusal | string | null = null;
+  /** Set while the request may have been admitted. Its number and body must not change then. */
+  private request: { readonly calls: Call[]; readonly message: Delivery['message']; wasLost: boolean } | null = null;
+  private callsMax: number = commandsPerRequestMax;
+
+  constructor(sender: Sender, level: Flight['level'], session: Session) {
+    this.sender = sender;
+    this.level = level;
+    this.session = session;
+  }
+
+  /** The message to send next, or null if all calls have ended. */
+  next(hasher: Hasher): Delivery['message'] | null {
+    const [first] = (this.calls = this.calls.filter(isPending));
+    if (first === undefined) return null;
+    if (this.request !== null) return this.request.message;
+    const { level } = this;
+    const session = sessionNumber(this.session.number);
+    if (level !== null)
+      return { type: 'query', query: { session, query: 1, after: requestNumber(0), level, body: first.packed } };
+    const calls = session === 0 ? [] : this.fitting();
+    const packed = calls.map((call) => (call.isMutation ? chainCommand(call.packed) : call.packed));
+    const body = session === 0 ? new Uint8Array(0) : joinCommands(packed);
+    // The floor abandons every earlier request, so a refused number need not be used up.
+    const number = requestNumber(session === 0 ? 0 : ++this.session.lastRequest);
+    const request = { session, number, floor: number, checksum: hasher(body), body };
+    if (session !== 0) this.request = { calls, message: { type: 'request', request }, wasLost: false };
+    return { type: 'request', request };
+  }
+
+  private fitting(): Call[] {
+    let bytes = batchOverheadBytes;
+    return this.calls.slice(0, this.callsMax).filter(({ packed }, i) => {
+      // One more byte for its chain.
+      bytes += compactItemBytesMax(packed) + 1;
+      return i === 0 || bytes <= requestBodyBytesMax;
+    });
+  }
+
+  /** The transmission may have been admitted, and gets no reply. */
+  lost(): void {
+    if (this.request !== null) this.request.wasLost = true;
+  }
+
+  /** The transmission was not admitted. An earlier one still may have been. */
+  notAdmitted(): void {
+    if (this.request?.wasLost === false) this.request = null;
+  }
+
+  /** The outcome becomes `unknown` for the calls that may have been admitted. */
+  fail(calls: readonly Call[], problem: CallFailure): void {
+    const sent = new Set(this.request?.calls);
+    const message = `${problem.message.replace(/\.?$/, '.')} The command was sent and may still take effect.`;
+    const unknown: CallFailure = { ...problem, message, outcome: 'unknown', retryable: false };
+    for (const call of calls) end(call, { type: 'failure', failure: sent.has(call) ? unknown : problem });
+  }
+
+  /** Gives up the request whose outcomes cannot be learned. */
+  abandon(problem: CallFailure): void {
+    this.fail(this.request?.calls ?? [], problem);
+    this.request = null;
+  }
+
+  get mayHaveRun(): boolean {
+    return this.request !== null;
+  }
+
+  /** Returns whether the refusal has ended calls. The others can then be sent at once. */
+  refused(refusal: Refusal): boolean {
+    const calls = this.request?.calls ?? this.calls;
+    this.notAdmitted();
+    const [problem, indexes = []] = verdictOf(refusal) ?? [];
+    if (problem === undefined) return false;
+    const named = indexes.flatMap((index) => calls[index] ?? []);
+    if (this.mayHaveRun) this.abandon(problem);
+    else this.fail(named.length > 0 ? named : calls, problem);
+    return true;
+  }
+
+  answered({ body, op, staleForUs = null }: Extract<ClientReply, { type: 'answer' }>): void {
+    const answer = decodeQueryAnswer(body);
+    if (!answer.ok)
+      this.fail(
+        this.calls,
+        failure('ProtocolError', 'not-applied', `cannot decode the result: ${answer.error.message}`),
+      );
+    else if (!answer.value.ok) this.fail(this.calls, rejection(answer.value.error));
+    else for (const call of this.calls) end(call, { type: 'answer', answer: answer.value.value, op, staleForUs });
+  }
+
+  /** The calls at the end that did not fit into their op stay pending. No later one has taken effect, so they keep their order. */
+  committed(body: Uint8Array): void {
+    const calls = this.request?.calls ?? [];
+    const outcomes = decodeOutcomes(body);
+    if (!outcomes.ok || outcomes.value.length !== calls.length)
+      return this.abandon(failure('ProtocolError', 'unknown', 'cannot decode the reply'));
+    this.request = null;
+    const count = outcomes.value.findLastIndex((outcome, i) => !mayRepeat(calls[i] as Call, outcome)) + 1;
+    for (const [i, outcome] of outcomes.value.slice(0, count).entries()) {
+      const call = calls[i] as Call;
+      if (outcome.ok) end(call, { type: 'outcome', outcome });
+      else end(call, { type: 'failure', failure: rejection(outcome.error, outcome.position) });
+    }
+    this.callsMax = Math.min(count + 1 + (count >> 1), commandsPerRequestMax);
+  }
+}

@@ -1,0 +1,257 @@
+import { backoffMs, type ClientId, type Hasher, type ReplicaId, unreachable } from '@kimberlite/base';
+import { type CallFailure, defaultTiming } from '@kimberlite/client';
+import { closedFailure, diskFullText, failure, sizeFailure } from '@kimberlite/client/embedded';
+import type { ClientQuery, ClientReply, Refusal } from '@kimberlite/vsr';
+import type { ServerMessage } from '@kimberlite/wire';
+import type { Deliver, DeliveryEnd, Sender } from './delivery.ts';
+import { type Call, Flight, type Session } from './flight.ts';
+
+type View = Pick<Refusal, 'view' | 'primary'>;
+type Level = ClientQuery['level'];
+
+export interface FlightsOptions {
+  readonly self: ReplicaId;
+  readonly members: () => readonly ReplicaId[];
+  /** As far as this node's replica knows. */
+  readonly view: () => View;
+  /** Whether this node's replica has applied the op and the position. */
+  readonly hasApplied: (op: number, position: number) => boolean;
+  readonly deliverTo: (replica: ReplicaId) => Deliver;
+  /** Never returns an id twice, also after a restart. */
+  readonly newClient: () => ClientId;
+  readonly hasher: Hasher;
+  readonly nowMs: () => number;
+  /** With 0, the work runs at the end of this event-loop iteration. */
+  readonly after: (delayMs: number, work: () => void) => void;
+}
+
+/** How often deadlines and the view are checked while there are flights. */
+const tickMs = 10;
+/** The longest pause between two transmissions: while there is no primary, and while it is busy. */
+const pauseMsMax = { searching: 100, busy: 1_000 } as const;
+/** A request normally ends with a reply, its link or its view. It is sent again after this long in case it does not. */
+const resendMs = 10_000;
+
+const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
+  typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
+
+function timeoutOf({ obstacle }: Flight): CallFailure {
+  if (typeof obstacle === 'string' || obstacle === null)
+    return failure('Timeout', 'not-applied', `The call timed out: ${obstacle ?? 'the primary has not replied'}.`);
+  const { reason, message } = obstacle;
+  if (reason === 'disk-full') return failure('DiskFull', 'not-applied', diskFullText);
+  const text = `The call timed out: the cluster refused with "${reason}"${message === undefined ? '' : ` (${message})`}.`;
+  return failure(reason === 'overloaded' ? 'Overloaded' : 'Timeout', 'not-applied', text);
+}
+
+/** Takes each flight to a replica that serves it, through refusals and failovers. It has no clock or socket of its own. */
+export class Flights {
+  private readonly options: FlightsOptions;
+  private readonly flights = new Set<Flight>();
+  /** The flights that take further commands until the end of this iteration, by their group. */
+  private readonly gathering = new Map<unknown, Flight>();
+  private readonly idleSessions: Session[] = [];
+  private known: View | undefined;
+  /** The latest op that a caller has seen. A weak read includes it if the primary can be reached. */
+  private seenOp = 0;
+  private diskFull = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+  /** No flight or call is due earlier. */
+  private nextDueMs = Number.POSITIVE_INFINITY;
+  private isTicking = false;
+  private isClosed = false;
+
+  constructor(options: FlightsOptions) {
+    this.options = options;
+  }
+
+  /** The commands that a group gets in one iteration share a flight. They must have equal senders. */
+  command(sender: Sender, group: unknown, call: Call): void {
+    if (!this.accepts(call)) return;
+    if (this.gathering.size === 0) this.options.after(0, () => this.sendGathered());
+    let flight = this.gathering.get(group);
+    if (flight === undefined)
+      this.gathering.set(group, (flight = new Flight(sender, null, this.idleSessions.pop() ?? this.newSession())));
+    flight.calls.push(call);
+  }
+
+  /** Returns a function that cancels the query. */
+  query(sender: Sender, level: Level, call: Call): () => void {
+    if (!this.accepts(call)) return () => {};
+    const flight = new Flight(sender, level, this.newSession());
+    flight.calls.push(call);
+    this.start(flight);
+    return () => this.giveUp(flight, failure('Aborted', 'not-applied', 'The caller has gone.'));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const flight of [...this.gathering.values(), ...this.flights]) this.giveUp(flight, closedFailure());
+  }
+
+  private accepts({ packed, settle }: Call): boolean {
+    const problem = this.isClosed ? closedFailure() : sizeFailure(packed);
+    if (problem !== null) settle?.({ type: 'failure', failure: problem });
+    return problem === null;
+  }
+
+  private newSession(): Session {
+    return { client: this.options.newClient(), number: 0, lastRequest: 0 };
+  }
+
+  private sendGathered(): void {
+    const gathered = [...this.gathering.values()];
+    this.gathering.clear();
+    for (const flight of gathered) this.start(flight);
+  }
+
+  private start(flight: Flight): void {
+    if (!this.isTicking) this.tick(true);
+    this.flights.add(flight);
+    for (const { deadlineMs } of flight.calls) this.nextDueMs = Math.min(this.nextDueMs, deadlineMs);
+    this.send(flight);
+  }
+
+  private giveUp(flight: Flight, problem: CallFailure): void {
+    flight.fail(flight.calls, problem);
+    this.send(flight);
+  }
+
+  /** Replaces any current transmission, or ends a flight that has no calls left. */
+  private send(flight: Flight): void {
+    const { self, hasher, deliverTo } = this.options;
+    if (flight.sent !== null) flight.lost();
+    flight.sent?.cancel();
+    flight.sent = null;
+    const { level, session, sender } = flight;
+    const message = flight.next(hasher);
+    if (message === null) {
+      if (this.flights.delete(flight) && level === null) this.idleSessions.push(session);
+      return;
+    }
+    const to = this.targetOf(flight);
+    const cancel = deliverTo(to)({ client: session.client, sender, message }, (end) => this.ended(flight, end));
+    flight.sent = { to, cancel };
+    if (level === null) this.wait(flight, resendMs);
+    else if (level.type !== 'linearizable' && to !== self && flight.misses === 0)
+      this.wait(flight, defaultTiming.silenceMs);
+    else flight.dueMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Every second attempt goes to another member, whose refusal names the primary if this node's view is outdated. */
+  private targetOf({ level, misses, obstacle }: Flight): ReplicaId {
+    const { self, members, hasApplied } = this.options;
+    const { primary } = this.known as View;
+    if (level !== null && level.type !== 'linearizable') {
+      const position = level.type === 'at-least' ? level.position : 0;
+      if (misses % 4 === 1 || (misses === 0 && hasApplied(this.seenOp, position))) return self;
+    }
+    if (misses % 2 === 0 || isBusy(obstacle)) return primary;
+    const others = members().filter((member) => member !== primary && member !== self);
+    return others[(misses >> 2) % others.length] ?? primary;
+  }
+
+  private wait(flight: Flight, delayMs: number): void {
+    flight.dueMs = this.options.nowMs() + delayMs;
+    this.nextDueMs = Math.min(this.nextDueMs, flight.dueMs);
+  }
+
+  private ended(flight: Flight, end: DeliveryEnd): void {
+    flight.sent = null;
+    if (end.type === 'lost') flight.lost();
+    else if (end.type === 'unsent') flight.notAdmitted();
+    let obstacle: Flight['obstacle'] = end.type === 'replied' ? null : end.why;
+    if (end.type === 'replied') for (const message of end.messages) obstacle = this.take(flight, message);
+    flight.obstacle = obstacle;
+    if (obstacle === null) {
+      flight.misses = 0;
+      return this.send(flight);
+    }
+    const [firstMs, maxMs] = isBusy(obstacle)
+      ? [Math.max(tickMs, obstacle.retryAfterMs), pauseMsMax.busy]
+      : [tickMs / 2, pauseMsMax.searching];
+    this.wait(flight, backoffMs(firstMs, flight.misses++, { maxMs }));
+    if (typeof obstacle === 'object') this.learn(obstacle);
+  }
+
+  /** Returns what keeps the flight from going on at once, or null. */
+  private take(flight: Flight, message: ServerMessage): Flight['obstacle'] {
+    if (message.type === 'reply') return this.takeReply(flight, message.reply);
+    flight.lost();
+    if (message.type !== 'error') return 'the view has changed';
+    const code = message.code === 'unauthenticated' ? 'Unauthenticated' : 'ProtocolError';
+    flight.fail(flight.calls, failure(code, 'not-applied', message.message));
+    return null;
+  }
+
+  private takeReply(flight: Flight, reply: ClientReply): Flight['obstacle'] {
+    if ('op' in reply) this.seenOp = Math.max(this.seenOp, reply.op);
+    switch (reply.type) {
+      case 'refused':
+      case 'query-refused':
+        return flight.refused(reply.refusal) || this.endsOnFullDisk(flight, reply.refusal) ? null : reply.refusal;
+      case 'registered':
+        flight.session.number = reply.session;
+        return null;
+      case 'answer':
+        flight.answered(reply);
+        return null;
+      case 'outcome':
+        this.diskFull.lastMs = Number.NEGATIVE_INFINITY;
+        flight.committed(reply.body);
+        return null;
+      case 'evicted':
+      case 'mismatch':
+        flight.abandon(failure('SessionEvicted', 'unknown', "The cluster no longer has this node's session."));
+        flight.session = this.newSession();
+        return null;
+      default:
+        return unreachable(reply);
+    }
+  }
+
+  /** A write waits while another replica may still take over, and fails at once after that. */
+  private endsOnFullDisk(flight: Flight, { reason }: Refusal): boolean {
+    if (reason !== 'disk-full') return false;
+    const { diskFullMs } = defaultTiming;
+    const nowMs = this.options.nowMs();
+    const sinceMs = nowMs - this.diskFull.lastMs < 2 * diskFullMs ? this.diskFull.sinceMs : nowMs;
+    this.diskFull = { sinceMs, lastMs: nowMs };
+    if (nowMs - sinceMs < diskFullMs || flight.mayHaveRun) return false;
+    flight.fail(flight.calls, failure('DiskFull', 'not-applied', diskFullText));
+    return true;
+  }
+
+  private learn({ view, primary }: View): void {
+    if (this.known !== undefined && view <= this.known.view) return;
+    this.known = { view, primary };
+    for (const flight of this.flights) {
+      const { sent, level } = flight;
+      flight.misses = 0;
+      const isServedHere = sent?.to === this.options.self && level !== null && level.type !== 'linearizable';
+      if (sent?.to !== primary && !isServedHere) this.send(flight);
+    }
+  }
+
+  private tick(hasFlights: boolean): void {
+    this.isTicking = hasFlights;
+    if (!hasFlights) return;
+    this.options.after(tickMs, () => this.tick(this.flights.size > 0));
+    this.learn(this.options.view());
+    const nowMs = this.options.nowMs();
+    if (nowMs < this.nextDueMs) return;
+    this.nextDueMs = Number.POSITIVE_INFINITY;
+    for (const flight of this.flights) this.check(flight, nowMs);
+  }
+
+  /** Commands that have timed out keep their session until the reply. Its next flight would otherwise queue behind them. */
+  private check(flight: Flight, nowMs: number): void {
+    const late = flight.calls.filter(({ settle, deadlineMs }) => settle !== null && deadlineMs <= nowMs);
+    if (late.length > 0) flight.fail(late, timeoutOf(flight));
+    if (flight.dueMs <= nowMs && flight.sent !== null && flight.level !== null) flight.misses += 1;
+    if (flight.dueMs <= nowMs || (late.length > 0 && (flight.level !== null || flight.sent === null)))
+      this.send(flight);
+    this.nextDueMs = Math.min(this.nextDueMs, flight.dueMs);
+    for (const { settle, deadlineMs } of flight.calls)
+      if (settle !== null) this.nextDueMs = Math.min(this.nextDueMs, deadlineMs);
+  }
+}

@@ -1,0 +1,150 @@
+import { isInForce } from '@kimberlite/base';
+import { type Driver, type EncodedCommand, retryableWithKey } from '@kimberlite/client/embedded';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { ClientQuery } from '@kimberlite/vsr';
+import { encodeQueryCall, pack } from '@kimberlite/wire/client';
+import type { Sender } from './delivery.ts';
+import type { Call } from './flight.ts';
+import type { Flights } from './flights.ts';
+import { type Purpose, SdkClients, type SdkClientsOptions } from './sdk-clients.ts';
+
+type Level = ClientQuery['level'];
+
+export interface GatewayOptions extends SdkClientsOptions {
+  readonly flights: Flights;
+  /** In this node's module. */
+  readonly isMutation: (name: string) => boolean;
+}
+
+/** What every kind of call has. */
+export interface Addressed {
+  readonly sender: Sender;
+  /** The tenant that it follows to another cluster, or 0. */
+  readonly tenantId: number;
+  /** As a `performance.now()` value. */
+  readonly deadlineMs: number;
+}
+
+export interface FunctionCall {
+  readonly name: string;
+  readonly input: string;
+  readonly idempotencyKey: string | undefined;
+  /** Only a query can have another level than `linearizable`. */
+  readonly level: Level;
+}
+
+export interface FunctionResult {
+  readonly result: CallResult;
+  readonly isQuery: boolean;
+}
+
+export const linearizable: Level = { type: 'linearizable' };
+
+const hasCode = (result: CallResult, code: string): boolean =>
+  result.type === 'failure' && result.failure.code === code;
+
+/** Where HTTP requests and the calls of actions and routes enter the cluster. See docs/internals/callers.md. */
+export class Gateway {
+  readonly clients: SdkClients;
+  private readonly options: GatewayOptions;
+
+  constructor(options: GatewayOptions) {
+    this.options = options;
+    this.clients = new SdkClients(options);
+  }
+
+  /** Whether every possible primary takes deliveries. */
+  get isDirect(): boolean {
+    return isInForce('forwarded-calls', this.options.versionInForce());
+  }
+
+  isMutation(name: string): boolean {
+    return name === '_schedule' || this.options.isMutation(name);
+  }
+
+  /** The mutations that one sender calls in a tenant in one event-loop iteration run in that order. */
+  async call(to: Addressed, call: FunctionCall): Promise<FunctionResult> {
+    const isWeak = call.level.type !== 'linearizable';
+    const isQuery = isWeak || !this.isMutation(call.name);
+    const result = await (isQuery ? this.ask(to, call) : this.mutate(to, call));
+    if (isWeak || call.name.startsWith('_') || !hasCode(result, 'FunctionNotFound')) return { result, isQuery };
+    // During a deploy, the primary may have another module than this node.
+    const other = await (isQuery ? this.mutate(to, call) : this.ask(to, call));
+    return !isQuery && hasCode(other, 'FunctionNotFound') ? { result, isQuery } : { result: other, isQuery: !isQuery };
+  }
+
+  /** The commands that a lane gets in one event-loop iteration form one request, if they fit. A lane has one sender. */
+  command(to: Addressed, lane: string, { packed, hasId }: EncodedCommand): Promise<CallResult> {
+    const { sender, tenantId, deadlineMs } = to;
+    const sent = this.send(
+      to,
+      `exec ${lane}`,
+      (settle) => this.options.flights.command(sender, lane, { packed, isMutation: false, deadlineMs, settle }),
+      (driver, timeoutMs) => driver.command(packed, { timeoutMs }, undefined, undefined, tenantId),
+    );
+    return hasId ? sent.then(retryableWithKey) : sent;
+  }
+
+  /** The query is cancelled when `left` resolves. */
+  query(to: Addressed, packed: Uint8Array, left: Promise<void>): Promise<CallResult> {
+    const { sender, tenantId, deadlineMs } = to;
+    const { flights } = this.options;
+    return this.send(
+      to,
+      'query',
+      (settle) => left.then(flights.query(sender, linearizable, { packed, isMutation: false, deadlineMs, settle })),
+      (driver, timeoutMs) => {
+        const controller = new AbortController();
+        void left.then(() => controller.abort('ended'));
+        return driver.query(packed, linearizable, { timeoutMs, signal: controller.signal }, tenantId);
+      },
+    );
+  }
+
+  /** Pending calls fail with `Closed`. */
+  close(): Promise<void> {
+    this.options.flights.close();
+    return this.clients.close();
+  }
+
+  private ask(to: Addressed, { name, input, level }: FunctionCall): Promise<CallResult> {
+    const { sender, tenantId, deadlineMs } = to;
+    const encode = (token?: string): Uint8Array => encodeQueryCall({ tenantId, name, input, token });
+    return this.send(
+      to,
+      'call',
+      (settle) =>
+        this.options.flights.query(sender, level, { packed: encode(), isMutation: false, deadlineMs, settle }),
+      (driver, timeoutMs, token) => driver.query(encode(token), level, { timeoutMs }, tenantId),
+    );
+  }
+
+  private mutate(to: Addressed, { name, input, idempotencyKey: idempotencyId }: FunctionCall): Promise<CallResult> {
+    const { sender, tenantId, deadlineMs } = to;
+    const encode = (token?: string): Uint8Array =>
+      pack({ type: 'Invoke', tenantId, name, input, ...(idempotencyId && { idempotencyId }), ...(token && { token }) });
+    const group = JSON.stringify([tenantId, sender]);
+    const sent = this.send(
+      to,
+      'call',
+      (settle) =>
+        this.options.flights.command(sender, group, { packed: encode(), isMutation: true, deadlineMs, settle }),
+      (driver, timeoutMs, token) => driver.mutation(encode(token), { timeoutMs }, tenantId),
+    );
+    return idempotencyId === undefined ? sent : sent.then(retryableWithKey);
+  }
+
+  private async send(
+    { sender, tenantId, deadlineMs }: Addressed,
+    purpose: Purpose,
+    directly: (settle: Call['settle']) => void,
+    byClient: (driver: Driver, timeoutMs: number, token?: string) => Promise<CallResult>,
+  ): Promise<CallResult> {
+    if (this.isDirect && this.options.fleet.movedError(tenantId) === undefined) {
+      const result = await new Promise(directly);
+      if (tenantId === 0 || !hasCode(result, 'TenantMoved')) return result;
+    }
+    const timeoutMs = Math.max(0, deadlineMs - performance.now());
+    return this.clients.use(sender, tenantId, purpose, (driver, token) => byClient(driver, timeoutMs, token));
+  }
+}

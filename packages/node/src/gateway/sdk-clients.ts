@@ -1,0 +1,126 @@
+import { crc32, encodeUtf8, isInForce } from '@kimberlite/base';
+import type { ClusterStatus } from '@kimberlite/client';
+import { closedFailure, type Driver, embeddedDriver, failure, statusWith } from '@kimberlite/client/embedded';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { Fleet } from '../fleet/fleet.ts';
+import { ownRelayKey, vouchFor } from '../fleet/relay.ts';
+import type { OpenLocal } from '../network/client/local-socket.ts';
+import type { Sender } from './delivery.ts';
+
+export interface SdkClientsOptions {
+  readonly openStream: OpenLocal;
+  readonly fleet: Fleet;
+  /** Why the node cannot take another connection, or null. */
+  readonly capacityProblem: () => string | null;
+  /** As far as this replica knows. */
+  readonly versionInForce: () => number;
+}
+
+/** Each client is a connection, and those that write have a session. From `own`, the calls of further tokens share relays. */
+const clientsMax = { all: 1024, own: 256 } as const;
+/** Runs are spread over relays by tenant. Users are spread by tenant and caller, and so are visitors. */
+const relaysMax = { runs: 256, tenants: 8, callers: 4 } as const;
+/** How long an unused client is kept. Registering its session again costs one op. */
+const idleMs = 60_000;
+
+/** A client keeps its calls in order, so each purpose has its own. */
+export type Purpose = 'call' | 'query' | `exec ${string}`;
+
+interface Pooled {
+  readonly driver: Driver;
+  readonly idleTimer: NodeJS.Timeout;
+  users: number;
+}
+
+const nameOf = ({ token, isEncrypted }: Sender, purpose: Purpose): string =>
+  JSON.stringify([token, isEncrypted, purpose]);
+
+/** Reaches the primaries that take no deliveries from this node: that of another cluster, and one from before protocol version 5. */
+export class SdkClients {
+  private readonly options: SdkClientsOptions;
+  private readonly sizeMax: number;
+  /** The least recently used comes first. */
+  private readonly pooled = new Map<string, Pooled>();
+  private isClosed = false;
+
+  constructor(options: SdkClientsOptions, sizeMax: number = clientsMax.all) {
+    this.options = options;
+    this.sizeMax = sizeMax;
+  }
+
+  /** `send` gets a token if the client is a relay, and must put it into its call. */
+  async use(
+    sender: Sender,
+    tenantId: number,
+    purpose: Purpose,
+    send: (driver: Driver, token?: string) => Promise<CallResult>,
+  ): Promise<CallResult> {
+    if (this.isClosed) return { type: 'failure', failure: closedFailure() };
+    const relay = purpose === 'call' ? this.relayOf(sender, tenantId) : null;
+    const name = relay ?? nameOf(sender, purpose);
+    const problem = this.pooled.has(name) || sender.isOfRun === true ? null : this.makeSpace();
+    if (problem !== null) return { type: 'failure', failure: failure('Overloaded', 'not-applied', problem) };
+    const entry = this.pooled.get(name) ?? {
+      driver: this.open(sender, purpose, relay !== null),
+      idleTimer: setTimeout(() => this.pooled.get(name)?.users === 0 && void this.remove(name), idleMs).unref(),
+      users: 0,
+    };
+    this.pooled.delete(name);
+    this.pooled.set(name, entry);
+    // The cluster that the client had followed the tenant to may be retired, or may have forgotten it.
+    if (this.options.fleet.hasArrived(tenantId)) entry.driver.router.routes.delete(tenantId);
+    const token = sender.caller === undefined ? sender.token : vouchFor(sender.caller, tenantId);
+    entry.users += 1;
+    try {
+      return await send(entry.driver, relay === null ? undefined : token);
+    } finally {
+      if (--entry.users === 0) entry.idleTimer.refresh();
+    }
+  }
+
+  status(sender: Sender): Promise<ClusterStatus> {
+    const driver = this.open(sender, 'call', false);
+    return statusWith(driver.access, driver.look().endpoints).finally(() => driver.close());
+  }
+
+  /** Pending calls fail with `Closed`. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([...this.pooled.keys()].map((name) => this.remove(name)));
+  }
+
+  /** Null if the sender logs in with its own token. */
+  private relayOf(sender: Sender, tenantId: number): string | null {
+    const { token, caller, address, isEncrypted, isOfRun } = sender;
+    if (isOfRun === true) return `run ${tenantId % relaysMax.runs}`;
+    const hasOwn = token === undefined || this.pooled.size < clientsMax.own || this.pooled.has(nameOf(sender, 'call'));
+    if (caller === undefined && (hasOwn || !isInForce('callers', this.options.versionInForce()))) return null;
+    const place = crc32(encodeUtf8(token ?? address)) % relaysMax.callers;
+    return [caller === undefined, isEncrypted, tenantId % relaysMax.tenants, place].join();
+  }
+
+  private open({ token, isEncrypted, isOfRun }: Sender, purpose: Purpose, isRelay: boolean): Driver {
+    const { fleet, openStream } = this.options;
+    // An HTTP call is forwarded as a whole, because only the other cluster can vouch for its caller.
+    const follows = isOfRun === true || purpose !== 'call';
+    const moved = follows ? fleet.access(isEncrypted, isRelay ? ownRelayKey : undefined) : undefined;
+    return embeddedDriver(isRelay ? undefined : token, () => openStream(isEncrypted, isRelay), moved);
+  }
+
+  /** Returns why there is none for another client, or null. */
+  private makeSpace(): string | null {
+    const tooMany = `this node is running requests for ${this.sizeMax} different tokens; try again shortly`;
+    const problem = this.pooled.size < this.sizeMax ? this.options.capacityProblem() : tooMany;
+    const [idle] = (problem === null ? undefined : [...this.pooled].find(([, { users }]) => users === 0)) ?? [];
+    if (idle === undefined) return problem;
+    void this.remove(idle);
+    return null;
+  }
+
+  private async remove(name: string): Promise<void> {
+    const entry = this.pooled.get(name);
+    this.pooled.delete(name);
+    clearTimeout(entry?.idleTimer);
+    await entry?.driver.close();
+  }
+}

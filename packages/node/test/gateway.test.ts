@@ -1,0 +1,176 @@
+import { ok, randomChance, randomFloat, seedRandom, visitorAt } from '@kimberlite/base';
+import { encodeCommand, encodeQuery } from '@kimberlite/wire/client';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Hosts } from '../../host/test/hosts.ts';
+import { hasher } from '../../log/test/harness.ts';
+import { RunCalls, runCaller } from '../src/actions/run-calls.ts';
+import { readLinkMessage } from '../src/gateway/call-links.ts';
+import { Flights } from '../src/gateway/flights.ts';
+
+const table = { tenantId: 1, table: 't' };
+const insert = (call) => ({ type: 'Insert', ...table, row: { call }, returning: true });
+const holder = (role) => ({
+  role,
+  tenantId: 1,
+  tables: null,
+  issuer: null,
+  subject: role,
+  tokenId: null,
+  issuedAtMs: 0,
+});
+
+/** The flights of a backup, on real hosts in virtual time. `fault` decides what happens to each delivery. */
+function start() {
+  const hosts = new Hosts();
+  hosts.send([
+    { type: 'CreateTenant', tenantId: 1, name: 'one' },
+    {
+      type: 'CreateTable',
+      ...table,
+      columns: { id: { type: 'int', generated: 'id' }, call: 'int' },
+      primaryKey: ['id'],
+    },
+  ]);
+  hosts.run(100);
+  const [self] = hosts.backups;
+  const link = { fault: () => null, delayMs: () => 1, targets: [] };
+  let count = 0;
+  const deliverTo = (to) => (delivery, ended) => {
+    const { client, sender, message } = delivery;
+    const [connection, fault, delayMs] = [-++count, link.fault(to, delivery), link.delayMs()];
+    let isWanted = true;
+    const end = (how) => hosts.after(1, () => isWanted && ended(how));
+    const replied = (messages) => fault === null && end({ type: 'replied', messages });
+    const login = ok(sender.caller && { caller: sender.caller, isVerified: true });
+    link.targets.push(to);
+    if (fault === 'lost' || fault === 'unsent') end({ type: fault, why: 'the link has closed' });
+    if (fault === 'lost' || fault === null)
+      hosts.after(delayMs, () => [...hosts.host(to).receiveCall(connection, { client, login, message, replied })]);
+    return () => {
+      isWanted = false;
+      hosts.after(delayMs, () => hosts.host(to).clientClosed(connection));
+    };
+  };
+  const flights = new Flights({
+    self,
+    deliverTo,
+    hasher,
+    members: () => [0, 1, 2],
+    view: () => hosts.host(self).currentView(),
+    hasApplied: (op) => hosts.host(self).inspect().applied >= op,
+    newClient: () => String(++count).padStart(32, '0'),
+    nowMs: () => hosts.nowMs,
+    after: (ms, work) => hosts.after(ms, work),
+  });
+  const callOf = (packed, timeoutMs) => {
+    const call = { packed, deadlineMs: hosts.nowMs + timeoutMs, settle: (result) => (call.result = result) };
+    return call;
+  };
+  const write = (command, { group = {}, caller, timeoutMs = 60_000 } = {}) => {
+    const call = callOf(encodeCommand(command), timeoutMs);
+    flights.command({ caller }, group, call);
+    return call;
+  };
+  const wait = (call) => {
+    for (let ms = 0; ms < 61_000 && call.result === undefined; ms++) hosts.run(1);
+    return call.result;
+  };
+  const read = (type = 'linearizable') => {
+    const call = callOf(encodeQuery({ ...table, limit: 1000 }), 60_000);
+    flights.query({}, { type }, call);
+    return wait(call).answer.rows;
+  };
+  return { hosts, self, link, write, wait, read };
+}
+
+test('through lost deliveries and failovers, a command commits once, and its caller learns the truth', () => {
+  const check = (seed) => {
+    const { hosts, link, write, wait, read } = start();
+    const random = seedRandom(seed);
+    link.fault = () => (randomChance(random, 0.2) ? 'lost' : randomChance(random, 0.1) ? 'unsent' : null);
+    link.delayMs = () => 30 * randomFloat(random) ** 4;
+    const calls = Array.from({ length: 200 }, (_, i) => {
+      if (i % 70 === 20) {
+        const cutOff = hosts.all.findIndex((host) => host.status().role === 'primary');
+        hosts.drops = (from, to) => from === cutOff || to === cutOff;
+      } else if (i % 70 === 60) hosts.drops = () => false;
+      hosts.run(i % 3 === 0 ? Math.floor(200 * randomFloat(random)) : 0);
+      return write(insert(i), { group: i % 2, timeoutMs: i % 5 === 0 ? 10 : 60_000 });
+    });
+    hosts.drops = () => false;
+    const results = calls.map(wait);
+    const rows = read();
+    expect(hosts.host().status().view).toBeGreaterThan(1);
+    for (const [i, { type, failure, outcome }] of results.entries()) {
+      const own = rows.filter(({ call }) => call === i);
+      if (type === 'outcome') expect(own.map(({ id }) => id)).toEqual([outcome.result.row.id]);
+      else expect([i % 5, own.length <= (failure.outcome === 'unknown' ? 1 : 0)]).toEqual([0, true]);
+    }
+  };
+  fc.assert(fc.property(fc.nat(), check), { numRuns: 4, endOnFailure: true });
+});
+
+test('callers reuse a session with their own rights, and a stuck flight holds up no other', () => {
+  const { hosts, link, write, wait } = start();
+  const sessions = () => hosts.host().inspect().clientTable.sessions.size;
+  const before = sessions();
+  const codes = ['write', 'read', 'write'].map(
+    (role) => wait(write(insert(1), { caller: holder(role) })).failure?.code,
+  );
+  expect([codes, sessions() - before]).toEqual([[undefined, 'PermissionDenied', undefined], 1]);
+  link.fault = (_, { sender }) => (sender.caller ? 'stuck' : null);
+  const stuck = write(insert(2), { caller: holder('write') });
+  expect([wait(write(insert(3))).type, stuck.result]).toEqual(['outcome', undefined]);
+});
+
+test('a denied or invalid command fails alone', () => {
+  const { write, wait } = start();
+  const commands = [insert(1), { type: 'DropTable', ...table }, { type: 'Insert' }, insert(2)];
+  const results = commands.map((command) => write(command, { group: 1, caller: holder('write') })).map(wait);
+  expect(results.map(({ failure }) => failure?.code)).toEqual([
+    undefined,
+    'PermissionDenied',
+    'InvalidCommand',
+    undefined,
+  ]);
+});
+
+test('a weak read includes what the node has acknowledged, and needs no primary', () => {
+  const { hosts, self, link, write, wait, read } = start();
+  hosts.run(500);
+  expect([read('local'), link.targets]).toEqual([[], [self]]);
+  hosts.drops = (_, to) => to === self;
+  wait(write(insert(1)));
+  expect(read('local')).toHaveLength(1);
+  link.fault = (to) => (to === self ? null : 'stuck');
+  expect(read('local')).toEqual([]);
+});
+
+test("a run's calls keep their order, and those of one kind go together", async () => {
+  const rounds = [];
+  let round;
+  const call = (_, { name }) => {
+    if (round === undefined) rounds.push([]);
+    rounds.at(-1).push(name);
+    return (round ??= new Promise(setImmediate).then(() => (round = undefined)));
+  };
+  const calls = new RunCalls({ gateway: () => ({ call, isMutation: (name) => name[0] === 'm' }) });
+  const run = { job: { tenantId: 1, caller: { id: 'ada', role: 'call', issuer: null } } };
+  await Promise.all(['m1', 'm2', 'm3', 'q1', 'q2', 'm4'].map((name) => calls.answer(run, { type: 'call', name })));
+  expect(rounds).toEqual([['m1'], ['m2', 'm3'], ['q1', 'q2'], ['m4']]);
+});
+
+test("a link keeps a caller's whole identity, and takes any bytes without throwing", () => {
+  const job = { tenantId: 1, address: 'a', caller: { id: 'anonymous', role: 'call', issuer: null } };
+  const token = { ...holder('call'), subject: null, tables: ['t'], expiresAtMs: 5, isPerCall: true };
+  for (const caller of [visitorAt('a\n'), runCaller({ job, holder: token })]) {
+    const head = [1, 'a'.repeat(32), { caller, address: 'a', isEncrypted: true, isOfRun: true }];
+    expect(readLinkMessage(Buffer.from(`${JSON.stringify(head)}\n\n`))).toEqual([head, Uint8Array.of(10)]);
+  }
+  const bytes = fc.oneof(
+    fc.uint8Array(),
+    fc.json().map((json) => `[1,${json}]\n`),
+  );
+  fc.assert(fc.property(bytes, (each) => readLinkMessage(Buffer.from(each)) === null));
+});
