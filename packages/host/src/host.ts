@@ -175,7 +175,7 @@ export class Host<State> {
   }
 
   clientClosed(connection: ConnectionId): void {
-    this.clients.close(connection);
+    this.clients.leave(connection);
   }
 
   receiveClient(connection: ConnectionId, frame: Uint8Array): void {
@@ -463,7 +463,7 @@ export class Host<State> {
     this.monitors.scrub.stop();
     const finish = (): void => {
       if (this.phase === 'failed') return;
-      this.clients.flush();
+      this.clients.stop();
       this.phase = 'stopped';
       for (const done of this.whenStopped) done();
       this.whenStopped = [];

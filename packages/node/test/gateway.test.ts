@@ -20,8 +20,8 @@ const holder = (role) => ({
   issuedAtMs: 0,
 });
 
-/** The flights of a backup, on real hosts in virtual time. `fault` decides what happens to each delivery. */
-function start() {
+/** The flights of one node, on real hosts in virtual time. `fault` decides what happens to each delivery. */
+function start(isPrimary = false) {
   const hosts = new Hosts();
   hosts.send([
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
@@ -33,11 +33,11 @@ function start() {
     },
   ]);
   hosts.run(100);
-  const [self] = hosts.backups;
+  const self = isPrimary ? hosts.primary : hosts.backups[0];
   const link = { fault: () => null, delayMs: () => 1, targets: [] };
   let count = 0;
   const deliverTo = (to) => (delivery, ended) => {
-    const { client, sender, message } = delivery;
+    const { client, sender, view, message } = delivery;
     const [connection, fault, delayMs] = [-++count, link.fault(to, delivery), link.delayMs()];
     let isWanted = true;
     const end = (how) => hosts.after(1, () => isWanted && ended(how));
@@ -46,7 +46,9 @@ function start() {
     link.targets.push(to);
     if (fault === 'lost' || fault === 'unsent') end({ type: fault, why: 'the link has closed' });
     if (fault === 'lost' || fault === null)
-      hosts.after(delayMs, () => [...hosts.host(to).receiveCall(connection, { client, login, message, replied })]);
+      hosts.after(delayMs, () => [
+        ...hosts.host(to).receiveCall(connection, { client, view, login, message, replied }),
+      ]);
     return () => {
       isWanted = false;
       hosts.after(delayMs, () => hosts.host(to).clientClosed(connection));
@@ -58,6 +60,7 @@ function start() {
     hasher,
     members: () => [0, 1, 2],
     view: () => hosts.host(self).currentView(),
+    isServing: () => hosts.host(self).inspect().intake.serving,
     hasApplied: (op) => hosts.host(self).inspect().applied >= op,
     newClient: () => String(++count).padStart(32, '0'),
     nowMs: () => hosts.nowMs,
@@ -122,6 +125,21 @@ test('callers reuse a session with their own rights, and a stuck flight holds up
   link.fault = (_, { sender }) => (sender.caller ? 'stuck' : null);
   const stuck = write(insert(2), { caller: holder('write') });
   expect([wait(write(insert(3))).type, stuck.result]).toEqual(['outcome', undefined]);
+});
+
+test('a primary whose disk hangs takes its calls to the next one, and then goes there first', () => {
+  const { hosts, self, link, write, wait } = start(true);
+  wait(write(insert(1)));
+  hosts.hungDisk = self;
+  hosts.drops = (from) => from === self;
+  expect(wait(write(insert(2), { timeoutMs: 5_000 })).type).toBe('outcome');
+  link.targets.length = 0;
+  expect([wait(write(insert(3))).type, link.targets.length]).toEqual(['outcome', 1]);
+});
+
+test('a call that is already late is not sent', () => {
+  const { write, wait } = start();
+  expect(wait(write(insert(1), { timeoutMs: 0 })).failure).toMatchObject({ code: 'Timeout', outcome: 'not-applied' });
 });
 
 test('a denied or invalid command fails alone', () => {

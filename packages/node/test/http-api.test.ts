@@ -33,6 +33,7 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     self: 0,
     members: () => [0],
     view: () => ({ view: 0, primary: 0 }),
+    isServing: () => true,
     deliverTo: () => deliver,
     newClient: () => 'a'.repeat(32),
     hasher: sha256Hasher,

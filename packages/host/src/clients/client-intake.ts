@@ -38,7 +38,7 @@ import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks, type RefusalCause } from './message-checks.ts';
-import { endOf, type SingleCall, whyNotHere } from './single-calls.ts';
+import { endOf, type SingleCall, whyNotHere, withoutWaiting } from './single-calls.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
 
 const requestOf = (
@@ -192,6 +192,21 @@ export class ClientIntake<State> {
     if (client) this.intake.post({ type: 'client-left', client });
   }
 
+  /** Only a query that waits for a position would keep its place for long. A running one ends for lack of a connection. */
+  leave(connection: ConnectionId): void {
+    const { client, message } = this.singleCalls.get(connection) ?? {};
+    if (client && message?.type === 'query' && message.query.level.type === 'at-least')
+      this.onAdmitted(connection, client, { type: 'cancel-query', query: message.query.query });
+    this.close(connection);
+  }
+
+  /** Sends the last replies. The nodes take their unanswered calls elsewhere. */
+  stop(): void {
+    this.flush();
+    for (const [connection, call] of [...this.singleCalls])
+      this.endCall(connection, call, [{ type: 'view', ...this.currentView() }]);
+  }
+
   receive(connection: ConnectionId, frame: Uint8Array): void {
     const steps = this.receiveInSteps(connection, frame);
     while (steps.next().done !== true);
@@ -273,7 +288,8 @@ export class ClientIntake<State> {
     }
     const refusal = this.checks.refusal(connection, message);
     if (refusal === null) return client;
-    this.refuse(connection, message, refusal);
+    const caller = this.singleCalls.has(connection) ? this.access.callerOf(connection) : undefined;
+    this.refuse(connection, message, withoutWaiting(refusal, caller));
     return null;
   }
 

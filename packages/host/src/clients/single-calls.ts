@@ -1,5 +1,5 @@
-import type { ClientId, Result } from '@kimberlite/base';
-import type { Replica } from '@kimberlite/vsr';
+import type { Caller, ClientId, Result } from '@kimberlite/base';
+import { type Replica, settledView } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Credentials } from './access-guard.ts';
 import type { CallDenial } from './call-tokens.ts';
@@ -8,6 +8,8 @@ import type { RefusalCause } from './message-checks.ts';
 /** A request or a query that a node makes for a caller. It counts as a connection that closes with the reply. */
 export interface SingleCall {
   readonly client: ClientId;
+  /** The latest view that the sending node knows. */
+  readonly view: number;
   readonly login: Result<Credentials | undefined, CallDenial>;
   readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
   /** The backlog of the link that carries the reply. */
@@ -17,12 +19,23 @@ export interface SingleCall {
 }
 
 /** Refuses, before the caller is charged, what the replica would refuse or leave unanswered. */
-export function whyNotHere<State>(replica: Replica<State> | undefined, { message }: SingleCall): RefusalCause | null {
+export function whyNotHere<State>(
+  replica: Replica<State> | undefined,
+  { message, view }: SingleCall,
+): RefusalCause | null {
   if (replica?.shutdown.stopping === true) return { reason: 'stopping', retryAfterMs: 0 };
   if (message.type === 'query' && message.query.level.type !== 'linearizable') return null;
-  if (replica?.intake.serving !== true) return { reason: 'not-primary', retryAfterMs: 0 };
+  // The refusal names the view, so a node whose own replica has stalled learns the primary.
+  if (replica?.intake.serving !== true || view < settledView(replica).view)
+    return { reason: 'not-primary', retryAfterMs: 0 };
   const mayLackSession = message.type === 'request' && replica.applied < message.request.session;
   return mayLackSession ? { reason: 'recovering', retryAfterMs: 0 } : null;
+}
+
+/** As for a token per call, a visitor or a run that is over a limit fails at once. It would hold its node's capacity while it waited. */
+export function withoutWaiting(refusal: RefusalCause, caller: Caller | undefined): RefusalCause {
+  const fails = refusal.reason === 'overloaded' && (caller?.isVisitor ?? caller?.isPerCall) === true;
+  return fails ? { ...refusal, reason: 'denied', code: 'Overloaded' } : refusal;
 }
 
 /** The messages that end the call. A late reply to an earlier request of its session may be another caller's. */

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { type ClientId, replicaId } from '@kimberlite/base';
 import { membersOf, trustedState } from '@kimberlite/vsr';
 import { CallTokenChecker } from '../client-port/call-token-checker.ts';
@@ -11,12 +11,8 @@ import type { NodeAssembly } from './node-assembly.ts';
 
 export const versionInForce = (node: NodeAssembly): number => node.host.inspect()?.versions.inForce ?? 0;
 
-/** The count comes first, so that no id ends like a visitor's. */
-function clientIds(): () => ClientId {
-  const suffix = randomBytes(10).toString('hex');
-  let count = 0;
-  return () => (String(++count).padStart(12, '0').slice(-12) + suffix) as ClientId;
-}
+/** Each id is random in the part that a visitor's keeps, and the UUID's pool of random bytes makes it cheap. */
+const newClient = (): ClientId => randomUUID().replaceAll('-', '') as ClientId;
 
 export function createGateway(node: NodeAssembly): { readonly gateway: Gateway; readonly callLinks: CallLinks } {
   const { fleet, inputs, codec } = node;
@@ -38,13 +34,14 @@ export function createGateway(node: NodeAssembly): { readonly gateway: Gateway; 
     self,
     members: () => membersOf(node.host.group()).map(replicaId),
     view: () => node.host.currentView(),
+    isServing: () => node.host.inspect()?.intake.serving === true,
     hasApplied: (op, position) => {
       const replica = node.host.inspect();
       if (replica === undefined || trustedState(replica) === null) return false;
       return replica.applied >= op && replica.machine.position(replica.state) >= position;
     },
     deliverTo: (replica) => (replica === self ? deliver : callLinks.deliverTo(replica)),
-    newClient: clientIds(),
+    newClient,
     hasher: nodeHasher,
     nowMs: () => performance.now(),
     // The sockets are read first: after a stall of this process, the reply may be waiting there.

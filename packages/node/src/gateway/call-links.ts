@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { type ClientId, features, type ReplicaId, type Result, roles } from '@kimberlite/base';
-import type { Codec } from '@kimberlite/wire';
+import type { Codec, ServerMessage } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import { z } from 'zod';
 import { cork } from '../network/cork-socket.ts';
@@ -10,7 +10,7 @@ import type { CallServer } from './call-server.ts';
 import type { Deliver, Delivery, DeliveryEnd } from './delivery.ts';
 
 // A link carries all of a node's deliveries to one other node. Each WebSocket message is a line of JSON and then a frame of the client
-// protocol: `[id, client, sender]` with a request or a query, `[id]` alone to cancel it, and `[id]` with the reply.
+// protocol: `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and `[id]` with the reply.
 
 export interface Wire {
   readonly socket: WebSocket;
@@ -56,6 +56,7 @@ const headSchema = z.tuple([
     .regex(/^[0-9a-f]{32}$/)
     .optional(),
   senderSchema.optional(),
+  z.int().optional(),
 ]);
 
 type LinkMessage = readonly [head: z.output<typeof headSchema>, frame: Uint8Array];
@@ -75,6 +76,15 @@ export function readLinkMessage(bytes: Buffer): LinkMessage | null {
 function write({ socket, raw }: Wire, head: readonly unknown[], frame: Uint8Array): void {
   cork(raw);
   socket.send(Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), frame]));
+}
+
+/** If a bug ended the process here, the call would be sent to the next primary and end that too. */
+function encodeReply(codec: Codec, messages: readonly ServerMessage[]): Uint8Array {
+  try {
+    return codec.encodeServerFrame(messages, version);
+  } catch {
+    return codec.encodeServerFrame([{ type: 'error', code: 'too-large', message: 'the node cannot encode its reply' }]);
+  }
 }
 
 /** Ends the link if it falls silent, or if `take` returns false for a message. */
@@ -122,9 +132,9 @@ export class CallLinks {
       if (!wire.ok || wire.value.socket.readyState !== WebSocket.OPEN) return;
       const entry = pending.get(id);
       if (entry === undefined) return write(wire.value, [id], noFrame);
-      const { client, sender, message } = entry.delivery;
+      const { client, sender, view, message } = entry.delivery;
       entry.isSent = true;
-      write(wire.value, [id, client, sender], codec.encodeClientFrame([message], version));
+      write(wire.value, [id, client, sender, view], codec.encodeClientFrame([message], version));
     };
     const take = ([[id], frame]: LinkMessage): boolean => {
       const [entry, messages] = [pending.get(id), codec.decodeServerFrame(frame)];
@@ -159,7 +169,7 @@ export class CallLinks {
       const wire = { socket, raw };
       const cancels = new Map<number, () => void>();
       socket.on('error', () => socket.terminate()).once('close', () => cancels.forEach((cancel) => cancel()));
-      listen(wire, ([[id, client, sender], frame]) => {
+      listen(wire, ([[id, client, sender, view = 0], frame]) => {
         cancels.get(id)?.();
         cancels.delete(id);
         if (sender === undefined || client === undefined) return true;
@@ -168,11 +178,11 @@ export class CallLinks {
         if (message?.type !== 'request' && message?.type !== 'query') return false;
         const reply = (end: DeliveryEnd): void => {
           cancels.delete(id);
-          if (end.type === 'replied') write(wire, [id], codec.encodeServerFrame(end.messages, version));
+          if (end.type === 'replied') write(wire, [id], encodeReply(codec, end.messages));
         };
         cancels.set(
           id,
-          serve({ client: client as ClientId, sender, message }, reply, () => socket.bufferedAmount),
+          serve({ client: client as ClientId, sender, view, message }, reply, () => socket.bufferedAmount),
         );
         return true;
       });

@@ -54,13 +54,14 @@ export class CallServer {
     unreadBytes?: () => number,
   ): (() => void) => {
     const { host, inputs, checkTokens } = this.options;
-    const { client, sender, message } = delivery;
+    const { client, sender, view, message } = delivery;
     const connection = --this.lastConnection;
     let isWanted = true;
     function* handle(login: Verdict): Generator<Step, void> {
       if (!isWanted) return;
       const steps = host().receiveCall(connection, {
         client,
+        view,
         login,
         message,
         unreadBytes,

@@ -19,6 +19,8 @@ export interface Sender {
 export interface Delivery {
   readonly client: ClientId;
   readonly sender: Sender;
+  /** The latest that the sending node knows. */
+  readonly view: number;
   readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
 }
 

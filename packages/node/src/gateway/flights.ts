@@ -1,4 +1,12 @@
-import { backoffMs, type ClientId, type Hasher, type ReplicaId, unreachable } from '@kimberlite/base';
+import {
+  asVisitorClient,
+  isVisitorClient,
+  backoffMs,
+  type ClientId,
+  type Hasher,
+  type ReplicaId,
+  unreachable,
+} from '@kimberlite/base';
 import { type CallFailure, defaultTiming } from '@kimberlite/client';
 import { closedFailure, diskFullText, failure, sizeFailure } from '@kimberlite/client/embedded';
 import type { ClientQuery, ClientReply, Refusal } from '@kimberlite/vsr';
@@ -14,6 +22,8 @@ export interface FlightsOptions {
   readonly members: () => readonly ReplicaId[];
   /** As far as this node's replica knows. */
   readonly view: () => View;
+  /** Whether this node's replica serves as the primary. */
+  readonly isServing: () => boolean;
   /** Whether this node's replica has applied the op and the position. */
   readonly hasApplied: (op: number, position: number) => boolean;
   readonly deliverTo: (replica: ReplicaId) => Deliver;
@@ -35,7 +45,7 @@ const resendMs = 10_000;
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
 
-function timeoutOf({ obstacle }: Flight): CallFailure {
+function timeoutOf(obstacle: Flight['obstacle']): CallFailure {
   if (typeof obstacle === 'string' || obstacle === null)
     return failure('Timeout', 'not-applied', `The call timed out: ${obstacle ?? 'the primary has not replied'}.`);
   const { reason, message } = obstacle;
@@ -50,13 +60,15 @@ export class Flights {
   private readonly flights = new Set<Flight>();
   /** The flights that take further commands until the end of this iteration, by their group. */
   private readonly gathering = new Map<unknown, Flight>();
-  private readonly idleSessions: Session[] = [];
+  /** Replicas evict the sessions of visitors first. */
+  private readonly idleSessions = { users: [] as Session[], visitors: [] as Session[] };
   private known: View | undefined;
   /** The latest op that a caller has seen. A weak read includes it if the primary can be reached. */
   private seenOp = 0;
   private diskFull = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   /** No flight or call is due earlier. */
   private nextDueMs = Number.POSITIVE_INFINITY;
+  private wasServing = false;
   private isTicking = false;
   private isClosed = false;
 
@@ -70,7 +82,7 @@ export class Flights {
     if (this.gathering.size === 0) this.options.after(0, () => this.sendGathered());
     let flight = this.gathering.get(group);
     if (flight === undefined)
-      this.gathering.set(group, (flight = new Flight(sender, null, this.idleSessions.pop() ?? this.newSession())));
+      this.gathering.set(group, (flight = new Flight(sender, null, this.borrowSession(sender))));
     flight.calls.push(call);
   }
 
@@ -88,14 +100,21 @@ export class Flights {
     for (const flight of [...this.gathering.values(), ...this.flights]) this.giveUp(flight, closedFailure());
   }
 
-  private accepts({ packed, settle }: Call): boolean {
-    const problem = this.isClosed ? closedFailure() : sizeFailure(packed);
+  private accepts({ packed, deadlineMs, settle }: Call): boolean {
+    let problem = this.isClosed ? closedFailure() : sizeFailure(packed);
+    if (deadlineMs <= this.options.nowMs()) problem ??= timeoutOf('it has waited for earlier work');
     if (problem !== null) settle?.({ type: 'failure', failure: problem });
     return problem === null;
   }
 
-  private newSession(): Session {
-    return { client: this.options.newClient(), number: 0, lastRequest: 0 };
+  private borrowSession({ caller }: Sender): Session {
+    const isVisitor = caller?.isVisitor === true || caller?.internalRole === 'visitor';
+    return this.idleSessions[isVisitor ? 'visitors' : 'users'].pop() ?? this.newSession(isVisitor);
+  }
+
+  private newSession(isVisitor = false): Session {
+    const client = this.options.newClient();
+    return { client: isVisitor ? asVisitorClient(client) : client, number: 0, lastRequest: 0 };
   }
 
   private sendGathered(): void {
@@ -125,11 +144,13 @@ export class Flights {
     const { level, session, sender } = flight;
     const message = flight.next(hasher);
     if (message === null) {
-      if (this.flights.delete(flight) && level === null) this.idleSessions.push(session);
+      if (this.flights.delete(flight) && level === null && !flight.mayHaveRun)
+        this.idleSessions[isVisitorClient(session.client) ? 'visitors' : 'users'].push(session);
       return;
     }
     const to = this.targetOf(flight);
-    const cancel = deliverTo(to)({ client: session.client, sender, message }, (end) => this.ended(flight, end));
+    const { view } = this.known as View;
+    const cancel = deliverTo(to)({ client: session.client, sender, view, message }, (end) => this.ended(flight, end));
     flight.sent = { to, cancel };
     if (level === null) this.wait(flight, resendMs);
     else if (level.type !== 'linearizable' && to !== self && flight.misses === 0)
@@ -202,7 +223,7 @@ export class Flights {
       case 'evicted':
       case 'mismatch':
         flight.abandon(failure('SessionEvicted', 'unknown', "The cluster no longer has this node's session."));
-        flight.session = this.newSession();
+        flight.session = this.newSession(isVisitorClient(flight.session.client));
         return null;
       default:
         return unreachable(reply);
@@ -236,7 +257,12 @@ export class Flights {
     this.isTicking = hasFlights;
     if (!hasFlights) return;
     this.options.after(tickMs, () => this.tick(this.flights.size > 0));
-    this.learn(this.options.view());
+    const { self, view, isServing } = this.options;
+    this.learn(view());
+    // A primary whose disk has stalled never reaches the next view, and leaves its prepared requests unanswered.
+    if (this.wasServing && !isServing())
+      for (const flight of this.flights) if (flight.sent?.to === self && flight.level === null) this.send(flight);
+    this.wasServing = isServing();
     const nowMs = this.options.nowMs();
     if (nowMs < this.nextDueMs) return;
     this.nextDueMs = Number.POSITIVE_INFINITY;
@@ -246,7 +272,7 @@ export class Flights {
   /** Commands that have timed out keep their session until the reply. Its next flight would otherwise queue behind them. */
   private check(flight: Flight, nowMs: number): void {
     const late = flight.calls.filter(({ settle, deadlineMs }) => settle !== null && deadlineMs <= nowMs);
-    if (late.length > 0) flight.fail(late, timeoutOf(flight));
+    if (late.length > 0) flight.fail(late, timeoutOf(flight.obstacle));
     if (flight.dueMs <= nowMs && flight.sent !== null && flight.level !== null) flight.misses += 1;
     if (flight.dueMs <= nowMs || (late.length > 0 && (flight.level !== null || flight.sent === null)))
       this.send(flight);
