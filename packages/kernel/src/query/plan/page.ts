@@ -1,11 +1,19 @@
 import { utf8Length } from '@kimberlite/base';
 import { type Cell, type Column, queryReplyBytesMax, type Row, type StoredRow, type Value } from '@kimberlite/language';
+import { cellEnd, RowView } from '@kimberlite/language/packed';
 import { showCell } from '@kimberlite/language/values';
 import { cellAt } from '../../rows/columns.ts';
 import type { Prepared } from './prepare-query.ts';
 
-const cellBytes = (cell: Cell): number =>
-  typeof cell === 'string' ? utf8Length(cell) + 5 : cell instanceof Uint8Array ? cell.length + 5 : 9;
+/** Text counts with its packed size. A packed row has that at hand, which spares a pass over the text. */
+function cellBytes(cell: Cell, row: StoredRow, place: number): number {
+  if (typeof cell !== 'string') return cell instanceof Uint8Array ? cell.length + 5 : 9;
+  if (row instanceof RowView) {
+    const at = row.locate(place);
+    if (at >= 0) return cellEnd(row.memory.data, at) - at;
+  }
+  return utf8Length(cell) + 5;
+}
 
 /** The rows of one answer, up to its limits on rows and bytes. */
 export class Page {
@@ -40,7 +48,7 @@ export class Page {
       }
       const { name, type } = table.columns[place] as Column;
       const cell = cellAt(table, row, place);
-      this.bytes += name.length + 1 + cellBytes(cell);
+      this.bytes += name.length + 1 + cellBytes(cell, row, place);
       shape[name] = showCell(type, cell);
     }
     if (this.isFull) return false;
