@@ -28,6 +28,7 @@ export function checkInvariants<S>(r: Replica<S>): void {
     !r.intake.serving || (isNormalPrimary(r) && (r.applied === r.commit || r.execution.partial !== null)),
     'a serving primary has applied what is committed, unless it waits for a segment',
   );
+  assert(r.reading.answering.fresh.length === 0, 'a due answer is started or deferred in its step');
   last.view = r.view;
   last.logView = r.logView;
   last.commit = r.commit;

@@ -2,7 +2,6 @@ import { err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@kimberlite/kernel';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
 import { encodeQueryAnswer, type QueryCall, readQueryCall, Work } from '@kimberlite/wire';
-import { queriesAheadMax } from './limits.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
@@ -10,6 +9,12 @@ import type { FunctionRunner } from './runner.ts';
 const answerEntries = 10;
 /** A larger query is not run ahead, because it might be decoded many times before it starts in time. */
 const aheadBodyBytesMax = 4_096;
+/** The waiting queries that may share an entry: about as many small ones as fit in a step. */
+const aheadCountMax = 127;
+/** They may start for the rest of the step, but at least for this long, so that the entry is worth its cost. */
+const aheadMsMin = 0.5;
+/** Once their earlier states have taken this long to catch up, no further query joins. */
+const catchUpMsMax = 0.5;
 
 /** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */
 type Start = (state: KernelState, body: Uint8Array, present?: Present<KernelState>) => Uint8Array | RunningQuery | null;
@@ -34,9 +39,7 @@ function askedBy(asker: Asker | undefined, state: KernelState, call: QueryCall):
 const mustWait = (asker: Asker | undefined, { tenantId }: QueryCall): boolean =>
   asker?.handlers?.mustWait(tenantId) === true;
 
-function charge(runner: FunctionRunner, present: Present<KernelState> | undefined, sinceMs: number): void {
-  present?.examined(Math.ceil((runner.sandbox.nowMs() - sinceMs) * entriesPerMs));
-}
+const entriesOf = (ms: number): number => Math.ceil(ms * entriesPerMs);
 
 class RunningFunction implements RunningQuery {
   readonly group: number;
@@ -69,8 +72,7 @@ class RunningFunction implements RunningQuery {
   advance(): Uint8Array | null {
     const startedMs = this.runner.sandbox.nowMs();
     const ended = this.run.advance();
-    this.present?.examined(answerEntries);
-    charge(this.runner, this.present, startedMs);
+    this.present?.examined(answerEntries + entriesOf(this.runner.sandbox.nowMs() - startedMs));
     return ended && encode(this.asked.state, ended);
   }
 
@@ -88,47 +90,83 @@ class RunningFunction implements RunningQuery {
   }
 }
 
+/** A query that shares an entry of the sandbox. */
+interface Member {
+  readonly asked: AskedQuery;
+  /** Null for the query whose turn it is. */
+  readonly waiting: WaitingQuery<KernelState> | null;
+  /** The time that was spent on this query alone. */
+  ownMs: number;
+}
+
+/** The query and the waiting ones that may follow it, with their states caught up. */
+function membersOf(
+  { sandbox }: FunctionRunner,
+  first: AskedQuery,
+  present: Present<KernelState> | undefined,
+): Member[] {
+  const members: Member[] = [];
+  const add = (asked: AskedQuery, waiting: Member['waiting']): number => {
+    const { state, call } = asked;
+    const last = members.at(-1)?.asked;
+    let ownMs = 0;
+    if (state !== present?.state && (state !== last?.state || call.tenantId !== last.call.tenantId)) {
+      const startedMs = sandbox.nowMs();
+      catchUpTenant(state, call.tenantId);
+      ownMs = sandbox.nowMs() - startedMs;
+    }
+    members.push({ asked, waiting, ownMs });
+    return ownMs;
+  };
+  add(first, null);
+  let catchUpMs = 0;
+  for (const waiting of present?.waiting?.(aheadCountMax) ?? []) {
+    const { state, body } = waiting;
+    const call = body.length > aheadBodyBytesMax ? null : readQueryCall(body);
+    if (call === null || mustWait(waiting, call) || movedProblem(state, call.tenantId) !== undefined) continue;
+    catchUpMs += add(askedBy(waiting, state, call), waiting);
+    if (catchUpMs >= catchUpMsMax) break;
+  }
+  return members;
+}
+
 export function queryStarter(runner: FunctionRunner): Start {
   /** The runs that were started ahead, by their `WaitingQuery.id`. */
-  const ahead = new WeakMap<object, StartedRun>();
+  const ahead = new WeakMap<object, { readonly asked: AskedQuery; readonly run: StartedRun }>();
 
-  function waitingCalls(present: Present<KernelState>, untilMs: number): [id: object, asked: AskedQuery][] {
-    const calls: [object, AskedQuery][] = [];
-    for (const waiting of present.waiting?.(queriesAheadMax.count) ?? []) {
-      const { id, state, body } = waiting;
-      const call = body.length > aheadBodyBytesMax || ahead.has(id) ? null : readQueryCall(body);
-      if (call === null || mustWait(waiting, call) || movedProblem(state, call.tenantId) !== undefined) continue;
-      calls.push([id, askedBy(waiting, state, call)]);
-      if (state === present.state) continue;
-      catchUpTenant(state, call.tenantId);
-      if (runner.sandbox.nowMs() >= untilMs) break;
-    }
-    return calls;
-  }
-
-  function runWithOthers(asked: AskedQuery, present: Present<KernelState> | undefined): StartedRun {
+  /** Each caller pays for its own query, and those that ran pay equal parts of the rest. */
+  function runWithOthers(first: AskedQuery, present: Present<KernelState> | undefined): StartedRun {
     const startedMs = runner.sandbox.nowMs();
-    if (asked.state !== present?.state) catchUpTenant(asked.state, asked.call.tenantId);
-    const waiting = present === undefined ? [] : waitingCalls(present, startedMs + queriesAheadMax.ms);
-    const [own, ...others] = runQueries(runner, [asked, ...waiting.map(([, next]) => next)]);
-    for (const [i, [id]] of waiting.slice(0, others.length).entries()) ahead.set(id, others[i] as StartedRun);
-    charge(runner, present, startedMs);
-    return own;
+    const members = membersOf(runner, first, present);
+    const aheadMs = Math.max(aheadMsMin, (present?.entriesLeft ?? 0) / entriesPerMs);
+    const runs = runQueries(runner, [first, ...members.slice(1).map(({ asked }) => asked)], aheadMs, (i, ms) => {
+      (members[i] as Member).ownMs += ms;
+    });
+    const restMs = members.reduce((ms, { ownMs }) => ms - ownMs, runner.sandbox.nowMs() - startedMs);
+    for (const [i, { asked, waiting, ownMs }] of members.entries()) {
+      const run = runs[i];
+      const entries = entriesOf(run === undefined ? ownMs : ownMs + Math.max(0, restMs) / runs.length);
+      if (waiting?.workedAhead === undefined) present?.examined(entries);
+      else waiting.workedAhead(entries, run !== undefined);
+      if (waiting !== null && run !== undefined) ahead.set(waiting.id, { asked, run });
+    }
+    return runs[0];
   }
 
   return (state, body, present) => {
-    const call = readQueryCall(body);
+    const started = present?.id && ahead.get(present.id);
+    const call = started?.asked.call ?? readQueryCall(body);
     if (call === null) return null;
+    if (present?.id !== undefined) ahead.delete(present.id);
     present?.examined(answerEntries);
     const moved = movedProblem(state, call.tenantId);
     if (moved !== undefined) return encodeQueryAnswer(err(moved));
-    const asked = askedBy(present, state, call);
+    const asked = started?.asked ?? askedBy(present, state, call);
     const run =
-      (present?.id && ahead.get(present.id)) ??
+      started?.run ??
       (call.name !== null && mustWait(present, call)
         ? new UnfinishedRun(runner, asked)
         : runWithOthers(asked, present));
-    if (present?.id !== undefined) ahead.delete(present.id);
     return run instanceof UnfinishedRun ? new RunningFunction(runner, asked, run, present) : encode(state, run);
   };
 }

@@ -11,8 +11,6 @@ export const inlineWorkMax = 49_152;
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
 /** The same for the bytes that its mutations have written and returned, which the op must carry. */
 export const startBytesMax = 1_048_576;
-/** Waiting queries are run ahead, with the one that is being answered, for this long and up to this number. */
-export const queriesAheadMax = { ms: 0.5, count: 31 } as const;
 /** UTF-16 units of a mutation's result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
 export const resultLengthMax = 524_288;
 /** Bytes of a query's result as JSON. It fits a reply, and holds the largest page of rows. */

@@ -8,13 +8,14 @@ import {
   type RanHandler,
   Work,
 } from '@kimberlite/wire';
-import { queriesAheadMax } from './limits.ts';
 import { type Ended, Followed } from './live-followed.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
 /** Waiting calls run ahead for this long. On a busy machine, entering the sandbox alone can take as much. */
 const aheadMs = 4;
+/** The waiting calls that may share that entry. */
+const aheadCountMax = 31;
 
 /** The client of a live call. */
 interface Follower {
@@ -81,7 +82,7 @@ export class FollowedFunction extends Followed {
   private startWithOthers({ state, isNewest, waiting }: LiveContext<KernelState>): StartedRun {
     const { runner } = this;
     // A call that has been started on another state may be in the middle of its own round.
-    const others = waiting(queriesAheadMax.count).filter(
+    const others = waiting(aheadCountMax).filter(
       (next): next is FollowedFunction => next instanceof FollowedFunction && next.started === null,
     );
     if (!isNewest) catchUpTenant(state, this.tenantId);

@@ -10,7 +10,6 @@ import {
 } from '@kimberlite/kernel';
 import type { QueryCall, Work } from '@kimberlite/wire';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from './callers.ts';
-import { queriesAheadMax } from './limits.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
 import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
@@ -159,28 +158,34 @@ export type StartedRun = QueryRun | UnfinishedRun;
 
 /**
  * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far more than a
- * typical handler, so they share one entry.
+ * typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock.
  */
 export function runQueries(
   runner: FunctionRunner,
   asked: readonly [AskedQuery, ...AskedQuery[]],
-  aheadMs: number = queriesAheadMax.ms,
+  aheadMs: number,
+  spent?: (index: number, ms: number) => void,
 ): [StartedRun, ...StartedRun[]] {
   const runOf = (query: AskedQuery) => ({
     query,
     reader: new PausingReader(query.state, query.call.tenantId, null, runner.inlineWorkMax),
     ending: notRun,
     tookMs: 0,
+    wallMs: null as number | null,
   });
   const runs: ReturnType<typeof runOf>[] = [];
   const runAll = (): void => {
-    const untilMs = runner.sandbox.nowMs() + aheadMs;
+    let nowMs = runner.sandbox.nowMs();
+    const untilMs = nowMs + aheadMs;
     for (const query of asked) {
       const run = runOf(query);
       runs.push(run);
       run.ending = runHandler(runner, query, run.reader);
       run.tookMs = runner.lastRunMs;
-      if (runner.sandbox.nowMs() >= untilMs) return;
+      const startedMs = nowMs;
+      nowMs = runner.sandbox.nowMs();
+      run.wallMs = nowMs - startedMs;
+      if (nowMs >= untilMs) return;
     }
   };
   const terminated = runner.guard(runAll, 'query', Math.ceil(aheadMs));
@@ -188,7 +193,10 @@ export function runQueries(
   const last = runs.at(-1) ?? (runs[0] = runOf(asked[0]));
   last.ending = terminated ?? last.ending;
   last.tookMs = runner.lastRunMs;
-  for (const { query, tookMs } of runs) query.ranHandler?.(tookMs);
+  for (const [i, { query, tookMs, wallMs }] of runs.entries()) {
+    query.ranHandler?.(tookMs);
+    spent?.(i, wallMs ?? tookMs);
+  }
   const [first, ...others] = runs.map(({ query, reader, ending }) =>
     ending === notRun ? new UnfinishedRun(runner, query, reader.paused) : finished(runner, query, reader, ending),
   );

@@ -151,8 +151,10 @@ export interface Present<State> {
   readonly caller?: Caller | undefined;
   /** Identifies the query that is being answered, as `waiting` has if it listed it before. */
   readonly id?: object;
-  /** The next queries to be answered, in order, for a state machine that can answer several at a lower cost. */
+  /** The next queries to be started, in order, for a state machine that can answer several at a lower cost. */
   readonly waiting?: (countMax: number) => readonly WaitingQuery<State>[];
+  /** The entries that this step may still examine, which bounds the work for `waiting`. */
+  readonly entriesLeft?: number;
   readonly sessions: () => Iterable<SessionInfo>;
   /** An upper bound on the cluster's time, in microseconds since 1970. */
   readonly latestUs: () => number;
@@ -178,6 +180,8 @@ export interface WaitingQuery<State> {
   readonly body: Uint8Array;
   readonly caller?: Caller | undefined;
   readonly handlers?: Handlers;
+  /** Charges its caller for work that was done before its turn. If that has started the query, its turn comes in this step. */
+  readonly workedAhead?: (entries: number, isStarted: boolean) => void;
 }
 
 /** A query that is answered in slices. Commands may be applied between them. */

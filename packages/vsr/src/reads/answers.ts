@@ -1,4 +1,4 @@
-import { type ClientId, nextInTurns, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
+import { type ClientId, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { mustRest, SenderHandlers, senderKey } from '../core/shares.ts';
@@ -10,6 +10,7 @@ import type { Replica } from '../replica.ts';
 import { awaitSegment } from '../segments/fetch.ts';
 import { describeSessions } from '../sessions/table.ts';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '../protocol/state-machine.ts';
+import { addDeferred, hasBacklog, isDeferred, nextDeferred, removeDeferred, tenantOf } from './deferred/state.ts';
 import type { RunningAnswer } from './running/state.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
@@ -18,30 +19,86 @@ import type { Captured, DueAnswer } from './state.ts';
 // so a caller with many queries delays only itself. Queries that need more slices continue in running/state.ts.
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
-export const examinedAtOnceMax = 10_000;
+const examinedAtOnceMax = 10_000;
 /** Entries examined per step for running queries. It is less, because they keep the replica busy for many steps. */
 const runningExaminedMax = 2_000;
+/** Deferred answers that are put in order at once. Few steps start more. */
+const orderedAtOnceMax = 1_024;
 
-/** Fixes the query's result to the captured state. It is started now, or in its client's next round-robin slot. */
+/** Fixes the query's result to the captured state. `startFresh` must follow before the state changes. */
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {
   const { answering } = r.reading;
-  if (answering.running.of(query.client)?.has(query.query) === true) return;
-  if (answering.paused.some((due) => due.query.client === query.client && due.query.query === query.query)) return;
+  if (isUnderWay(r, query)) return;
   const due = { query, at, newestUs, takenUs: r.now };
-  const own = answering.waiting.get(query.client);
-  if (own === undefined && answering.examined < examinedAtOnceMax) return startAnswer(r, due);
-  defer(r, due);
+  if (hasBacklog(answering, query)) defer(r, due);
+  else answering.fresh.push(due);
+}
+
+function isUnderWay<S>(r: Replica<S>, { client, query }: ClientQuery): boolean {
+  const { running, paused } = r.reading.answering;
+  if (running.of(client)?.has(query) === true) return true;
+  return paused.some((due) => due.query.client === client && due.query.query === query);
+}
+
+/** Answers that start in order. While it starts one, the state machine may start some of those that follow. */
+interface Batch<S> {
+  /** Each is replaced by null at its turn, so that a long query does not keep the others' states alive. */
+  readonly dues: (DueAnswer<S> | null)[];
+  /** The indexes of those that were started ahead. Their time is spent, so they need no budget. */
+  readonly started: Set<number>;
+  /** The entries that the current turn has examined for later queries. */
+  examinedAhead: number;
+}
+
+/** Gives each answer its first slice if `admit` agrees. `fits` is false once the step's budget is used. */
+function startBatch<S>(
+  r: Replica<S>,
+  dues: Batch<S>['dues'],
+  admit: (due: DueAnswer<S>, fits: boolean) => boolean,
+): void {
+  const batch = { dues, started: new Set<number>(), examinedAhead: 0 };
+  for (let i = 0; i < dues.length; i++) {
+    const due = dues[i] as DueAnswer<S>;
+    dues[i] = null;
+    if (admit(due, r.reading.answering.examined < examinedAtOnceMax || batch.started.has(i)))
+      startAnswer(r, due, batch, i);
+  }
+}
+
+/** Starts the answers that have just become due, and defers those that exceed the step's budget. */
+export function startFresh<S>(r: Replica<S>): void {
+  const { answering } = r.reading;
+  if (answering.fresh.length === 0) return;
+  startBatch(r, answering.fresh.splice(0), (due, fits) => {
+    // A query and its repetition can become due together.
+    if (isUnderWay(r, due.query) || isDeferred(answering, due.query)) return false;
+    if (!fits) defer(r, due);
+    return fits;
+  });
+}
+
+/** Starts deferred answers until the step's budget is used, and refuses the expired ones among them. */
+export function startDeferred<S>(r: Replica<S>): void {
+  const { answering } = r.reading;
+  while (answering.count > 0 && answering.examined < examinedAtOnceMax) {
+    const unexpired = nextDeferred(answering, (query) => rankOf(r, query), orderedAtOnceMax).filter((due) => {
+      if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return true;
+      removeDeferred(answering, due);
+      refuseQuery(r, due.query, 'overloaded');
+      return false;
+    });
+    startBatch(r, unexpired, (due, fits) => {
+      if (fits) removeDeferred(answering, due);
+      return fits;
+    });
+  }
 }
 
 function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   const { answering } = r.reading;
-  const { query } = due;
-  const own = answering.waiting.get(query.client);
-  if (own?.has(query.query) === true) return;
-  if (answering.count >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
-  answering.count += 1;
-  if (own === undefined) answering.waiting.set(query.client, new Map([[query.query, due]]));
-  else own.set(query.query, due);
+  if (isDeferred(answering, due.query)) return;
+  if (answering.count >= queryQueueMax) return refuseQuery(r, due.query, 'overloaded');
+  addDeferred(answering, due);
   branchState(r);
   armTimer(r, 'answer', 0);
 }
@@ -59,43 +116,54 @@ export function resumeAnswers<S>(r: Replica<S>): void {
   for (const due of r.reading.answering.paused.splice(0)) defer(r, due);
 }
 
-function asWaiting<S>(r: Replica<S>, due: DueAnswer<S>): WaitingQuery<S> {
-  const { query, at } = due;
-  return { id: due, state: at.state, body: query.body, caller: query.caller, handlers: new SenderHandlers(r, query) };
+/** The queries after `index` that have not been started. */
+function waitingAfter<S>(r: Replica<S>, batch: Batch<S>, index: number, countMax: number): WaitingQuery<S>[] {
+  const waiting: WaitingQuery<S>[] = [];
+  for (let i = index + 1; i < batch.dues.length && waiting.length < countMax; i++) {
+    const due = batch.dues[i];
+    if (due == null || batch.started.has(i)) continue;
+    const { query, at } = due;
+    const workedAhead = (entries: number, isStarted: boolean): void => {
+      if (isStarted) batch.started.add(i);
+      batch.examinedAhead += entries;
+      chargeCaller(r, query, entries);
+    };
+    const handlers = new SenderHandlers(r, query);
+    waiting.push({ id: due, state: at.state, body: query.body, caller: query.caller, handlers, workedAhead });
+  }
+  return waiting;
 }
 
-/** A query's tenant is unknown before it starts, so its token decides. Tokens for all tenants count as tenant 0. */
-const tenantOf = ({ caller }: ClientQuery): number => (typeof caller?.tenantId === 'number' ? caller.tenantId : 0);
-
-export const rankOf = <S>(r: Replica<S>, query: ClientQuery): number =>
+const rankOf = <S>(r: Replica<S>, query: ClientQuery): number =>
   r.shares.rank(tenantOf(query), senderKey(query), r.now / 1000);
 
 const readUs = <S>(r: Replica<S>): number => r.segments.port?.readUs() ?? 0;
 
+const chargeCaller = <S>(r: Replica<S>, query: ClientQuery, entries: number): void =>
+  r.shares.charge(tenantOf(query), senderKey(query), entries / entriesPerMs, r.now / 1000);
+
 /** Charges the caller for the entries since the step's count was `before`. The time of its reads counts as entries. */
 function charge<S>(r: Replica<S>, query: ClientQuery, before: number, readUsBefore: number): void {
   r.reading.answering.examined += Math.floor(((readUs(r) - readUsBefore) * entriesPerMs) / 1000);
-  const tookMs = (r.reading.answering.examined - before) / entriesPerMs;
-  r.shares.charge(tenantOf(query), senderKey(query), tookMs, r.now / 1000);
+  chargeCaller(r, query, r.reading.answering.examined - before);
 }
 
-/** Gives a query its first slice. `next` holds the queues of the clients that are served with it. */
-export function startAnswer<S>(
-  r: Replica<S>,
-  due: DueAnswer<S>,
-  next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>> = r.reading.answering.waiting,
-): void {
-  const before = r.reading.answering.examined;
+function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>, batch: Batch<S>, index: number): void {
+  const { answering } = r.reading;
+  const before = answering.examined;
   const readUsBefore = readUs(r);
+  batch.examinedAhead = 0;
   try {
-    firstSlice(r, due, next);
+    firstSlice(r, due, (countMax) => waitingAfter(r, batch, index, countMax));
   } catch (error) {
     pause(r, due, error);
   }
-  charge(r, due.query, before, readUsBefore);
+  // After work for several queries, only the state machine knows whose reads they were.
+  charge(r, due.query, before, batch.examinedAhead > 0 ? readUs(r) : readUsBefore);
+  answering.examined += batch.examinedAhead;
 }
 
-function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>>): void {
+function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, waiting: (countMax: number) => WaitingQuery<S>[]): void {
   const { query, at, takenUs } = due;
   let boundUs: number | undefined;
   const present: Present<S> = {
@@ -103,7 +171,8 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<Clien
     version: r.versions.inForce,
     caller: query.caller,
     id: due,
-    waiting: (countMax) => nextInTurns(next.values(), countMax).map((each) => asWaiting(r, each)),
+    waiting,
+    entriesLeft: examinedAtOnceMax - r.reading.answering.examined,
     handlers: new SenderHandlers(r, query),
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
@@ -196,9 +265,8 @@ export function cancelQueries<S>(r: Replica<S>, client: ClientId, numbers: reado
     answering.running.remove(running);
   }
   answering.paused = answering.paused.filter(({ query }) => !isCancelled(query));
-  const own = answering.waiting.get(client);
-  for (const { query } of own?.values() ?? []) if (isCancelled(query) && own?.delete(query.query)) answering.count -= 1;
-  if (own?.size === 0) answering.waiting.delete(client);
+  for (const due of answering.waiting.get(client)?.values() ?? [])
+    if (isCancelled(due.query)) removeDeferred(answering, due);
   for (const waiting of [queries, positionQueries]) {
     for (const [key, { query }] of waiting) if (isCancelled(query)) waiting.delete(key);
   }
@@ -227,10 +295,8 @@ export function refuseAnswers<S>(
     if (isUnusable(at)) refuseQuery(r, query, reason);
     return isUnusable(at);
   };
-  for (const [client, own] of answering.waiting) {
-    for (const [number, due] of own) if (refuses(due) && own.delete(number)) answering.count -= 1;
-    if (own.size === 0) answering.waiting.delete(client);
-  }
+  for (const own of answering.waiting.values())
+    for (const due of own.values()) if (refuses(due)) removeDeferred(answering, due);
   for (const each of answering.running.all()) if (refuses(each.due)) answering.running.remove(each);
   answering.paused = answering.paused.filter((due) => !refuses(due));
 }

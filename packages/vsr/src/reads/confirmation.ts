@@ -3,7 +3,7 @@ import { hasPeers, isNormalPrimary } from '../core/role.ts';
 import { watchWaiting } from '../failure-detection/abdication.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
 import type { Replica } from '../replica.ts';
-import { answer } from './answers.ts';
+import { answer, startFresh } from './answers.ts';
 
 // Read confirmation (Table F). A query is linearizable without a log write if a replication quorum confirms the view in
 // a round that started after the query arrived.
@@ -35,10 +35,11 @@ function confirmRounds<S>(r: Replica<S>): void {
   r.reading.confirmedRound = confirmed;
   if (r.detector.waitingSinceUs !== null) r.detector.waitingSinceUs = r.now;
   answerConfirmed(r);
+  startFresh(r);
   startRound(r);
 }
 
-/** Answers confirmed queries. Rounds increase in arrival order, so the first unconfirmed query ends the scan. */
+/** Makes confirmed queries due. Rounds increase in arrival order, so the first unconfirmed query ends the scan. */
 export function answerConfirmed<S>(r: Replica<S>): void {
   // Answer nothing once the epoch's last op is applied. An earlier primary may have committed it long ago, and the next
   // group can proceed without a quorum of this one. Leaving the view will refuse the queries.

@@ -1,4 +1,4 @@
-import { type ClientId, queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
+import { queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { awaitRest } from '../core/shares.ts';
@@ -8,14 +8,15 @@ import { branchState } from '../execution/branch.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
-import { advanceRunning, answer, examinedAtOnceMax, rankOf, startAnswer } from './answers.ts';
+import { advanceRunning, answer, startDeferred, startFresh } from './answers.ts';
 import { startRound } from './confirmation.ts';
-import { type DueAnswer, wantRound } from './state.ts';
+import { wantRound } from './state.ts';
 import { captureState, orderOf, requestKey } from './waiting-queries.ts';
 
 export function onClientQueries<S>(r: Replica<S>, queries: readonly ClientQuery[]): void {
   for (const query of queries) onClientQuery(r, query);
   startRound(r);
+  startFresh(r);
   if (r.reading.queries.size > 0) branchState(r);
 }
 
@@ -118,46 +119,12 @@ function dropStaleOrder<S>(r: Replica<S>): void {
   }
 }
 
-type Queues<S> = Map<ClientId, Map<number, DueAnswer<S>>>;
-
 /** Starts deferred queries until the step's budget is used, then continues the running ones. */
 export function onAnswerTimer<S>(r: Replica<S>): void {
   disarm(r, 'answer');
   const { waiting, running } = r.reading.answering;
-  for (const queues of byRank(r)) answerInTurns(r, queues);
+  startDeferred(r);
   const mayContinue = advanceRunning(r) && running.size > 0;
   if (waiting.size > 0 || mayContinue) armTimer(r, 'answer', 0);
   else if (running.size > 0) awaitRest(r);
-}
-
-/** The queues of the waiting clients, grouped by the time that their callers have used, least first. */
-function byRank<S>(r: Replica<S>): Queues<S>[] {
-  const ranks = new Map<number, Queues<S>>();
-  for (const [client, own] of r.reading.answering.waiting) {
-    const [first] = own.values();
-    const rank = first === undefined ? 0 : rankOf(r, first.query);
-    ranks.set(rank, (ranks.get(rank) ?? new Map()).set(client, own));
-  }
-  return [...ranks].sort(([a], [b]) => a - b).map(([, queues]) => queues);
-}
-
-function answerInTurns<S>(r: Replica<S>, queues: Queues<S>): void {
-  const { answering } = r.reading;
-  for (const [client, own] of queues) {
-    if (answering.examined >= examinedAtOnceMax) return;
-    // Reinserting moves the client to the end of the map, where this loop visits it again.
-    for (const map of [queues, answering.waiting]) if (map.delete(client)) map.set(client, own);
-    answerNext(r, own, queues);
-    if (own.size === 0) for (const map of [queues, answering.waiting]) map.delete(client);
-  }
-}
-
-/** Answers a client's oldest unexpired query, and refuses the expired ones before it. */
-function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>, queues: Queues<S>): void {
-  for (const [number, due] of own) {
-    own.delete(number);
-    r.reading.answering.count -= 1;
-    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return startAnswer(r, due, queues);
-    refuseQuery(r, due.query, 'overloaded');
-  }
 }

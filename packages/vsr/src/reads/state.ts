@@ -1,6 +1,7 @@
 import { type ClientId, replicasMax } from '@kimberlite/base';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
+import { addDeferred } from './deferred/state.ts';
 import { RunningAnswers } from './running/state.ts';
 
 /** A snapshot of the state at the op where a query takes effect. */
@@ -24,10 +25,14 @@ export interface DueAnswer<S> {
 export interface Answering<S> {
   /** Entries examined in this step. */
   examined: number;
+  /** Answers that have become due in this step, and will be started together. It is empty between steps. */
+  readonly fresh: DueAnswer<S>[];
   /** The number of deferred answers. */
   count: number;
-  /** By client in round-robin order, then by query number, so that a resent query is queued once. */
+  /** The deferred answers by client, then by query number, so that a resent query is queued once. */
   readonly waiting: Map<ClientId, Map<number, DueAnswer<S>>>;
+  /** The same answers by caller, then by client, both in round-robin order. */
+  readonly turns: Map<string, Map<ClientId, Set<DueAnswer<S>>>>;
   /** Answers that have been started and need more slices. */
   running: RunningAnswers<S>;
   /** Answers that have met an unavailable segment, and will be started again. */
@@ -75,8 +80,10 @@ export interface ReadState<S> {
 
 export const createAnswering = <S>(): Answering<S> => ({
   examined: 0,
+  fresh: [],
   count: 0,
   waiting: new Map(),
+  turns: new Map(),
   running: new RunningAnswers(),
   paused: [],
 });
@@ -97,12 +104,12 @@ export const createReadState = <S>(): ReadState<S> => ({
 });
 
 /** A computation under way cannot be copied, so in the copy its query waits to be started again. */
-function cloneAnswering<S>({ examined, count, waiting, running, paused }: Answering<S>): Answering<S> {
-  const copy = new Map([...waiting].map(([client, own]) => [client, new Map(own)]));
-  for (const { due } of running.all()) {
-    copy.set(due.query.client, (copy.get(due.query.client) ?? new Map()).set(due.query.query, due));
-  }
-  return { examined, count: count + running.size, waiting: copy, running: new RunningAnswers(), paused: [...paused] };
+function cloneAnswering<S>({ examined, turns, running, paused }: Answering<S>): Answering<S> {
+  const copy = { ...createAnswering<S>(), examined, paused: [...paused] };
+  for (const clients of turns.values())
+    for (const own of clients.values()) for (const due of own) addDeferred(copy, due);
+  for (const { due } of running.all()) addDeferred(copy, due);
+  return copy;
 }
 
 export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({

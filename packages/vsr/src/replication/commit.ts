@@ -9,6 +9,7 @@ import { idAt, isDurableAt } from '../log/entries.ts';
 import { forgetAhead } from '../log/eviction.ts';
 import { hasEpochPrefix } from '../membership/epoch-prefix.ts';
 import { sizeOf, withReplica } from '../protocol/replica-set.ts';
+import { startFresh } from '../reads/answers.ts';
 import { answerConfirmed } from '../reads/confirmation.ts';
 import { answerPositions } from '../reads/waiting-queries.ts';
 import { readCommitted } from '../repair/fetch.ts';
@@ -141,6 +142,7 @@ export function acknowledge<S>(r: Replica<S>, op: number): void {
 export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   if (r.reading.queries.size > 0) answerConfirmed(r);
   if (r.reading.positionQueries.size > 0) answerPositions(r);
+  startFresh(r);
   openAdmission(r);
   const isExpansionNext =
     (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
