@@ -44,6 +44,12 @@ const about = async (replica: number) => (await callOn(replica, 'about')).result
 const isRunning = (pid: number): boolean =>
   /^\s*[^Z\s]/.test(spawnSync('ps', ['-o', 'stat=', '-p', String(pid)]).stdout.toString());
 
+const childrenOf = (replica: number): number =>
+  spawnSync('ps', ['-A', '-o', 'ppid='])
+    .stdout.toString()
+    .split('\n')
+    .filter((parent) => Number(parent) === cluster.pid(replica)).length;
+
 async function reload(replica: number): Promise<void> {
   const reloads = () => cluster.log(replica).split('reloaded the functions').length;
   const before = reloads();
@@ -150,11 +156,19 @@ test('an action that awaits for ever, or leaves a rejection behind, costs no oth
   expect(await about(1)).toEqual(before);
 });
 
+test('only a node that runs started actions has a process for them', async () => {
+  const { primary } = (await db.status()).replicas[0];
+  expect([0, 1, 2].map(childrenOf)).toEqual([1, 1, 1]);
+  await api.jotAll(['first']);
+  await drained();
+  expect([0, 1, 2].map((after) => childrenOf((primary + after) % 3))).toEqual([2, 1, 1]);
+});
+
 test.each([
   ['exit', 'exited with code 3'],
   ['heap', 'lack of memory'],
   ['buffers', 'lack of memory'],
-])('the fault "%s" costs only the attempts in its process', async (fault, reason) => {
+])('the fault "%s" costs only the runs in its process', async (fault, reason) => {
   const { primary, view } = (await db.status()).replicas[0];
   const { pid } = await about(primary);
   // The next child must not pick this up.
@@ -162,12 +176,14 @@ test.each([
   const elsewhere = callOn((primary + 1) % 3, 'mail', `far-${fault}`);
   await api.begin(['mail', fault]);
   const endedEarly = elsewhere.then((report) => Promise.reject(new Error(JSON.stringify(report))));
-  const [far] = await Promise.race([Promise.all([mailTo(`far-${fault}`), mailTo(fault)]), endedEarly]);
+  const [far, started] = await Promise.race([Promise.all([mailTo(`far-${fault}`), mailTo(fault)]), endedEarly]);
   const failed = api.fault(fault).catch((error) => error);
   far.response.end();
   expect(await elsewhere).toMatchObject({ ok: true });
   expect(await failed).toMatchObject({ code: 'FunctionFailed', message: expect.stringContaining(reason) });
-  (await mailTo(fault, 2)).response.end();
+  expect(await rowsOf('$actions')).toMatchObject([{ attempt: 1 }]);
+  expect(started.response.destroyed).toBe(false);
+  started.response.end();
   await drained();
   expect(await about(primary)).toMatchObject({ label: 'one' });
   expect(isRunning(pid)).toBe(false);
@@ -185,12 +201,14 @@ test('the metrics count runs and ended processes', async () => {
 });
 
 test('a started action that ends its process uses up only its own attempts', async () => {
+  const before = (await api.about()).result;
   await api.jotAll(['poison', 'innocent']);
   await until('both have ended', async () => (await rowsOf('$actions')).every(({ state }) => state === 'failed'));
   const failed = await rowsOf('$actions');
   for (const { runId } of failed) await api.cancel(runId);
   expect(failed).toMatchObject([{ input: '"poison"', lastError: 'its process exited with code 4' }]);
   expect(await rowsOf('notes')).toContainEqual(expect.objectContaining({ text: 'innocent' }));
+  expect((await api.about()).result).toEqual(before);
 });
 
 test('a reload lets running actions finish on the old module', async () => {
@@ -205,18 +223,31 @@ test('a reload lets running actions finish on the old module', async () => {
   await until('the old process has ended', () => !isRunning(pid));
 });
 
-test('a child that cannot load the module is reported, and calls wait for one that can', async () => {
+test('the old module serves until a child has loaded the new one, and a child that cannot load is reported', async () => {
   const warnings = async () => JSON.stringify((await db.status()).replicas[1].warnings);
+  // The provider decides when a child's load ends, and how.
   writeFileSync(
     pathOf('label.mjs'),
-    `export const label = ''; if (process.pid !== ${cluster.pid(1)}) throw new Error('IN USE');`,
+    `export const label = 'three';
+    if (process.pid !== ${cluster.pid(1)} && !(await fetch(process.env.MAIL_URL + '/load')).ok) throw new Error('IN USE');`,
   );
-  await reload(1);
+  const endLoad = async (load: number, status: number) => (await mailTo('load', load)).response.writeHead(status).end();
+  process.kill(cluster.pid(1), 'SIGHUP');
+  await mailTo('load');
+  expect(await about(1)).toMatchObject({ label: 'two' });
+  await endLoad(1, 500);
+  await until('the reload has failed', async () => /functions-reload-failed.*IN USE/.test(await warnings()));
+  expect(await about(1)).toMatchObject({ label: 'two' });
+  await Promise.all([reload(1), endLoad(2, 200)]);
+  expect(await about(1)).toMatchObject({ label: 'three' });
+
+  await callOn(1, 'fault', 'exit');
   const waiting = about(1);
+  await endLoad(3, 500);
   await until('the node warns', async () => /actions-unavailable.*IN USE/.test(await warnings()));
-  saveLabel('three');
+  saveLabel('four');
   await reload(1);
-  expect(await waiting).toMatchObject({ label: 'three' });
+  expect(await waiting).toMatchObject({ label: 'four' });
   expect(await warnings()).not.toContain('actions-unavailable');
 });
 
@@ -271,11 +302,9 @@ test('a stopping primary lets an awaited action finish', async () => {
 
 test('a module without actions has no child', async () => {
   const { replica } = (await db.status()).replicas.find(({ reachable }) => reachable);
-  const hasChild = () =>
-    spawnSync('ps', ['-A', '-o', 'ppid=']).stdout.toString().split('\n').map(Number).includes(cluster.pid(replica));
-  expect(hasChild()).toBe(true);
+  expect(childrenOf(replica)).toBeGreaterThan(0);
   writeFileSync(pathOf('app.mjs'), 'export default {};');
   await reload(replica);
-  await until('the child has ended', () => !hasChild());
+  await until('the child has ended', () => childrenOf(replica) === 0);
   expect((await fetch(urlOf(replica))).status).toBe(426);
 });

@@ -65,6 +65,7 @@ export class Rotation<State> {
   /** Adds new leases to the proposal. Returns false if it has run out of slots. */
   fill(state: State, proposal: Proposal, nowUs: number): boolean {
     const { port, queue } = this.options;
+    if (!this.hasNext) return true;
     const round = { state, proposal, names: port.names(), free: port.free() };
     let left = Math.min(this.backlogs.readyCount, tenantsPerOpMax);
     for (let backlog = this.backlogs.next(); backlog !== undefined; backlog = this.backlogs.next()) {

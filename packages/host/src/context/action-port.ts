@@ -20,7 +20,7 @@ export interface ActionAttempt {
 export interface ActionPort {
   /** The actions of the loaded module. Others are never leased. */
   readonly names: () => readonly string[];
-  /** How many more attempts could begin now. */
+  /** How many more attempts could begin now. It is called only when a tenant may have ready actions. */
   readonly free: () => number;
   /** Begins an attempt, and returns a function that aborts it. Unless it is aborted, it must call `done` within a bounded time. */
   readonly run: (attempt: ActionAttempt, done: (end: ActionEnd) => void) => () => void;

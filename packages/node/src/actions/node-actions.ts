@@ -1,17 +1,17 @@
-import { unreachable } from '@kimberlite/base';
-import type { Account } from '@kimberlite/base/internal';
-import type { Action, FunctionCaller, Route } from '@kimberlite/functions';
-import { type FunctionRun, Router, shortened } from '@kimberlite/functions/runtime';
-import type { ActionEnd, ActionPort, Logger } from '@kimberlite/host';
+import type { Action, Route } from '@kimberlite/functions';
+import { type FunctionRun, Router } from '@kimberlite/functions/runtime';
+import type { Logger } from '@kimberlite/host';
+import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
+import { memoryLimitBytes } from '../platform/memory-limit.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
 import { ActionRuns, type ActionRunsOptions, type RunRequest } from './action-runs.ts';
 import { actionMemoryBytesDefault, actionsMaxDefault, waitMsMax } from './protocol/limits.ts';
 import type { RunEnd } from './protocol/messages.ts';
 import type { RunCalls } from './run-calls.ts';
-import { Reruns } from './reruns.ts';
+import { StartedRuns } from './started-runs.ts';
 import type { Launch } from './supervisor.ts';
 
 export interface NodeActionsOptions {
@@ -22,41 +22,29 @@ export interface NodeActionsOptions {
   readonly metrics: NodeMetrics;
 }
 
-/** The dispatcher divides this share between the tenants. */
-const started: Account = { tenant: 'started', caller: 'started' };
+/** Of the memory beside the first process, the most to set aside for the second. A small node thus keeps most of its cache. */
+const startedMemoryShareMax = 0.25;
 
-function endOfAttempt(end: RunEnd): ActionEnd {
-  switch (end.type) {
-    case 'ok':
-      return { type: 'ok' };
-    case 'rejected':
-      return { type: 'failed', message: shortened(`rejected with ${end.json}`), isFinal: true };
-    case 'refused':
-      return { type: 'failed', message: end.message, isFinal: true };
-    case 'failed':
-      return { type: 'failed', message: shortened(end.message) };
-    case 'interrupted':
-    case 'notRun':
-      return { type: 'notRun' };
-    default:
-      return unreachable(end);
-  }
-}
+const definitionsOf = ({ functions = {} }: FunctionSource): [string, Action | Route][] =>
+  Object.entries(functions).filter((entry): entry is [string, Action | Route] =>
+    ['action', 'route'].includes(entry[1].kind),
+  );
 
 /** A node's actions and routes: it follows their module, and reports their runs. */
 export class NodeActions {
+  /** Awaited actions and routes. */
   readonly runs: ActionRuns;
+  readonly port: StartedRuns;
   router = new Router([]);
   private readonly options: NodeActionsOptions;
   private definitions: ReadonlyMap<string, Action | Route> = new Map();
-  private actionNames: readonly string[] = [];
-  private readonly reruns: Reruns;
-  private launch: Launch | null = null;
+  private readonly processBytes: number;
   private isStopping = false;
 
   constructor(options: NodeActionsOptions) {
     const { config, functions, calls, logger, metrics } = options;
     this.options = options;
+    this.processBytes = config.actionMemoryBytes ?? actionMemoryBytesDefault;
     const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
       answer: (request, question) => calls.answer(request, question),
@@ -69,20 +57,19 @@ export class NodeActions {
       },
     };
     this.runs = new ActionRuns(runOptions);
-    this.reruns = new Reruns(() => {
-      if (this.isStopping || this.launch === null) return null;
-      const spare = new ActionRuns(runOptions);
-      spare.supervisor.replace(this.launch);
-      return spare;
-    });
+    this.port = new StartedRuns(runOptions);
     metrics.count('action_process_failures_total', 0);
-    metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.reruns.size);
-    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting);
+    metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.port.active);
+    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + this.port.runs.waiting);
   }
 
-  /** The memory to leave to the child. Zero if the module needs none. */
+  /** The memory to leave to the children. Zero if the module needs none. */
   get memoryBytes(): number {
-    return this.definitions.size === 0 ? 0 : (this.options.config.actionMemoryBytes ?? actionMemoryBytesDefault);
+    const { processBytes } = this;
+    if (this.port.names().length === 0) return this.definitions.size === 0 ? 0 : processBytes;
+    return (
+      processBytes + Math.min(processBytes, Math.max(0, memoryLimitBytes() - processBytes) * startedMemoryShareMax)
+    );
   }
 
   /** The longest that a run may wait and last. */
@@ -90,56 +77,48 @@ export class NodeActions {
     return waitMsMax + Math.max(0, ...[...this.definitions.values()].map(({ timeoutMs }) => timeoutMs));
   }
 
-  /** Runs the attempts of started actions. */
-  readonly port: ActionPort = {
-    names: () => this.actionNames,
-    free: () =>
-      this.runs.supervisor.isReady && !this.isStopping
-        ? Math.max(0, this.runs.slots.available(started) - this.reruns.size)
-        : 0,
-    run: (attempt, done) => {
-      const definition = this.find(attempt.name);
-      if (definition?.kind !== 'action') {
-        done({ type: 'notRun' });
-        return () => {};
-      }
-      const job = { mayRepeat: true, ...attempt, caller: attempt.caller as FunctionCaller };
-      const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) => done(endOfAttempt(end)));
-      return () => abort('the action was cancelled, or this node is no longer the primary');
-    },
-  };
+  warnings(): readonly StatusWarning[] {
+    const warnings = this.runs.supervisor.warnings();
+    return warnings.length > 0 ? warnings : this.port.runs.supervisor.warnings('started actions');
+  }
 
   find(name: string): Action | Route | undefined {
     return this.definitions.get(name);
   }
 
   start(): void {
-    this.options.functions.follow((source) => this.use(source));
+    this.options.functions.follow({ prepare: (source) => this.prepare(source), use: (source) => this.use(source) });
   }
 
   async stop(graceMs: number): Promise<void> {
     this.isStopping = true;
-    await Promise.all([this.runs.stop(graceMs), this.reruns.stop()]);
+    await Promise.all([this.runs.stop(graceMs), this.port.stop()]);
+  }
+
+  private launchOf(source: FunctionSource): Launch | null {
+    if (definitionsOf(source).length === 0) return null;
+    return (events) =>
+      'path' in source
+        ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.processBytes, events)
+        : runInThisProcess(source.functions ?? {}, events);
+  }
+
+  private async prepare(source: FunctionSource): Promise<void> {
+    const launch = this.launchOf(source);
+    if (launch !== null && !this.isStopping) await this.runs.supervisor.prepare(launch);
   }
 
   private use(source: FunctionSource): void {
     if (this.isStopping) return;
-    const { functions = {} } = source;
-    const own = Object.entries(functions).filter((entry): entry is [string, Action | Route] =>
-      ['action', 'route'].includes(entry[1].kind),
-    );
+    const own = definitionsOf(source);
     this.definitions = new Map(own);
-    this.actionNames = own.flatMap(([name, { kind }]) => (kind === 'action' ? name : []));
     this.router = new Router(
       own.flatMap(([name, each]) => (each.kind === 'route' ? [[name, each.pattern] as const] : [])),
       { hasDrives: process.platform === 'win32' },
     );
-    const launch: Launch = (events) =>
-      'path' in source
-        ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.memoryBytes, events)
-        : runInThisProcess(functions, events);
-    this.launch = own.length === 0 ? null : launch;
-    this.runs.supervisor.replace(this.launch);
+    const launch = this.launchOf(source);
+    this.runs.supervisor.replace(launch);
+    this.port.use(new Map(own.filter((entry): entry is [string, Action] => entry[1].kind === 'action')), launch);
   }
 
   private observe(

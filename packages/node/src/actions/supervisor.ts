@@ -17,6 +17,8 @@ export class Supervisor {
   /** The runs of each process, oldest process first. */
   private readonly processes = new Map<ActionProcess, Set<number>>();
   private current: ActionProcess | null = null;
+  /** The process that `prepare` has started. `settle` takes why it will never be ready, or null once it is. */
+  private next: { readonly process: ActionProcess; readonly settle: (why: string | null) => void } | null = null;
   private restart: NodeJS.Timeout | undefined;
   /** Processes that have ended since a run began. */
   private failures = 0;
@@ -31,9 +33,20 @@ export class Supervisor {
     return this.current?.isReady === true;
   }
 
-  warnings(): readonly StatusWarning[] {
+  warnings(waiting = 'actions and routes'): readonly StatusWarning[] {
     if (this.problem === null) return [];
-    return [{ code: 'actions-unavailable', message: `actions and routes are waiting: their process ${this.problem}` }];
+    return [{ code: 'actions-unavailable', message: `${waiting} are waiting: their process ${this.problem}` }];
+  }
+
+  /** Starts the process for a later `replace` with the same module, and resolves once it is ready. The current one serves on. */
+  prepare(launch: Launch): Promise<void> {
+    this.discardNext();
+    return new Promise((resolve, reject) => {
+      const settle = (why: string | null): void =>
+        why === null ? resolve() : reject(new Error(`the new process of the actions ${why}`));
+      this.next = { process: this.launch(launch), settle };
+      if (this.next.process.isReady) resolve();
+    });
   }
 
   /** Retires the current process. With null, none takes its place. */
@@ -45,7 +58,9 @@ export class Supervisor {
     for (const process of this.processes.keys()) this.endIfUnused(process);
     for (const process of [...this.processes.keys()].slice(0, -retiredMax))
       this.drop(process, { type: 'interrupted', message: `it was still running after ${retiredMax + 1} reloads` });
-    if (launch !== null) this.start(launch);
+    if (launch === null) return this.discardNext();
+    this.use(this.next?.process ?? this.launch(launch));
+    this.next = null;
   }
 
   /** Call it only while `isReady`. */
@@ -61,27 +76,40 @@ export class Supervisor {
     this.endIfUnused(process);
   }
 
-  private start(launch: Launch): void {
+  private discardNext(why = 'was stopped'): void {
+    this.next?.process.kill();
+    this.next?.settle(why);
+    this.next = null;
+  }
+
+  private use(process: ActionProcess): void {
+    this.current = process;
+    this.processes.set(process, new Set());
+    if (process.isReady) this.events.ready();
+  }
+
+  private launch(launch: Launch): ActionProcess {
     const process = launch({
       ...this.events,
       ready: () => {
+        if (process === this.next?.process) this.next.settle(null);
         if (process === this.current) this.problem = null;
         this.events.ready();
       },
       ended: (why) => {
+        if (process === this.next?.process) return this.discardNext(why);
         if (process === this.current) {
           this.current = null;
           this.problem = why;
           const pauseMs = backoffMs(restartMs.min, this.failures++, { maxMs: restartMs.max });
-          this.restart = setTimeout(() => this.start(launch), pauseMs);
+          this.restart = setTimeout(() => this.use(this.launch(launch)), pauseMs);
         }
         this.events.ended(why);
         const isShared = (this.processes.get(process)?.size ?? 0) > 1;
         this.drop(process, { type: 'failed', message: `its process ${why}`, isShared });
       },
     });
-    this.current = process;
-    this.processes.set(process, new Set());
+    return process;
   }
 
   private endIfUnused(process: ActionProcess): void {

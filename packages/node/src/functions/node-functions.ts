@@ -32,6 +32,13 @@ export interface Reloaded {
   readonly files: readonly string[];
 }
 
+/** Must change modules in the same moment as the mutations and queries, which it calls. */
+interface Follower {
+  /** A reload waits for it, and fails if it rejects. */
+  readonly prepare: (source: FunctionSource) => Promise<void>;
+  readonly use: (source: FunctionSource) => void;
+}
+
 const code = 'functions-reload-failed';
 /** A module's error may have any length, and clients refuse a status row with a long text. */
 const problemBytesMax = 2000;
@@ -48,7 +55,7 @@ export class NodeFunctions {
   private readonly builtIn = new Owner('the functions module');
   private module: { readonly path: string; readonly hash: string } | null = null;
   private source: FunctionSource;
-  private follower: (source: FunctionSource) => void = () => {};
+  private follower: Follower | undefined;
   private warning: StatusWarning | null = null;
   private reloading: Promise<Reloaded | null> = Promise.resolve(null);
 
@@ -99,9 +106,9 @@ export class NodeFunctions {
   }
 
   /** Passes on the module now, and after each reload. */
-  follow(follower: (source: FunctionSource) => void): void {
+  follow(follower: Follower): void {
     this.follower = follower;
-    follower(this.source);
+    follower.use(this.source);
   }
 
   /** The part of the status row. */
@@ -120,12 +127,15 @@ export class NodeFunctions {
   }
 
   private async replace(path: string, previous: string): Promise<Reloaded> {
+    let files: readonly string[] = [path];
     try {
-      const loaded = await loadFunctions(path);
-      const { functions, hash, files } = loaded;
+      const loaded = { path, ...(await loadFunctions(path)) };
+      const { functions, hash } = loaded;
+      files = loaded.files;
+      await this.follower?.prepare(loaded);
       this.use(functions);
-      this.source = { path, ...loaded };
-      this.follower(this.source);
+      this.source = loaded;
+      this.follower?.use(loaded);
       this.refusals.clear();
       this.refusals.watch(hash, [...this.owners.values()]);
       this.module = { path, hash };
@@ -138,7 +148,7 @@ export class NodeFunctions {
       const message = `still using the previous functions: ${problem}`;
       this.warning = { code, message };
       this.logger.write('warn', `reload failed: ${message}`, { code });
-      return { hash: previous, problem, files: error instanceof ModuleError ? error.files : [path] };
+      return { hash: previous, problem, files: error instanceof ModuleError ? error.files : files };
     }
   }
 

@@ -1,0 +1,105 @@
+import { unreachable } from '@kimberlite/base';
+import type { Account } from '@kimberlite/base/internal';
+import type { Action, FunctionCaller } from '@kimberlite/functions';
+import { shortened } from '@kimberlite/functions/runtime';
+import type { ActionEnd, ActionPort } from '@kimberlite/host';
+import { ActionRuns, type ActionRunsOptions } from './action-runs.ts';
+import type { RunEnd } from './protocol/messages.ts';
+import { Reruns } from './reruns.ts';
+import type { Launch } from './supervisor.ts';
+
+/** The process ends after this long without work. It is long, because the next attempt then waits for the module to load. */
+const idleMsMax = 600_000;
+
+/** The dispatcher divides this share between the tenants. */
+const started: Account = { tenant: 'started', caller: 'started' };
+
+function endOfAttempt(end: RunEnd): ActionEnd {
+  switch (end.type) {
+    case 'ok':
+      return { type: 'ok' };
+    case 'rejected':
+      return { type: 'failed', message: shortened(`rejected with ${end.json}`), isFinal: true };
+    case 'refused':
+      return { type: 'failed', message: end.message, isFinal: true };
+    case 'failed':
+      return { type: 'failed', message: shortened(end.message) };
+    case 'interrupted':
+    case 'notRun':
+      return { type: 'notRun' };
+    default:
+      return unreachable(end);
+  }
+}
+
+/** Runs the attempts of started actions in a process of their own, which exists only while there is such work. */
+export class StartedRuns implements ActionPort {
+  readonly runs: ActionRuns;
+  private readonly reruns: Reruns;
+  private actions: ReadonlyMap<string, Action> = new Map();
+  private launch: Launch | null = null;
+  /** Set while there is a process for the current module. */
+  private idle: NodeJS.Timeout | undefined;
+
+  constructor(options: ActionRunsOptions) {
+    this.runs = new ActionRuns(options);
+    this.reruns = new Reruns(() => {
+      if (this.launch === null) return null;
+      const spare = new ActionRuns(options);
+      spare.supervisor.replace(this.launch);
+      return spare;
+    });
+  }
+
+  get active(): number {
+    return this.runs.slots.used + this.reruns.size;
+  }
+
+  /** Running attempts finish with the previous module. */
+  use(actions: ReadonlyMap<string, Action>, launch: Launch | null): void {
+    this.actions = actions;
+    this.launch = actions.size === 0 ? null : launch;
+    this.retire();
+  }
+
+  names(): readonly string[] {
+    return [...this.actions.keys()];
+  }
+
+  free(): number {
+    this.keepProcess();
+    return this.runs.supervisor.isReady ? Math.max(0, this.runs.slots.available(started) - this.reruns.size) : 0;
+  }
+
+  readonly run: ActionPort['run'] = (attempt, done) => {
+    const definition = this.actions.get(attempt.name);
+    if (definition === undefined) {
+      done({ type: 'notRun' });
+      return () => {};
+    }
+    // A reload may have retired the process while the lease was replicating.
+    this.keepProcess();
+    const job = { mayRepeat: true, ...attempt, caller: attempt.caller as FunctionCaller };
+    const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) => done(endOfAttempt(end)));
+    return () => abort('the action was cancelled, or this node is no longer the primary');
+  };
+
+  async stop(): Promise<void> {
+    this.launch = null;
+    clearTimeout(this.idle);
+    await Promise.all([this.runs.stop(0), this.reruns.stop()]);
+  }
+
+  private keepProcess(): void {
+    if (this.launch === null) return;
+    if (this.idle === undefined) this.runs.supervisor.replace(this.launch);
+    clearTimeout(this.idle);
+    this.idle = setTimeout(() => (this.active > 0 ? this.keepProcess() : this.retire()), idleMsMax).unref();
+  }
+
+  private retire(): void {
+    clearTimeout(this.idle);
+    this.idle = undefined;
+    this.runs.supervisor.replace(null);
+  }
+}
