@@ -84,7 +84,7 @@ export function hostOptionsOf(
       ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
       ...node.security.warnings(),
       ...node.functions.warnings(),
-      ...node.appActions.runs.supervisor.warnings(),
+      ...node.appActions.warnings(),
       ...node.refusals.warnings(),
       ...timerWarnings({ host: node.host, machineName: program?.machine.name }),
     ],

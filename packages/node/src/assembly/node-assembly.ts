@@ -69,6 +69,8 @@ export class NodeAssembly {
   /** The configuration at the start. `settings` has the current values of the keys that reload. */
   readonly config: NodeConfig;
   readonly settings: LiveSettings;
+  /** Whether a test controls the clock. Its backoffs are then exact, and a stop does not wait for started actions. */
+  readonly hasTestClock: boolean;
   readonly directory: DataDirectory;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
@@ -123,6 +125,7 @@ export class NodeAssembly {
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
     this.settings = new LiveSettings(config, options.rereadConfig);
+    this.hasTestClock = options.clock !== undefined;
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
