@@ -263,6 +263,19 @@ describe('leases', () => {
     expect(node.attempts.at(-1)).toMatchObject({ runId: first, attempt: 2 });
   });
 
+  test('a pause records the ends of attempts, and begins none', () => {
+    const node = new Node();
+    node.order();
+    const resume = node.dispatcher.pause();
+    node.order();
+    expect(node.dispatcher.unfinished).toBe(1);
+    node.end(ok, 1000);
+    expect([node.dispatcher.unfinished, node.actions]).toMatchObject([0, [{ attempt: 0 }]]);
+    resume();
+    node.pass(300);
+    expect(node.attempts).toHaveLength(2);
+  });
+
   test('nothing runs before its lease commits, and repeated proposals change nothing', () => {
     const node = new Node();
     node.losesProposals = true;

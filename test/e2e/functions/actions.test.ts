@@ -289,15 +289,33 @@ test('started actions outlast a killed primary, and a busy child ends with its n
   await until('the node is back', async () => (await db.status()).replicas.every(({ health }) => health?.isCaughtUp));
 });
 
-test('a stopping primary lets an awaited action finish', async () => {
+/** Answers a started action's mail only once the primary is about to leave its role. */
+async function expectOneMailThrough(name: string, leave: (primary: number) => Promise<unknown>): Promise<void> {
+  await api.begin(['mail', name]);
+  const { response } = await mailTo(name);
   const { primary } = (await db.status()).replicas[0];
+  const logged = cluster.log(primary).length;
+  const left = leave(primary);
+  await until('the primary waits', () => cluster.log(primary).includes('waiting for started actions', logged));
+  response.end();
+  await left;
+  expect(await rowsOf('$actions')).toEqual([]);
+  expect(mails.filter(({ url }) => url === `/${name}`)).toHaveLength(1);
+}
+
+test('a transfer lets a started action finish', () =>
+  expectOneMailThrough('transfer', () => cli(['transfer', '--token-file', pathOf('token'), ...cluster.flags])));
+
+test('a stopping primary lets a started action finish, and then an awaited one', async () => {
   const running = api.mail('last');
   const { response } = await mailTo('last');
-  const stopped = cluster.signal(primary, 'SIGTERM');
-  await until('the node is stopping', () => cluster.log(primary).includes('stopping: handing over'));
-  response.end();
+  await expectOneMailThrough('stop', async (primary) => {
+    const stopped = cluster.signal(primary, 'SIGTERM');
+    await until('the node is stopping', () => cluster.log(primary).includes('stopping: handing over'));
+    response.end();
+    await stopped;
+  });
   expect(await running).toMatchObject({ ok: true });
-  await stopped;
 });
 
 test('a module without actions has no child', async () => {

@@ -30,6 +30,7 @@ export class Dispatcher<State> {
   private inFlight: { readonly proposal: Proposal; sentUs: number } | null = null;
   private pollAtUs = 0;
   private restUntilUs = 0;
+  private readonly pauses = new Set<object>();
 
   constructor(options: DispatcherOptions<State>) {
     this.options = options;
@@ -38,7 +39,19 @@ export class Dispatcher<State> {
 
   /** Whether attempts run or are about to. */
   get isBusy(): boolean {
-    return this.leases.all.size > 0 || this.rotation.hasNext;
+    return this.unfinished > 0 || this.rotation.hasNext;
+  }
+
+  /** The attempts whose ends have yet to be committed. */
+  get unfinished(): number {
+    return this.leases.all.size;
+  }
+
+  /** Takes no new lease until the returned function is called. Running attempts go on, and their ends are recorded. */
+  pause(): () => void {
+    const pause = {};
+    this.pauses.add(pause);
+    return () => void this.pauses.delete(pause);
   }
 
   /** Finds the ready actions of a state whose effects `applied` may not have seen. */
@@ -135,7 +148,7 @@ export class Dispatcher<State> {
       this.pollAtUs = nowUs + pollMs * 1000;
       this.rotation.wakeAll();
     }
-    const hasSlots = this.rotation.fill(state, proposal, nowUs);
+    const hasSlots = this.pauses.size === 0 && this.rotation.fill(state, proposal, nowUs);
     if (proposal.leases.length > 0) this.send(proposal, nowUs);
     else if (hasSlots && this.rotation.hasNext) this.options.tickWithin(restMs);
   }

@@ -38,6 +38,17 @@ export class HostActions<State> {
     return this.dispatcher?.isBusy === true;
   }
 
+  /** The attempts whose ends this replica has yet to record. Without a quorum it can record none. */
+  get unfinished(): number {
+    const replica = this.replica();
+    return replica === undefined || whyNotServing(replica) === 'unavailable' ? 0 : (this.dispatcher?.unfinished ?? 0);
+  }
+
+  /** Begins no more attempts until the returned function is called. */
+  pause(): () => void {
+    return this.dispatcher?.pause() ?? (() => {});
+  }
+
   /** Call it whenever the replica has handled its pending events. */
   check(replica: Replica<State>): void {
     const { dispatcher } = this;

@@ -10,7 +10,7 @@ export interface AdminActions {
   /** Requests a membership change. A dry run changes nothing. */
   readonly change: (change: MemberChange, dryRun: boolean) => Promise<ChangeAnswer>;
   /** Hands the primary role to another replica, unless this one is `to`. Either way the role then stays for a while. */
-  readonly transfer: (to?: number) => TransferAnswer;
+  readonly transfer: (to?: number) => TransferAnswer | Promise<TransferAnswer>;
 }
 
 interface Refusal {

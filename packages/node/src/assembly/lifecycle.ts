@@ -4,6 +4,7 @@ import { formatAddress } from '../config/address.ts';
 import { expire } from '../platform/expire.ts';
 import type { RunningNode } from './running-node.ts';
 import { version } from '../platform/version.ts';
+import { finishAttempts } from '../zones/finish-attempts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 /** How long a stop may take to close its sockets, after `stopGraceMs`. */
@@ -79,8 +80,9 @@ function reportLate(node: NodeAssembly, fault: LateFault): void {
 }
 
 async function stop(node: NodeAssembly): Promise<void> {
-  node.logger.write('info', 'stopping: handing over', {});
   node.zones.stop();
+  await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : node.settings.current.stopGraceMs);
+  node.logger.write('info', 'stopping: handing over', {});
   node.clients.refuseNew();
   node.api.refuseNew();
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));

@@ -11,6 +11,12 @@ import { type ZoneProfile, zonesMax } from '@kimberlite/wire';
 import type { TransferAnswer } from '../admin/admin-actions.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
 import type { PeerNetwork } from '../peers/peer-network.ts';
+import { finishAttempts } from './finish-attempts.ts';
+
+/** The longest that a transfer waits for started actions. The operator's command gives up after 15 seconds. */
+const transferGraceMsMax = 10_000;
+/** The time for the view to change after the vote. If it has not, this primary begins attempts again. */
+const viewChangeMs = 1000;
 
 export interface ZoneKeeperOptions {
   readonly settings: LiveSettings;
@@ -28,6 +34,7 @@ export class ZoneKeeper {
   /** Each peer's zone. It outlives the connection, so that `status` can show which zone is down. */
   private readonly zones = new Map<number, string | null>();
   private isFit = false;
+  private handingOver: Promise<TransferAnswer> | null = null;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(options: ZoneKeeperOptions) {
@@ -65,10 +72,10 @@ export class ZoneKeeper {
   }
 
   /** An operator's transfer. It holds the role wherever it lands. */
-  transfer(to?: number): TransferAnswer {
+  async transfer(to?: number): Promise<TransferAnswer> {
     const { host, peers } = this.options;
     const { view, role, replica } = host.statusRow();
-    const answer = to === replica && role === 'primary' ? ({ ok: true } as const) : host.transfer();
+    const answer = to === replica && role === 'primary' ? ({ ok: true } as const) : await this.handOver();
     if (!answer.ok) return answer;
     this.placement.transferred(view, performance.now());
     peers.sendProfile();
@@ -107,7 +114,11 @@ export class ZoneKeeper {
       voters: row.voters,
       view: row.view,
       primary: row.status === 'normal' ? row.primary : null,
-      mayHandOver: row.health?.writes?.problem === null && members.changing === null && members.replacing === null,
+      mayHandOver:
+        this.handingOver === null &&
+        row.health?.writes?.problem === null &&
+        members.changing === null &&
+        members.replacing === null,
       own: this.own(),
       connected: row.voters.filter((voter) => peers.isConnected(voter)),
       failureTimeoutMs: settings.current.failureTimeoutMs,
@@ -115,6 +126,18 @@ export class ZoneKeeper {
     const handOver = this.placement.decide(situation, performance.now());
     if (handOver === null) return;
     logger.write('info', 'handing the primary role to a preferred zone', { ...handOver });
-    host.transfer();
+    void this.handOver();
+  }
+
+  private async handOver(): Promise<TransferAnswer> {
+    const { host, settings, logger } = this.options;
+    // The host refuses these.
+    if (host.status()?.role !== 'primary' || host.group().voters.length === 1) return host.transfer();
+    const graceMs = Math.min(settings.current.stopGraceMs, transferGraceMsMax);
+    return (this.handingOver ??= finishAttempts(host, logger, graceMs).then((resume) => {
+      this.handingOver = null;
+      setTimeout(resume, viewChangeMs).unref();
+      return host.transfer();
+    }));
   }
 }
