@@ -80,9 +80,24 @@ export interface Query<Input = unknown, Returned = unknown, Role = QueryRole>
   readonly types?: Types<Input, Returned>;
 }
 
+/** Limits the attempts of a started action, in all tenants of a cluster together. Awaited calls neither count nor wait. */
+export interface AttemptLimits {
+  /**
+   * The most attempts that run at once.
+   * @default a share of the primary's `actionsMax`
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * The attempts that begin in a second, evenly spaced. It may be a fraction.
+   * @default no limit
+   */
+  readonly perSecond?: number | undefined;
+}
+
 /** An asynchronous function that may use the network, returned by `action`. */
 export interface Action<Input = unknown, Returned = unknown, Role = ActionRole>
-  extends Definition<ActionContext, Input, unknown> {
+  extends Definition<ActionContext, Input, unknown>,
+    AttemptLimits {
   /** Tells an action from the other functions. */
   readonly kind: 'action';
   /** The lowest role that may await it. */

@@ -32,6 +32,7 @@ const functions = {
 class Node extends Primary {
   names = ['mail', 'bulk'];
   slots = 30;
+  limits = {};
   losesProposals = false;
   /** If set, every attempt succeeds after this time. */
   takesMs;
@@ -60,6 +61,7 @@ class Node extends Primary {
       },
       port: {
         names: () => this.names,
+        limits: (name) => this.limits[name],
         free: () => this.slots - this.running.size,
         run: (given, done) => {
           const attempt = {
@@ -354,6 +356,48 @@ describe('sharing', () => {
     node.pass(3000);
     expect([node.attempts.length, node.actions]).toEqual([1000, []]);
     expect(node.proposals.length).toBeLessThan(30);
+  });
+});
+
+describe('limits', () => {
+  test.each([{ concurrency: 1 }, { perSecond: 10 }])(
+    'tenants take turns at %o, and other actions do not wait',
+    (bulk) => {
+      const node = Object.assign(new Node(), { limits: { bulk }, takesMs: 90 });
+      for (const tenantId of [1, 2, 3]) node.startMany(20, 'bulk', tenantId);
+      node.pass(580);
+      expect(node.attempts.map(({ tenantId }) => tenantId)).toEqual([1, 2, 3, 1, 2, 3]);
+      node.startMany(5, 'mail');
+      node.pass(20);
+      expect(node.attempts.filter(({ name }) => name === 'mail')).toHaveLength(5);
+    },
+  );
+
+  test.each([
+    [0.5, 4100, 3],
+    [5, 1100, 6],
+    [1000, 100, 100],
+  ])('%d a second begin evenly, also after idle time', (perSecond, ms, count) => {
+    const node = Object.assign(new Node(), { limits: { mail: { perSecond } }, takesMs: 1, slots: 1000 });
+    node.order();
+    node.pass(5000);
+    expect(node.tickAt).toBe(Infinity);
+    node.startMany(200, 'mail');
+    node.pass(ms);
+    expect((node.attempts.length - 1) / count).toBeCloseTo(1, 1);
+  });
+
+  test('a frozen tenant gives up its turn, and a reload changes the limit', () => {
+    const node = Object.assign(new Node(), { limits: { bulk: { concurrency: 2 } } });
+    for (const tenantId of [1, 2]) node.startMany(5, 'bulk', tenantId);
+    node.pass(300);
+    node.send([{ type: 'FreezeTenant', tenantId: 1, frozen: true }]);
+    node.limits.bulk = { concurrency: 4 };
+    node.pass(300);
+    expect(node.attempts.map(({ tenantId }) => tenantId)).toEqual([1, 2, 2, 2]);
+    node.limits = {};
+    node.pass(300);
+    expect(node.attempts).toHaveLength(6);
   });
 });
 

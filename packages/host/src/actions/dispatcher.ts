@@ -47,6 +47,11 @@ export class Dispatcher<State> {
     return this.leases.all.size;
   }
 
+  /** When `perSecond` next lets an attempt begin. It may be infinite. */
+  get dueUs(): number {
+    return this.rotation.dueUs;
+  }
+
   /** Takes no new lease until the returned function is called. Running attempts go on, and their ends are recorded. */
   pause(): () => void {
     const pause = {};
@@ -151,6 +156,8 @@ export class Dispatcher<State> {
     const hasSlots = this.pauses.size === 0 && this.rotation.fill(state, proposal, nowUs);
     if (proposal.leases.length > 0) this.send(proposal, nowUs);
     else if (hasSlots && this.rotation.hasNext) this.options.tickWithin(restMs);
+    else if (hasSlots && this.dueUs < nowUs + pollMs * 1000)
+      this.options.tickWithin(Math.max(1, Math.ceil((this.dueUs - nowUs) / 1000)));
   }
 
   private send(proposal: Proposal, sentUs: number): void {

@@ -44,6 +44,13 @@ export class HostActions<State> {
     return replica === undefined || whyNotServing(replica) === 'unavailable' ? 0 : (this.dispatcher?.unfinished ?? 0);
   }
 
+  /** For a clock that skips time. Returns the earlier of `otherUs` and the next paced attempt's time, and begins one that is due. */
+  checkDue(nowUs: number, otherUs: number | null): number | null {
+    const dueUs = this.dispatcher?.dueUs ?? Infinity;
+    if (dueUs <= nowUs) this.timerFired();
+    return dueUs < (otherUs ?? Infinity) ? dueUs : otherUs;
+  }
+
   /** Begins no more attempts until the returned function is called. */
   pause(): () => void {
     return this.dispatcher?.pause() ?? (() => {});

@@ -35,6 +35,12 @@ export class Leases {
   /** Each action counts as a caller of its tenant. */
   private readonly slots = new Share();
   private readonly inputLengths = new Share();
+  private readonly byName = new Map<string, number>();
+
+  /** The leases of one action, in all tenants. */
+  countOf(name: string): number {
+    return this.byName.get(name) ?? 0;
+  }
 
   has(tenantId: number, runId: string): boolean {
     return this.runKeys.has(`${tenantId}/${runId}`);
@@ -68,6 +74,7 @@ export class Leases {
   }
 
   private count({ tenantId: tenant, name: caller, inputLength }: Lease, by: 1 | -1): void {
+    this.byName.set(caller, this.countOf(caller) + by);
     this.slots.add({ tenant, caller }, by);
     this.inputLengths.add({ tenant, caller }, by * inputLength);
   }

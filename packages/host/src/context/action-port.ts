@@ -16,10 +16,18 @@ export interface ActionAttempt {
   readonly caller: ActionCaller;
 }
 
+/** The limits of one action's attempts, in all tenants together. */
+export interface ActionLimits {
+  readonly concurrency?: number | undefined;
+  readonly perSecond?: number | undefined;
+}
+
 /** Runs an application's actions. */
 export interface ActionPort {
   /** The actions of the loaded module. Others are never leased. */
   readonly names: () => readonly string[];
+  /** Undefined for an action without limits. */
+  readonly limits?: (name: string) => ActionLimits | undefined;
   /** How many more attempts could begin now. It is called only when a tenant may have ready actions. */
   readonly free: () => number;
   /** Begins an attempt, and returns a function that aborts it. Unless it is aborted, it must call `done` within a bounded time. */

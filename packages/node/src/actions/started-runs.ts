@@ -66,6 +66,11 @@ export class StartedRuns implements ActionPort {
     return [...this.actions.keys()];
   }
 
+  limits(name: string): Action | undefined {
+    const action = this.actions.get(name);
+    return (action?.concurrency ?? action?.perSecond) === undefined ? undefined : action;
+  }
+
   free(): number {
     this.keepProcess();
     return this.runs.supervisor.isReady ? Math.max(0, this.runs.slots.available(started) - this.reruns.size) : 0;

@@ -53,7 +53,10 @@ export function run(node: NodeAssembly): RunningNode {
     adminUrl,
     journal: node.logger,
     opened,
-    checkDue: () => node.host.checkDue(),
+    checkDue: () => {
+      const { nowUs, dueUs } = node.host.checkDue();
+      return { nowUs, dueUs: node.host.actions.checkDue(nowUs, dueUs) };
+    },
     hasDueActions: () => node.host.actions.isBusy,
     left: node.left,
     failed: node.failed,

@@ -1,0 +1,50 @@
+import type { ActionPort } from '../context/action-port.ts';
+import type { Leases } from './leases.ts';
+
+/** How much of a delay is made up for. Without it, an action could begin only one attempt in each op. */
+const catchUpUsMax = 100_000;
+
+/** Holds one action to its `concurrency` and `perSecond`. It reads them each time, because a reload may change them. */
+export class Throttle {
+  readonly name: string;
+  /** The tenants with ready runs, in the order of their turns. */
+  private readonly tenants = new Set<number>();
+  private readonly port: ActionPort;
+  private readonly leases: Leases;
+  /** The time that the pace gave to the latest attempt. */
+  private lastUs = Number.NEGATIVE_INFINITY;
+  /** Since when tenants have waited. Idle time earns no burst. */
+  private sinceUs = 0;
+
+  constructor(name: string, port: ActionPort, leases: Leases) {
+    this.name = name;
+    this.port = port;
+    this.leases = leases;
+  }
+
+  /** When the next attempt may begin. Infinite if none waits, or if another must end first. */
+  get dueUs(): number {
+    const { concurrency = Infinity, perSecond = Infinity } = this.port.limits?.(this.name) ?? {};
+    if (this.tenants.size === 0 || this.leases.countOf(this.name) >= concurrency) return Infinity;
+    return Math.max(this.sinceUs, this.lastUs + Math.ceil(1_000_000 / perSecond));
+  }
+
+  /** A tenant that already waits keeps its place. */
+  join(tenantId: number, nowUs: number): void {
+    if (this.tenants.size === 0) this.sinceUs = nowUs;
+    this.tenants.add(tenantId);
+  }
+
+  /** Gives the first tenant its turn, if one is due. `lease` returns whether it was used, and the tenant then queues again. */
+  turn(nowUs: number, lease: (tenantId: number) => boolean): boolean {
+    const { dueUs, tenants } = this;
+    const [tenantId] = tenants;
+    if (tenantId === undefined || dueUs > nowUs) return false;
+    tenants.delete(tenantId);
+    if (lease(tenantId)) {
+      this.lastUs = Math.max(dueUs, nowUs - catchUpUsMax);
+      tenants.add(tenantId);
+    }
+    return true;
+  }
+}
