@@ -1,7 +1,14 @@
 import type { z } from 'zod';
 import type { ActionContext, RouteContext } from './action-types.ts';
 import { accessOf } from './define-functions.ts';
-import type { ActionRole, DefinedAction, DefinedRoute, FunctionOptions, RouteRole } from './definition.ts';
+import type {
+  ActionRole,
+  AttemptLimits,
+  DefinedAction,
+  DefinedRoute,
+  FunctionOptions,
+  RouteRole,
+} from './definition.ts';
 import { callSite, composeAsync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 
 /** Who may call an action or a route, and how long it may run. */
@@ -18,7 +25,7 @@ export interface ActionDefiner<More, Rejected> {
   <Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
     input: Schema,
     handler: (context: ActionContext<App> & More, input: z.output<Schema>) => Returned,
-    options?: ActionOptions<Role>,
+    options?: ActionOptions<Role> & AttemptLimits,
   ): DefinedAction<z.input<Schema>, Awaited<Returned> | Rejected, NoInfer<Role>, App>;
   /**
    * Adds a middleware, which runs before the handler. It resolves with members to add to the context, `reject(…)`, or nothing.
@@ -33,11 +40,26 @@ export interface ActionDefiner<More, Rejected> {
 const timeoutMsDefault = 600_000;
 const timeoutMsMax = 86_400_000;
 
-function settingsOf<Role>(kind: string, options: ActionOptions<Role>): Required<ActionOptions<Role>> {
+function settingsOf<Role>(
+  kind: string,
+  options: ActionOptions<Role>,
+  others: readonly string[] = [],
+): Required<ActionOptions<Role>> {
   const { timeoutMs = timeoutMsDefault } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax)
     throw new TypeError(`${kind}: timeoutMs is ${String(timeoutMs)}; pass an integer from 1 to ${timeoutMsMax}.`);
-  return { timeoutMs, ...accessOf(kind, options, ['timeoutMs']) };
+  return { timeoutMs, ...accessOf(kind, options, ['timeoutMs', ...others]) };
+}
+
+/** About one attempt in eleven days. */
+const perSecondMin = 0.000_001;
+
+function limitsOf({ concurrency, perSecond }: AttemptLimits): AttemptLimits {
+  if (concurrency !== undefined && !(Number.isInteger(concurrency) && concurrency >= 1))
+    throw new TypeError(`action: concurrency is ${String(concurrency)}; pass an integer of at least 1.`);
+  if (perSecond !== undefined && !(Number.isFinite(perSecond) && perSecond >= perSecondMin))
+    throw new TypeError(`action: perSecond is ${String(perSecond)}; pass a finite number of at least ${perSecondMin}.`);
+  return { ...(concurrency && { concurrency }), ...(perSecond && { perSecond }) };
 }
 
 /**
@@ -52,9 +74,10 @@ function settingsOf<Role>(kind: string, options: ActionOptions<Role>): Required<
 export function action<Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
   input: Schema,
   handler: (context: ActionContext<App>, input: z.output<Schema>) => Returned,
-  options: ActionOptions<Role> = {},
+  options: ActionOptions<Role> & AttemptLimits = {},
 ): DefinedAction<z.input<Schema>, Awaited<Returned>, NoInfer<Role>, App> {
-  return { kind: 'action', input, handler, site: callSite(), ...settingsOf('action', options) } as never;
+  const settings = settingsOf('action', options, ['concurrency', 'perSecond']);
+  return { kind: 'action', input, handler, site: callSite(), ...settings, ...limitsOf(options) } as never;
 }
 action.use = middlewareFor<ActionDefiner<unknown, never>['use']>(action, composeAsync);
 

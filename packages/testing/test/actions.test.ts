@@ -25,6 +25,8 @@ const app = defineFunctions({
       .rows.map(({ text, by }) => `${text} by ${by}`),
   ),
   begin: mutation(z.any(), ({ tx }, input) => tx.start('hidden', input, { attempts: 3, backoffMs: 60_000 }).runId),
+  beginPaced: mutation(z.any(), ({ tx }) => tx.start('paced', null).runId),
+  paced: action(z.any(), handle, { perSecond: 1 / 600, concurrency: 1 }),
   act: action(z.any(), handle),
   dated: action(z.object({ at: z.date() }), (_, { at }) => [at, 5n]),
   brief: action(z.any(), handle, { timeoutMs: 50 }),
@@ -225,6 +227,26 @@ describe('a started action', () => {
     expect(await api.list()).toEqual(['twice by ada', 'twice by ada', 'attempt 1 by ada']);
     expect((await db.tenant(tenantId).table('$actions').query()).rows).toEqual([]);
   });
+
+  test("follows its perSecond in the test's time", async () => {
+    handler = vi.fn();
+    for (let i = 0; i < 4; i++) await api.beginPaced();
+    for (const [ms, calls] of [
+      [0, 1],
+      [1_200_000, 3],
+      [600_000, 4],
+    ]) {
+      await db.advanceTime(ms);
+      expect(handler).toHaveBeenCalledTimes(calls);
+    }
+  });
+
+  test.each([{ concurrency: 0 }, { concurrency: 1.5 }, { perSecond: 0 }, { perSecond: '5' }])(
+    'cannot have %o',
+    (options) => {
+      expect(() => action(z.any(), handle, options)).toThrow('of at least');
+    },
+  );
 
   test('is not retried after a rejection', async () => {
     handler = () => reject('Bounced');
