@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { outlivedLeases } from '../canaries/actions.ts';
+import { runOptionsOf } from '../canaries/run-options.ts';
 import { Scheduler } from '../src/environment/scheduler.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { planRun } from '../src/plan.ts';
@@ -11,6 +13,10 @@ test('started actions outlive crashes and checkpoints', () => {
   const result = runSeed(1, options, platformHasher);
   expect(result.failure).toBeNull();
   expect(JSON.stringify(result).split('an attempt ended').length).toBeGreaterThan(20);
+});
+
+test.each(['cut off', 'paused'] as const)('attempts outlive their leases on a primary that is %s', (how) => {
+  expect(runSeed(1, runOptionsOf(outlivedLeases(how)), platformHasher).failure).toBeNull();
 });
 
 test('some ordinary plans have actions, searches and tickets, and nothing else in a plan depends on that', () => {

@@ -1,9 +1,27 @@
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
-import { type KernelState, returnedBy } from '@kimberlite/kernel';
-import { attemptBegan, attemptEnded } from '../environment/action-port.ts';
+import { actionLeaseMs, type KernelState, returnedBy } from '@kimberlite/kernel';
+import { attemptBegan, attemptEnded, attemptWaits, waitUs } from '../environment/action-port.ts';
 import { actionsIn, actionTenants, type Started } from '../workloads/actions.ts';
 import type { Checker, Fail, LogLine, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
+
+/** A primary that commits nothing for this long has lost its leases, and has had a second to notice. */
+const waitUsMax = actionLeaseMs * 1000 + 1_000_000;
+
+/** An attempt that outlives its lease must not go on beside the next one. Its primary has to abort it, unless that is paused. */
+function overlaps(fail: Fail): (replica: number, line: LogLine) => void {
+  const latest = new Map<unknown, number>();
+  const waitedUs = new Map<string, number>();
+  return (replica, { message, fields: { runId, attempt } }) => {
+    const key = `attempt ${attempt} of ${runId}`;
+    const newest = Math.max(latest.get(runId) ?? 0, Number(attempt));
+    const us = message === attemptBegan ? 0 : (waitedUs.get(key) ?? 0) + waitUs;
+    latest.set(runId, newest);
+    waitedUs.set(key, us);
+    if (us > waitUsMax && newest !== attempt)
+      fail('actions', `replica ${replica} still runs ${key} after its lease, although attempt ${newest} has begun`);
+  };
+}
 
 /**
  * An attempt runs only for an action whose mutation has committed, with that action's input. In the end, every such action has
@@ -13,6 +31,7 @@ import type { Ledger } from './ledger.ts';
 export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const committed = new Map<unknown, Started & { readonly tenantId: number }>();
   const ends = new Map<unknown, unknown[]>();
+  const checkOverlap = overlaps(fail);
 
   ledger.onEntry(({ commands, outcomes }) => {
     for (const [i, outcome] of outcomes.entries()) {
@@ -54,6 +73,7 @@ export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'o
   return {
     name: 'actions',
     journaled: (replica, { message, fields }) => {
+      if (message === attemptBegan || message === attemptWaits) checkOverlap(replica, { message, fields });
       if (message === attemptEnded) ends.set(fields['runId'], [...(ends.get(fields['runId']) ?? []), fields['end']]);
       // The ledger may not have what a corrupted replica has executed.
       else if (message === attemptBegan && !flips.has(replica)) checkAttempt(replica, fields);

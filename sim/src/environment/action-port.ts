@@ -7,6 +7,9 @@ import type { Scheduler } from './scheduler.ts';
 /** The lines that the port logs, which the trace and the `actions` checker receive. */
 export const attemptBegan = 'an attempt began';
 export const attemptEnded = 'an attempt ended';
+export const attemptWaits = 'an attempt waits';
+/** The interval of `attemptWaits`. A paused machine logs none, so their number measures the time in which it could act. */
+export const waitUs = 100_000;
 
 const ends: readonly ActionEnd[] = [
   ...Array<ActionEnd>(6).fill({ type: 'ok' }),
@@ -32,13 +35,22 @@ export function simulatedActions(
   const running = new Set<object>();
   return {
     names: () => (scheduler.nowUs < completeAtUs ? actionNames.slice(1) : actionNames),
+    limits: (name) => (name === 'mail' && slots === 8 ? { concurrency: 3, perSecond: 100 } : undefined),
     free: () => slots - running.size,
     run: (attempt, done) => {
       running.add(attempt);
       logger.write('debug', attemptBegan, { ...attempt });
       const end = randomPick(random, ends);
+      let awaitedOp: number | undefined;
       const finish = (): void => {
-        if (machine.incarnation !== incarnation || !running.delete(attempt)) return;
+        if (machine.incarnation !== incarnation || !running.has(attempt)) return;
+        // A charge ends like a handler that calls a mutation. On a primary that is cut off, it thus outlives its lease.
+        const { head = 0, commit = 0 } = machine.host?.inspect() ?? {};
+        if (attempt.name === 'charge' && commit < (awaitedOp ??= head)) {
+          logger.write('debug', attemptWaits, { ...attempt });
+          return void scheduler.after(waitUs, () => machine.input(finish));
+        }
+        running.delete(attempt);
         logger.write('debug', attemptEnded, { runId: attempt.runId, end: end.type });
         done(end);
       };
