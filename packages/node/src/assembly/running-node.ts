@@ -83,7 +83,7 @@ export interface RunningNode {
   /** Like `reportLate`, for an error whose owner is unknown. */
   readonly reportUncaught: (error: unknown) => void;
   /**
-   * Hands over the primary role (waiting up to `stopGraceMs`), finishes actions (as long again) and HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
+   * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.
    */
   readonly stop: () => Promise<void>;

@@ -77,7 +77,7 @@ const definitions = {
     report: asIs,
   }),
   actionMemoryBytes: optional(type.integer('bytes', actionMemoryBytesMin, 1024 * gibibyte), {
-    help: 'bytes of memory for the process that runs actions and routes (default 536870912, 512 MiB)',
+    help: 'bytes of memory for each process that runs actions or routes (default 536870912, 512 MiB)',
     details: 'at least 192 MiB; see [The process of actions](../operations/deployment.md#the-process-of-actions)',
     defaultText: '512 MiB',
     report: asIs,
@@ -376,7 +376,7 @@ const definitions = {
   }),
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
-    details: 'running actions and routes then have as long to end',
+    details: 'started actions have as long to end before that, and other actions and routes after it',
     default: 5000,
     reloads: true,
     report: asIs,

@@ -7,6 +7,8 @@ const knownMessages: readonly (string | RegExp)[] = [
   /^replica is (normal|view-change|recovering-head|recovering|quarantined)/,
   /^SIG[A-Z]+: stopping/,
   'removed from the cluster: stopping',
+  'waiting for started actions to finish',
+  'started actions did not finish in time',
   'stopping: handing over',
   'stopped',
   'the handover did not finish within stopGraceMs',
