@@ -120,6 +120,8 @@ export const features = {
   'forwarded-calls': 5,
   /** Replicas report to each other how much their checkpoints may write. */
   'checkpoint-space': 5,
+  /** The primary may lengthen the backoff of a failed attempt. */
+  'backoff-jitter': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

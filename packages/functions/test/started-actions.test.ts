@@ -215,6 +215,18 @@ describe('failures', () => {
     expect(node.attempts).toMatchObject([1, 2, 3, 4, 5].map((attempt) => ({ runId, attempt })));
   });
 
+  test.each([
+    [4, 100],
+    [5, 150],
+  ])('under protocol version %d, a jitter of a half gives a wait of %d ms', (version, waitMs) => {
+    const node = Object.assign(new Node(), { version });
+    node.order({ options: { backoffMs: 100 } });
+    node.end({ ...failed, jitterPermille: 500 }, waitMs);
+    expect(node.running.size).toBe(0);
+    node.pass(20);
+    expect(node.running.size).toBe(1);
+  });
+
   test('a final failure is kept for 30 days', () => {
     const node = new Node();
     node.order();

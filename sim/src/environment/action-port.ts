@@ -13,7 +13,8 @@ export const waitUs = 100_000;
 
 const ends: readonly ActionEnd[] = [
   ...Array<ActionEnd>(6).fill({ type: 'ok' }),
-  ...Array<ActionEnd>(3).fill({ type: 'failed', message: 'simulated' }),
+  ...Array<ActionEnd>(2).fill({ type: 'failed', message: 'simulated' }),
+  { type: 'failed', message: 'simulated', jitterPermille: 300 },
   { type: 'notRun' },
 ];
 const usualUsMax = 100_000;

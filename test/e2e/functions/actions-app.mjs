@@ -56,6 +56,9 @@ export default defineFunctions({
   jotAll: mutation(z.array(z.string()), ({ tx }, texts) => {
     for (const text of texts) tx.start('jot', text, { attempts: 1 });
   }),
+  failAll: mutation(z.int(), ({ tx }, count) => {
+    for (let i = 0; i < count; i++) tx.start('fault', 'unknown', { backoffMs: 2_000_000 });
+  }),
   cancel: mutation(z.string(), ({ tx }, runId) => void tx.cancelAction(runId)),
   signIn: action(z.string(), ({ signToken }, subject) => signToken({ subject }), open),
   page: route('GET /', () => new Response('<body><script type="module" src="/page.js"></script>', html), open),

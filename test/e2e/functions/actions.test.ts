@@ -77,8 +77,8 @@ beforeAll(async () => {
   });
   cluster.startAll();
   db = await cluster.connect({ token, timeoutMs: 120_000, connectTimeoutMs: 120_000 });
-  await until('protocol 4 is in force', async () =>
-    (await db.status()).replicas.every(({ versionInForce }) => versionInForce >= 4),
+  await until('protocol 5 is in force', async () =>
+    (await db.status()).replicas.every(({ versionInForce }) => versionInForce >= 5),
   );
   await db.createTenant({ tenantId: 1, name: 'post' });
   await db.tenant(1).createTable('notes', { columns: { text: 'text' }, primaryKey: ['text'] });
@@ -209,6 +209,16 @@ test('a started action that ends its process uses up only its own attempts', asy
   expect(failed).toMatchObject([{ input: '"poison"', lastError: 'its process exited with code 4' }]);
   expect(await rowsOf('notes')).toContainEqual(expect.objectContaining({ text: 'innocent' }));
   expect((await api.about()).result).toEqual(before);
+});
+
+test('attempts that fail together are due again at different times', async () => {
+  await api.failAll(12);
+  await until('all have failed once', async () => (await rowsOf('$actions')).every(({ failures }) => failures === 1));
+  const rows = await rowsOf('$actions');
+  await Promise.all(rows.map(({ runId }) => api.cancel(runId)));
+  const waitsSeconds = rows.map(({ dueAt, startedAt }) => (dueAt - startedAt) / 1_000_000);
+  expect(Math.min(...waitsSeconds)).toBeGreaterThanOrEqual(2000);
+  expect(Math.max(...waitsSeconds) - Math.min(...waitsSeconds)).toBeGreaterThan(100);
 });
 
 test('a reload lets running actions finish on the old module', async () => {

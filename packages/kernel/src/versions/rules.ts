@@ -33,6 +33,7 @@ function rulesOf(version: number) {
     // Protocol 5
     revokesPerTenant: since('tenant-revocations'),
     acceptsLooseTimestamps: since('loose-timestamps'),
+    hasBackoffJitter: since('backoff-jitter'),
   });
 }
 

@@ -47,8 +47,8 @@ export type ActionCommand = StartAction | RetryAction | CancelAction;
 /** How an attempt ended. */
 export type ActionEnd =
   | { readonly type: 'ok' }
-  /** With `isFinal`, no attempt follows. */
-  | { readonly type: 'failed'; readonly message: string; readonly isFinal?: boolean }
+  /** With `isFinal`, no attempt follows. From protocol version 5, `jitterPermille` lengthens the backoff by that part of it. */
+  | { readonly type: 'failed'; readonly message: string; readonly isFinal?: boolean; readonly jitterPermille?: number }
   /** The node could not run it, which costs no attempt. */
   | { readonly type: 'notRun' };
 

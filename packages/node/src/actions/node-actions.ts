@@ -20,6 +20,8 @@ export interface NodeActionsOptions {
   readonly calls: RunCalls;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
+  /** Backoffs are then exact, so that a test can skip to a retry. */
+  readonly hasTestClock?: boolean;
 }
 
 /** Of the memory beside the first process, the most to set aside for the second. A small node thus keeps most of its cache. */
@@ -57,7 +59,7 @@ export class NodeActions {
       },
     };
     this.runs = new ActionRuns(runOptions);
-    this.port = new StartedRuns(runOptions);
+    this.port = new StartedRuns(runOptions, options.hasTestClock !== true);
     metrics.count('action_process_failures_total', 0);
     metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.port.active);
     metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + this.port.runs.waiting);

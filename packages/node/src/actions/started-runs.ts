@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { unreachable } from '@kimberlite/base';
 import type { Account } from '@kimberlite/base/internal';
 import type { Action, FunctionCaller } from '@kimberlite/functions';
@@ -10,11 +11,13 @@ import type { Launch } from './supervisor.ts';
 
 /** The process ends after this long without work. It is long, because the next attempt then waits for the module to load. */
 const idleMsMax = 600_000;
+/** Jitter spreads the retries of a batch. It only adds, so that the attempts still span the outage that they were chosen for. */
+const jitterPermilleMax = 500;
 
 /** The dispatcher divides this share between the tenants. */
 const started: Account = { tenant: 'started', caller: 'started' };
 
-function endOfAttempt(end: RunEnd): ActionEnd {
+function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
   switch (end.type) {
     case 'ok':
       return { type: 'ok' };
@@ -23,7 +26,11 @@ function endOfAttempt(end: RunEnd): ActionEnd {
     case 'refused':
       return { type: 'failed', message: end.message, isFinal: true };
     case 'failed':
-      return { type: 'failed', message: shortened(end.message) };
+      return {
+        type: 'failed',
+        message: shortened(end.message),
+        jitterPermille: hasJitter ? randomInt(jitterPermilleMax) : 0,
+      };
     case 'interrupted':
     case 'notRun':
       return { type: 'notRun' };
@@ -36,12 +43,14 @@ function endOfAttempt(end: RunEnd): ActionEnd {
 export class StartedRuns implements ActionPort {
   readonly runs: ActionRuns;
   private readonly reruns: Reruns;
+  private readonly hasJitter: boolean;
   private actions: ReadonlyMap<string, Action> = new Map();
   private launch: Launch | null = null;
   /** Set while there is a process for the current module. */
   private idle: NodeJS.Timeout | undefined;
 
-  constructor(options: ActionRunsOptions) {
+  constructor(options: ActionRunsOptions, hasJitter: boolean) {
+    this.hasJitter = hasJitter;
     this.runs = new ActionRuns(options);
     this.reruns = new Reruns(() => {
       if (this.launch === null) return null;
@@ -85,7 +94,9 @@ export class StartedRuns implements ActionPort {
     // A reload may have retired the process while the lease was replicating.
     this.keepProcess();
     const job = { mayRepeat: true, ...attempt, caller: attempt.caller as FunctionCaller };
-    const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) => done(endOfAttempt(end)));
+    const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) =>
+      done(endOfAttempt(end, this.hasJitter)),
+    );
     return () => abort('the action was cancelled, or this node is no longer the primary');
   };
 

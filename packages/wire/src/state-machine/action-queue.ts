@@ -44,7 +44,11 @@ function loggable(step: ActionStep): ActionStep {
   const { event } = step;
   if (event.type !== 'failed') return step;
   const message = event.message.slice(0, actionTextLengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');
-  return { ...step, event: { type: 'failed', message, isFinal: event.isFinal === true } };
+  const { isFinal, jitterPermille } = event;
+  return {
+    ...step,
+    event: { type: 'failed', message, isFinal: isFinal === true, ...(jitterPermille && { jitterPermille }) },
+  };
 }
 
 export const kernelActionQueue: ActionQueue<KernelState> = {

@@ -1,4 +1,4 @@
-import { assert, unreachable } from '@kimberlite/base';
+import { assert, isNatural, unreachable } from '@kimberlite/base';
 import {
   actionAttemptsDefault,
   actionBackoffMsDefault,
@@ -113,7 +113,9 @@ function wait(draft: Draft, action: StartedAction, set: Partial<ActionRow>, ms: 
 /** More doublings than this exceed the longest backoff. */
 const doublingsMax = 30;
 
-function fail(draft: Draft, action: StartedAction, lastError: string, isFinal: boolean): void {
+function fail(draft: Draft, action: StartedAction, event: Extract<ActionStep['event'], { type: 'failed' }>): void {
+  const { message: lastError, jitterPermille } = event;
+  const isFinal = event.isFinal === true;
   const { attempts, backoffMs } = action.row;
   // The freeze may have caused the failure, so it does not count.
   if (!isFinal && draft.tenant(action.tenantId)?.isFrozen === true)
@@ -124,7 +126,9 @@ function fail(draft: Draft, action: StartedAction, lastError: string, isFinal: b
     return updateAction(draft, action, set, after(draft, failedActionKeptMs));
   }
   const waitMs = backoffMs * (1 << Math.min(failures - 1, doublingsMax));
-  wait(draft, action, { failures, lastError }, Math.min(waitMs, actionBackoffMsMax));
+  const permille = draft.rules.hasBackoffJitter && isNatural(jitterPermille) ? jitterPermille : 0;
+  const jitterMs = Math.floor((waitMs * permille) / 1000);
+  wait(draft, action, { failures, lastError }, Math.min(waitMs + jitterMs, actionBackoffMsMax));
 }
 
 function advance(draft: Draft, action: StartedAction, event: ActionStep['event']): void {
@@ -141,7 +145,7 @@ function advance(draft: Draft, action: StartedAction, event: ActionStep['event']
     case 'ok':
       return removeAction(draft, action);
     case 'failed':
-      return fail(draft, action, event.message, event.isFinal === true);
+      return fail(draft, action, event);
     case 'notRun':
       return wait(draft, action, { attempt: attempt - 1 }, actionReturnedWaitMs);
     default:
