@@ -222,7 +222,9 @@ describe('a started action', () => {
     const { result: runId } = await (await apiOf({ subject: 'ada' })).begin();
     await db.settleActions();
     expect(attempts).toEqual([[runId, 1]]);
-    await db.advanceTime(600_000);
+    await db.advanceTime(60_000);
+    expect(attempts).toHaveLength(2);
+    await db.advanceTime(120_000);
     expect(attempts).toEqual([1, 2, 3].map((attempt) => [runId, attempt]));
     expect(await api.list()).toEqual(['twice by ada', 'twice by ada', 'attempt 1 by ada']);
     expect((await db.tenant(tenantId).table('$actions').query()).rows).toEqual([]);

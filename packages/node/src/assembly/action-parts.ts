@@ -16,7 +16,7 @@ export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOpti
     },
   });
   const calls = new RunCalls({ signer, gateway: () => node.gateway });
-  return new NodeActions({ config, functions, calls, logger, metrics });
+  return new NodeActions({ config, functions, calls, logger, metrics, hasTestClock: node.hasTestClock });
 }
 
 export const createActionCallers = (node: NodeAssembly): ActionCallers =>
