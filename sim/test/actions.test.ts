@@ -16,7 +16,7 @@ test('started actions outlive crashes and checkpoints', () => {
 });
 
 test.each(['cut off', 'paused'] as const)('attempts outlive their leases on a primary that is %s', (how) => {
-  expect(runSeed(1, runOptionsOf(outlivedLeases(how)), platformHasher).failure).toBeNull();
+  expect(runSeed(3, runOptionsOf(outlivedLeases(how)), platformHasher).failure).toBeNull();
 });
 
 test('some ordinary plans have actions, searches and tickets, and nothing else in a plan depends on that', () => {
