@@ -91,6 +91,7 @@ describe('sources', () => {
       checkpointInterval: ['16', '17', '18'],
       actionsMax: ['1', '2', '3'],
       actionMemoryBytes: ['300000001', '300000002', '300000003'],
+      startedActionsProcess: ['own', 'shared', 'own'],
       cacheBytes: ['5000001', '5000002', '5000003'],
       scrubSeconds: ['1', '2', '3'],
       zone: ['a', 'b', 'c'],

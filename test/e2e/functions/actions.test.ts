@@ -71,6 +71,7 @@ beforeAll(async () => {
       authSigningKey: pathOf('privateKey'),
       publicTenants: [1],
       actionMemoryBytes: 256 * 1_048_576,
+      startedActionsProcess: 'own',
       failureTimeoutMs: 3000,
     },
     environment: () => ({ MAIL_URL: `http://127.0.0.1:${provider.address().port}` }),

@@ -59,16 +59,19 @@ export class NodeActions {
       },
     };
     this.runs = new ActionRuns(runOptions);
-    this.port = new StartedRuns(runOptions, options.hasTestClock !== true);
+    // A module may pass data from a started action to a route in a variable, so the default must keep them together.
+    const shared = config.startedActionsProcess === 'own' ? null : this.runs;
+    this.port = new StartedRuns(runOptions, options.hasTestClock !== true, shared);
     metrics.count('action_process_failures_total', 0);
     metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.port.active);
-    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + this.port.runs.waiting);
+    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + (shared === null ? this.port.runs.waiting : 0));
   }
 
   /** The memory to leave to the children. Zero if the module needs none. */
   get memoryBytes(): number {
     const { processBytes } = this;
-    if (this.port.names().length === 0) return this.definitions.size === 0 ? 0 : processBytes;
+    if (!this.port.hasOwnProcess || this.port.names().length === 0)
+      return this.definitions.size === 0 ? 0 : processBytes;
     return (
       processBytes + Math.min(processBytes, Math.max(0, memoryLimitBytes() - processBytes) * startedMemoryShareMax)
     );

@@ -39,9 +39,10 @@ function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
   }
 }
 
-/** Runs the attempts of started actions in a process of their own, which exists only while there is such work. */
+/** Runs the attempts of started actions. A process of their own exists only while there is such work. */
 export class StartedRuns implements ActionPort {
   readonly runs: ActionRuns;
+  readonly hasOwnProcess: boolean;
   private readonly reruns: Reruns;
   private readonly hasJitter: boolean;
   private actions: ReadonlyMap<string, Action> = new Map();
@@ -49,9 +50,10 @@ export class StartedRuns implements ActionPort {
   /** Set while there is a process for the current module. */
   private idle: NodeJS.Timeout | undefined;
 
-  constructor(options: ActionRunsOptions, hasJitter: boolean) {
+  constructor(options: ActionRunsOptions, hasJitter: boolean, shared: ActionRuns | null) {
+    this.hasOwnProcess = shared === null;
     this.hasJitter = hasJitter;
-    this.runs = new ActionRuns(options);
+    this.runs = shared ?? new ActionRuns(options);
     this.reruns = new Reruns(() => {
       if (this.launch === null) return null;
       const spare = new ActionRuns(options);
@@ -60,15 +62,16 @@ export class StartedRuns implements ActionPort {
     });
   }
 
+  /** The attempts outside the shared process. */
   get active(): number {
-    return this.runs.slots.used + this.reruns.size;
+    return (this.hasOwnProcess ? this.runs.slots.used : 0) + this.reruns.size;
   }
 
   /** Running attempts finish with the previous module. */
   use(actions: ReadonlyMap<string, Action>, launch: Launch | null): void {
     this.actions = actions;
     this.launch = actions.size === 0 ? null : launch;
-    this.retire();
+    if (this.hasOwnProcess) this.retire();
   }
 
   names(): readonly string[] {
@@ -82,7 +85,9 @@ export class StartedRuns implements ActionPort {
 
   free(): number {
     this.keepProcess();
-    return this.runs.supervisor.isReady ? Math.max(0, this.runs.slots.available(started) - this.reruns.size) : 0;
+    return this.launch !== null && this.runs.supervisor.isReady
+      ? Math.max(0, this.runs.slots.available(started) - this.reruns.size)
+      : 0;
   }
 
   readonly run: ActionPort['run'] = (attempt, done) => {
@@ -103,11 +108,11 @@ export class StartedRuns implements ActionPort {
   async stop(): Promise<void> {
     this.launch = null;
     clearTimeout(this.idle);
-    await Promise.all([this.runs.stop(0), this.reruns.stop()]);
+    await Promise.all([this.hasOwnProcess && this.runs.stop(0), this.reruns.stop()]);
   }
 
   private keepProcess(): void {
-    if (this.launch === null) return;
+    if (this.launch === null || !this.hasOwnProcess) return;
     if (this.idle === undefined) this.runs.supervisor.replace(this.launch);
     clearTimeout(this.idle);
     this.idle = setTimeout(() => (this.active > 0 ? this.keepProcess() : this.retire()), idleMsMax).unref();

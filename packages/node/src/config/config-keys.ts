@@ -76,6 +76,12 @@ const definitions = {
     defaultText: '2,048',
     report: asIs,
   }),
+  startedActionsProcess: optional(type.oneOf(['shared', 'own']), {
+    help: 'run started actions in the process of the routes (shared, the default) or in a second one (own)',
+    details: 'with `own`, a batch cannot end the pages, and the two share no variables',
+    defaultText: '`shared`',
+    report: asIs,
+  }),
   actionMemoryBytes: optional(type.integer('bytes', actionMemoryBytesMin, 1024 * gibibyte), {
     help: 'bytes of memory for each process that runs actions or routes (default 536870912, 512 MiB)',
     details: 'at least 192 MiB; see [The process of actions](../operations/deployment.md#the-process-of-actions)',
