@@ -13,7 +13,6 @@ import {
   controlFramesMax,
   handshakeTimeoutMs,
   idleConnectionsMax,
-  pipelinedMax,
   upgradesPerIteration,
 } from '../src/network/socket-limits.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
@@ -158,12 +157,29 @@ it('a flood of pings ends the connection', async () => {
   expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="bad-frame"}')).toBe(1);
 });
 
-it('a flood of pipelined requests ends the connection', async () => {
-  const { port } = await server({ request: () => {} });
+it('pipelined requests are all answered, a few at a time', async () => {
+  let [open, most, answered] = [0, 0, 0];
+  const { port } = await server({
+    request: (_, response) => {
+      most = Math.max(most, ++open);
+      setImmediate(() => response.end(() => ([open, answered] = [open - 1, answered + 1])));
+    },
+  });
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   closing.push(() => socket.destroy());
-  socket.resume().write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(20 * pipelinedMax.client));
-  await vi.waitUntil(() => socket.destroyed, { timeout: 10_000 });
+  socket.resume().write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(5000));
+  await vi.waitUntil(() => answered === 5000 || socket.destroyed, { timeout: 20_000 });
+  expect(answered).toBe(5000);
+  expect(most).toBeLessThan(100);
+});
+
+it('headers have a deadline, but a whole request has none', async () => {
+  const { port, network } = await server();
+  expect(network.server.requestTimeout).toBe(0);
+  const socket = connect(port, '127.0.0.1');
+  closing.push(() => socket.destroy());
+  socket.write('GET / HTTP/1.1\r\n');
+  expect(String(await once(socket, 'data'))).toContain('408');
 });
 
 describe('the client port', () => {

@@ -31,7 +31,7 @@ import { accountOf, type InputScheduler, largeStepBytes, type Step } from '../ne
 import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
 import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
 import { listenOn } from '../network/listen.ts';
-import { limitPipelining } from '../network/pipelining.ts';
+import { HttpIntake } from '../network/client/http-intake.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { PeerForwarding } from '../peers/peer-forwarding.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -44,7 +44,6 @@ import {
   livenessTickMs,
   pingSliceMs,
   pingsPerSlice,
-  pipelinedMax,
   serverSocketOptions,
 } from '../network/socket-limits.ts';
 import { refuseUpgrade, type Upgrade, WebSocketOrPlainRequest } from '../network/websocket-upgrade.ts';
@@ -124,12 +123,16 @@ export class ClientNetwork implements Clients {
     this.options = options;
     this.callTokens = new CallTokenChecker(options.authenticator, options.fleet);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
+    const { inputs, visitors, congested } = options;
+    const intake = new HttpIntake(server, { inputs, callerOf: (socket) => visitors.peerOf(socket), read: congested });
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
-    limitPipelining(server, pipelinedMax.client, options.congested);
     server.on('connection', () => options.accepted?.());
     server.on('request', options.request);
-    server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
+    server.on('upgrade', (request, socket, head) => {
+      intake.release(request.socket);
+      this.enqueue(socket, () => this.route({ request, socket, head }));
+    });
     this.server = server;
   }
 

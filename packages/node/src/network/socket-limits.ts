@@ -25,7 +25,7 @@ export const unhandledBytesMax = 65_536;
 export const controlFramesMax = 1024;
 
 /** HTTP requests that a connection may pipeline in one event-loop iteration. */
-export const pipelinedMax = { client: 4096, admin: 64 } as const;
+export const pipelinedMax = { admin: 64 } as const;
 
 /** Peer connections that have not finished their handshake. */
 export const peerHandshakesMax = 64;
@@ -64,13 +64,14 @@ export const upgradeServerOptions = {
   connectionsCheckingInterval: livenessTickMs,
 } as const satisfies HttpOptions;
 
-/** Time allowed to send a request to the HTTP API, and again to read its response. */
+/** Time allowed to read an HTTP response, and to send the rest of a body after it. */
 export const transferTimeoutMs = 30_000;
 
 /** The client port also serves the HTTP API. Idle connections outlast the 60 s of common balancers, which close them first. */
 export const clientServerOptions = {
   ...upgradeServerOptions,
-  requestTimeout: transferTimeoutMs,
+  // A slow upload may take any time. Its reader times out on silence, and `HttpIntake` bounds a body without a reader.
+  requestTimeout: 0,
   keepAliveTimeout: 65_000,
 } as const satisfies HttpOptions;
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { BlockList } from 'node:net';
+import type { BlockList, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { visitorAt } from '@kimberlite/base';
 import type { Credentials, Metrics } from '@kimberlite/host';
@@ -78,6 +78,11 @@ export class Visitors {
 
   addressOf(request: IncomingMessage): string {
     return this.options.forwardedAddress?.(request) ?? addressOf(request, this.proxies);
+  }
+
+  /** The address of a connection before any header is known. Each connection of a trusted proxy counts as one. */
+  peerOf(socket: Socket): string {
+    return addressOf({ socket, headers: {} } as IncomingMessage, this.proxies);
   }
 
   /** For a caller without a token. Undefined where it is refused, or has full access. */

@@ -1,0 +1,142 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { transferTimeoutMs } from '../socket-limits.ts';
+import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
+
+/** Unanswered requests of a connection from which it is not read. */
+export const unansweredMax = 32;
+/** Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines cheap. */
+const sliceBytes = { min: 512, max: 16_384 } as const;
+const blankLine = Buffer.from('\r\n\r\n');
+const done = { done: true, value: undefined } as const;
+
+function afterBlankLine(bytes: Buffer, from: number): number | null {
+  const at = from < bytes.length ? bytes.indexOf(blankLine, from) : -1;
+  return at < 0 ? null : at + blankLine.length;
+}
+
+export interface HttpIntakeOptions {
+  readonly inputs: InputScheduler;
+  /** Whose turns a connection takes. Nothing that it sends is known yet. */
+  readonly callerOf: (socket: Socket) => unknown;
+  /** Called after each read from a socket. */
+  readonly read?: (() => void) | undefined;
+}
+
+/**
+ * Makes a server parse and dispatch requests in the scheduler's turns. By itself, Node parses all that it can read, up
+ * to 60,000 requests of each connection, before any timer can fire.
+ */
+export class HttpIntake {
+  private readonly connections = new WeakMap<Socket, Connection>();
+
+  /** Call it before putting TLS in front of the server. */
+  constructor(server: Server, options: HttpIntakeOptions) {
+    server.on('connection', (socket) => this.connections.set(socket, new Connection(socket, options)));
+    server.prependListener('request', (request, response) =>
+      this.connections.get(request.socket)?.track(request, response),
+    );
+    // Node's own 417 would go on discarding the body without a deadline.
+    server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end());
+  }
+
+  /** Call it in the `upgrade` listener. Bytes that were not parsed stay in the socket. */
+  release(socket: Socket): void {
+    const connection = this.connections.get(socket);
+    if (connection !== undefined) socket.off('data', connection.receive);
+    this.connections.delete(socket);
+  }
+}
+
+/**
+ * Stands between a socket and its parser. Bytes that must wait go back into the paused socket, which keeps backpressure
+ * and the order of `end`. The parser pauses the socket too, but only in a turn, so no wait here ends such a pause.
+ */
+class Connection implements Iterator<Step, void> {
+  private readonly socket: Socket;
+  private readonly options: HttpIntakeOptions;
+  private readonly account: InputAccount;
+  private readonly parse: (bytes: Buffer) => void;
+  /** `queued` waits for a turn, and `full` for the end of a response. */
+  private state: 'idle' | 'queued' | 'turn' | 'full' = 'idle';
+  /** The bytes for a turn that starts at once. */
+  private offered: Buffer | null = null;
+  private unanswered = 0;
+  private isAfterBlankLine = false;
+
+  constructor(socket: Socket, options: HttpIntakeOptions) {
+    this.socket = socket;
+    this.options = options;
+    // The same caller's body has another account later, and must not count as its competitor.
+    this.account = { tenant: 'http', caller: options.callerOf(socket), isRelayed: true };
+    // The server has just added its listener. Adding another makes it stop reading the socket natively.
+    this.parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void;
+    socket.off('data', this.parse).on('data', this.receive);
+  }
+
+  readonly receive = (chunk: Buffer): void => {
+    if (this.state === 'turn') return this.parseSlice(chunk);
+    this.options.read?.();
+    if (this.state === 'idle' && this.isFull) this.state = 'full';
+    if (this.state === 'idle') {
+      this.state = 'queued';
+      this.offered = chunk;
+      this.options.inputs.add(this.account, this);
+      if (this.offered === null) return;
+      this.offered = null;
+    }
+    this.socket.pause().unshift(chunk);
+  };
+
+  /** Takes one turn. */
+  next(): typeof done {
+    const { offered, socket } = this;
+    this.offered = null;
+    if (socket.destroyed) return done;
+    this.state = 'turn';
+    if (offered === null) socket.resume().read();
+    else this.parseSlice(offered);
+    return done;
+  }
+
+  track(request: IncomingMessage, response: ServerResponse): void {
+    this.unanswered += 1;
+    response.on('close', () => {
+      this.unanswered -= 1;
+      if (!request.complete && !this.socket.destroyed) this.limitDiscarding(request);
+      if (this.state !== 'full') return;
+      this.state = 'idle';
+      this.socket.resume();
+    });
+  }
+
+  /** It avoids waiting in the middle of a request's headers, whose timeout would go on. */
+  private get isFull(): boolean {
+    return this.unanswered >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax);
+  }
+
+  private parseSlice(chunk: Buffer): void {
+    this.state = 'idle';
+    const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
+    const hasSpace = this.unanswered < unansweredMax;
+    const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
+    // A single request takes one turn together with its body.
+    const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
+    this.isAfterBlankLine = end === after;
+    if (end === chunk.length) return this.parse(chunk);
+    this.parse(chunk.subarray(0, end));
+    this.socket.unshift(chunk.subarray(end));
+  }
+
+  /** After the response, Node discards the rest of the body for as long as it arrives. */
+  private limitDiscarding(request: IncomingMessage): void {
+    const { socket } = this;
+    const late = setTimeout(() => request.complete || socket.destroy(), transferTimeoutMs).unref();
+    const cancel = (): void => {
+      clearTimeout(late);
+      socket.off('close', cancel);
+    };
+    request.once('end', cancel);
+    socket.once('close', cancel);
+  }
+}
