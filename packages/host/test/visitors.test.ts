@@ -8,6 +8,7 @@ import {
   visitorAt,
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
+import { AuditLog } from '../src/clients/audit-log.ts';
 import { gatherVerdicts } from '../src/clients/call-tokens.ts';
 import { MessageChecks } from '../src/clients/message-checks.ts';
 import { CallRates, subjectLimitsDefault } from '../src/clients/subject-limits.ts';
@@ -27,6 +28,18 @@ test('each address has a rate, and all addresses have one together', () => {
   };
   expect(['a', 'b', 'c', 'd'].map(visitorAt).map(callsUntilRefused)).toEqual([40, 40, 20, 0]);
   expect(callsUntilRefused({ role: 'call', tenantId: 'all', issuer: null, subject: 'a' })).toBe(20_000);
+});
+
+test('the denials of all visitors take a few short log lines a minute', () => {
+  let monotonicUs = 0;
+  const lengths = [];
+  const log = new AuditLog({
+    clock: { read: () => ({ monotonicUs }) },
+    metrics: { count: () => {} },
+    journal: { write: (_level, _message, { reason }) => lengths.push(reason.length) },
+  });
+  for (; monotonicUs < 120e6; monotonicUs += 1e6) log.denial(visitorAt(`${monotonicUs}`), 'x'.repeat(5000));
+  expect(lengths).toEqual(Array(40).fill(1000));
 });
 
 test('visitors leave most of the queue of requests', () => {

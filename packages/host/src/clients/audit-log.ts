@@ -5,6 +5,10 @@ import type { Ports } from '../context/ports.ts';
 const denialsMax = 20;
 /** Does not apply to an admin of all tenants. */
 const commandsMax = 200;
+/** Anyone can be a visitor, so all of them share one count, which lasts a minute. */
+const visitorsKey = 'visitors';
+/** A reason can quote the caller's input. */
+const reasonLengthMax = 1_000;
 
 /** Logs admin actions and denials with their caller. */
 export class AuditLog {
@@ -31,15 +35,18 @@ export class AuditLog {
     const { journal: logger, metrics } = this.ports;
     metrics.count('access_denied_total', 1);
     if (this.count('denials', caller, 1) < denialsMax)
-      logger.write('warn', 'access denied', { ...callerFields(caller), reason });
+      logger.write('warn', 'access denied', { ...callerFields(caller), reason: reason.slice(0, reasonLengthMax) });
   }
 
-  /** Adds to this second's count, and returns its previous value. */
+  /** Adds to the caller's current count, and returns its previous value. */
   private count(kind: string, { tenantId, subject, tokenId, isVisitor }: Caller, by: number): number {
     const second = Math.floor(this.ports.clock.read().monotonicUs / 1_000_000);
-    if (second !== this.second) this.counts.clear();
+    if (second !== this.second) {
+      const isSameMinute = Math.floor(second / 60) === Math.floor(this.second / 60);
+      for (const key of this.counts.keys()) if (key !== visitorsKey || !isSameMinute) this.counts.delete(key);
+    }
     this.second = second;
-    const key = isVisitor === true ? kind : `${kind} ${tenantId} ${subject ?? tokenId}`;
+    const key = isVisitor === true ? visitorsKey : `${kind} ${tenantId} ${subject ?? tokenId}`;
     const before = this.counts.get(key) ?? 0;
     this.counts.set(key, before + by);
     return before;

@@ -84,6 +84,11 @@ export class ClientLink {
     return this.login?.credentials?.caller.isVisitor === true;
   }
 
+  /** Whether it has logged in, and not as a visitor. */
+  get isUser(): boolean {
+    return this.login !== null && !this.isVisitor;
+  }
+
   get isClosing(): boolean {
     return this.closing;
   }

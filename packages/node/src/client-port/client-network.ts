@@ -110,7 +110,8 @@ export class ClientNetwork implements Clients {
   private readonly actions = new Set<WebSocket>();
   /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
   private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
-  private readonly refusalThrottle = new LogThrottle();
+  /** By the reason in `client_refusals_total`, so that a flood of one hides no other. */
+  private readonly throttles = new Map<string, LogThrottle>();
   private readonly callTokens: CallTokenChecker;
   private lastId = 0;
   /** Bytes added to large queues since the total was last computed. */
@@ -163,8 +164,7 @@ export class ClientNetwork implements Clients {
   readonly close = (connection: ConnectionId, reason: string): void => {
     const link = this.links.get(connection);
     if (link === undefined) return;
-    this.options.metrics.countReason('client_refusals_total', 'closed-by-host');
-    if (this.refusalThrottle.shouldLog(reason))
+    if (this.countRefusal('closed-by-host', reason))
       this.options.logger.write('warn', 'closed a client connection', { connection, reason });
     link.close(reason);
   };
@@ -227,11 +227,18 @@ export class ClientNetwork implements Clients {
     return { address: this.options.visitors.addressOf(request) };
   }
 
+  /** Returns whether to log it too. Refusals with equal `text` count as repeats. */
+  private countRefusal(reason: string, text = ''): boolean {
+    this.options.metrics.countReason('client_refusals_total', reason);
+    const throttle = this.throttles.get(reason) ?? new LogThrottle();
+    this.throttles.set(reason, throttle);
+    return throttle.shouldLog(text);
+  }
+
   private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
-    const { metrics, logger } = this.options;
     const { origin, host } = request.headers;
-    metrics.countReason('client_refusals_total', reason);
-    if (this.refusalThrottle.shouldLog(why)) logger.write('warn', 'refused a client connection', { why, origin, host });
+    if (this.countRefusal(reason, `${why} ${origin} ${host}`))
+      this.options.logger.write('warn', 'refused a client connection', { why, origin, host });
     refuseUpgrade(socket, status, why);
   }
 
@@ -439,24 +446,21 @@ export class ClientNetwork implements Clients {
   }
 
   private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {
-    const { metrics, logger, codec } = this.options;
-    metrics.countReason('client_refusals_total', code);
-    // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
+    const { logger, codec } = this.options;
+    const isNew = this.countRefusal(code, link.isUser ? `${link.id}` : '');
+    // The authenticator logs failed logins.
     const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
-    if (!isRoutine && ((link.login !== null && !link.isVisitor) || this.refusalThrottle.shouldLog(code)))
-      logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
+    if (!isRoutine && isNew) logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
     link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
     link.close(`${code}: ${message}`);
   }
 
   /** Frees the queue at once, without a close handshake that the client would not read. */
   private dropSlow(link: ClientLink): void {
-    const { metrics, logger } = this.options;
-    metrics.countReason('client_refusals_total', 'slow-reader');
-    logger.write('warn', 'disconnected a client that is not reading its replies', {
-      connection: link.id,
-      waitingBytes: link.waitingBytes,
-    });
+    if (this.countRefusal('slow-reader', link.isUser ? `${link.id}` : '')) {
+      const fields = { connection: link.id, waitingBytes: link.waitingBytes };
+      this.options.logger.write('warn', 'disconnected a client that is not reading its replies', fields);
+    }
     link.terminate();
   }
 

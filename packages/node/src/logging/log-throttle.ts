@@ -1,18 +1,25 @@
-/** A repeated message is logged once in this time, so that an untrusted caller cannot fill the disk. */
-const repeatAfterMs = 60_000;
-/** Distinct messages that are remembered. */
-const linesMax = 100;
+const windowMs = 60_000;
+/** Characters of distinct messages in that time. A message counts as at least `lineLengthMin`, so at most 100 fit. */
+const lengthMax = 25_600;
+const lineLengthMin = 256;
 
-/** Limits how often untrusted callers can cause the same log message. */
+/** Bounds one kind of log line, so that an untrusted caller cannot fill the disk by repeating or by varying a message. */
 export class LogThrottle {
+  /** Oldest first. */
   private readonly atMs = new Map<string, number>();
+  private length = 0;
 
   /** Returns whether to log the message now, and if so records it as logged. */
   shouldLog(text: string): boolean {
-    const now = performance.now();
-    if (now - (this.atMs.get(text) ?? -repeatAfterMs) < repeatAfterMs) return false;
-    if (this.atMs.size >= linesMax) this.atMs.clear();
-    this.atMs.set(text, now);
+    const nowMs = performance.now();
+    for (const [logged, atMs] of this.atMs) {
+      if (nowMs - atMs < windowMs) break;
+      this.atMs.delete(logged);
+      this.length -= Math.max(lineLengthMin, logged.length);
+    }
+    if (this.length >= lengthMax || this.atMs.has(text)) return false;
+    this.atMs.set(text, nowMs);
+    this.length += Math.max(lineLengthMin, text.length);
     return true;
   }
 }
