@@ -118,8 +118,9 @@ export class ClientIntake<State> {
     this.access = options.access;
     this.ports = host.ports;
     const liveCountOf = (caller: Caller): number => this.watches.liveCountOf(caller);
+    const hasSpareMemory = (): boolean => this.watches.hasSpareMemory;
     const arriving = (): number => this.arrived.length + this.queries.length;
-    this.checks = new MessageChecks({ host, replica, liveCountOf, arriving, access: options.access });
+    this.checks = new MessageChecks({ host, replica, liveCountOf, hasSpareMemory, arriving, access: options.access });
     this.connections = new Connections(host.answerBytesMax);
     const { clock, metrics } = host.ports;
     this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);

@@ -35,6 +35,8 @@ export interface MessageChecksOptions<State> {
   readonly replica: () => Replica<State> | undefined;
   /** The live queries of the caller's subject on this node. */
   readonly liveCountOf: (caller: Caller) => number;
+  /** Whether watches leave so much memory that soft limits do not apply. */
+  readonly hasSpareMemory: () => boolean;
   /** The requests and queries that have been admitted, but have not reached the replica yet. */
   readonly arriving: () => number;
 }
@@ -240,6 +242,7 @@ export class MessageChecks<State> {
       this.rates.charge(caller, caller.isVisitor === true ? 1 + Math.floor(body.length / visitorCallBytes) : 1);
     else if (set !== undefined || caller.isVisitor === true) return invalid(this.noteOverRate(caller));
     if (this.options.liveCountOf(caller) < limitsOf(limits, caller).liveQueries) return null;
+    if (caller.isVisitor === true && limits.visitors?.soft?.liveQueries && this.options.hasSpareMemory()) return null;
     if (set === undefined && readQueryCall(body) === null) return null;
     this.options.host.ports.metrics.count(
       caller.isVisitor === true ? 'visitor_refusals_total' : 'subject_live_query_refusals_total',

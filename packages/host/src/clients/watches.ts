@@ -133,6 +133,10 @@ export class Watches<State> {
     return this.count > 0;
   }
 
+  get hasSpareMemory(): boolean {
+    return this.memory.hasSpare;
+  }
+
   /** The live queries of the caller's subject on this node. */
   liveCountOf(caller: Caller): number {
     return this.live.countOf(caller);

@@ -131,6 +131,8 @@ export interface SubjectLimits {
 export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
   /** Of all addresses together. */
   readonly callsPerSecondTotal: number;
+  /** The limits that an address may exceed while the node has capacity to spare. @default none */
+  readonly soft?: { readonly callsPerSecond: boolean; readonly liveQueries: boolean };
 }
 
 export interface DamageStatus {

@@ -33,6 +33,11 @@ export class WatchMemory {
     return this.sizeProblem(filterBytes, topic, bytes);
   }
 
+  /** Whether watches take less than three quarters of what the visitors of one tenant may. */
+  get hasSpare(): boolean {
+    return this.share.used < (3 / 16) * this.share.capacity;
+  }
+
   /** Why a visitor cannot open one, or null. Visitors leave at least half of the memory, and of what their tenant may take. */
   visitorProblem(topic: string, bytes: number): string | null {
     const topicBytes = this.share.ofTenant(topic) + bytes;
