@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 import { AuditLog } from '../src/clients/audit-log.ts';
 import { gatherVerdicts } from '../src/clients/call-tokens.ts';
 import { MessageChecks } from '../src/clients/message-checks.ts';
-import { CallRates, subjectLimitsDefault } from '../src/clients/subject-limits.ts';
+import { CallRates, subjectLimitsDefault, visitorLimitsDefault } from '../src/clients/subject-limits.ts';
 import { admitsVisitorQuery, admitsVisitorRequest } from '../src/clients/visitors.ts';
 import { WatchMemory } from '../src/watches/watch-memory.ts';
 
@@ -28,6 +28,41 @@ test('each address has a rate, and all addresses have one together', () => {
   };
   expect(['a', 'b', 'c', 'd'].map(visitorAt).map(callsUntilRefused)).toEqual([40, 40, 20, 0]);
   expect(callsUntilRefused({ role: 'call', tenantId: 'all', issuer: null, subject: 'a' })).toBe(20_000);
+});
+
+const limitsWith = (isSoft) => () => ({
+  ...subjectLimitsDefault,
+  visitors: { ...visitorLimitsDefault, soft: { callsPerSecond: isSoft, liveQueries: isSoft } },
+});
+
+test.each([
+  [true, [0, 1000]],
+  [false, [6500, 1_196_500]],
+])('uploads pause only their own address (soft rate: %s)', (isSoft, waitsMs) => {
+  const rates = new CallRates(limitsWith(isSoft), () => 0);
+  const waitAfter = (uploads) => {
+    for (let i = 0; i < uploads; i++) rates.charge(visitorAt('a'), 1000);
+    return rates.waitMs(visitorAt('a'));
+  };
+  expect([1, 119].map(waitAfter)).toEqual(waitsMs);
+  rates.charge(visitorAt('b'), 300);
+  expect(rates.waitMs(visitorAt('b'))).toBe(0);
+});
+
+test.each([true, false])('an address exceeds a limit of live queries only with spare memory (soft: %s)', (isSoft) => {
+  const memory = new WatchMemory(0);
+  const ports = { clock: { read: () => ({ monotonicUs: 0 }) }, metrics: { count: () => {} } };
+  const checks = new MessageChecks({
+    access: { callerOf: () => visitorAt('a'), authorizeCall: () => null },
+    host: { stateMachine: {}, ports, subjectLimits: limitsWith(isSoft) },
+    liveCountOf: () => 5000,
+    hasSpareMemory: () => memory.hasSpare,
+  });
+  const refusal = () => checks.refusal(1, { type: 'watch', set: 1, body: new Uint8Array() });
+  expect(refusal() === null).toBe(isSoft);
+  while (memory.hasSpare) memory.add('t', 65_536);
+  expect(refusal().message).toContain('visitorLiveQueries');
+  expect(memory.visitorProblem('t', 65_536)).toBeNull();
 });
 
 test('the denials of all visitors take a few short log lines a minute', () => {

@@ -173,6 +173,16 @@ it('pipelined requests are all answered, a few at a time', async () => {
   expect(most).toBeLessThan(100);
 });
 
+it('a page learns why a full node refuses it', async () => {
+  const { port } = await server({ connectionsMax: 0 });
+  const { frames, ended } = client(port, { origin: 'http://127.0.0.1:7021' });
+  expect(await ended).toMatch(/^1008 too-many/);
+  expect(frames.flatMap((frame) => codec.decodeServerFrame(frame).value)).toMatchObject([
+    { notice: 'TooManyConnections', message: expect.stringContaining('clientsMax') },
+    { code: 'too-many' },
+  ]);
+});
+
 it('headers have a deadline, but a whole request has none', async () => {
   const { port, network } = await server();
   expect(network.server.requestTimeout).toBe(0);

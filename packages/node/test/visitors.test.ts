@@ -3,10 +3,11 @@ import { PassThrough } from 'node:stream';
 import { ok, visitorAt } from '@kimberlite/base';
 import { notPublicMessage, subjectLimitsDefault } from '@kimberlite/host';
 import fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpCallers } from '../src/callers/http-callers.ts';
 import { bodyBytesMax, requestsMax } from '../src/callers/http-limits.ts';
 import { SubjectQuotas } from '../src/callers/subject-quotas.ts';
+import { LiveSettings } from '../src/config/live-settings.ts';
 import { addressOf, proxyList } from '../src/network/client/source.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
 import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
@@ -58,6 +59,26 @@ test('visitors leave most file descriptors, and are disconnected when a tenant s
   expect(visitors.connect('b', new PassThrough())).toBeNull();
 });
 
+test.each([
+  [{}, [2250, 128], [1536, 128]],
+  [{ visitorConnections: 128 }, [128, 128], [128, 128]],
+  [{ visitorCallsPerSecond: 100 }, [2250, 128], [400, 400]],
+])('with %o, two addresses get %j connections and %j running requests', (keys, connections, requests) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const visitors = visitorsOf({ clientsMax: 6000, ...keys });
+  const { subjectLimits } = new LiveSettings(keys);
+  const quotas = new SubjectQuotas({ visitors, metrics, subjectLimits: () => subjectLimits, callWaitMs: () => 0 });
+  const fill = (takes) =>
+    ['a', 'b'].map((address) => {
+      let count = 0;
+      while (takes(address)) count++;
+      return count;
+    });
+  expect(fill((address) => visitors.connect(address, new EventEmitter()) === null)).toEqual(connections);
+  expect(fill((address) => !quotas.admit(visitorAt(address)) && quotas.begin(visitorAt(address)))).toEqual(requests);
+});
+
 test('the unfinished frames of visitors share a limit, which spares small ones', () => {
   const visitors = visitorsOf();
   const send = (length, isComplete = false) => {
@@ -84,11 +105,11 @@ test('running HTTP requests and their bodies are limited for each address and fo
   const shares = ['a', 'a', 'b', 'c', 'd'].map(begin);
   expect([admit('a'), admit('b')]).toEqual([429, undefined]);
   const reserve = (i, bytes) => shares[i].reserve(bytes)?.status;
-  expect([reserve(0, 2 * bodyBytesMax), reserve(1, 1)]).toEqual([undefined, 429]);
+  expect([reserve(0, 6 * bodyBytesMax), reserve(1, 1)]).toEqual([undefined, 429]);
   expect([reserve(2, bodyBytesMax), reserve(3, bodyBytesMax)]).toEqual([undefined, 429]);
   // Its body has used up its rate.
   expect(admit('b')).toBe(429);
-  while (shares.length < requestsMax / 4) shares.push(begin(`${shares.length}`));
+  while (shares.length < requestsMax / 2) shares.push(begin(`${shares.length}`));
   expect(admit('e')).toBe(429);
   expect(quotas.admit({ role: 'call', subject: 'ada' })).toBeNull();
   for (const share of shares) share.end();

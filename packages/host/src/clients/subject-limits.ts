@@ -24,6 +24,8 @@ export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, live
 const burstUs = 4_000_000;
 /** A subject that has used its burst waits this long. With shorter pauses, its resent calls would cost more than its calls. */
 const pauseUs = 500_000;
+/** A soft rate starts to apply once all visitors have used half of their burst, and its pause ends at a quarter. */
+const pressureUs = { start: burstUs / 2, end: burstUs / 4 } as const;
 /** Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh. */
 export const ratedSubjectsMax = 16_384;
 
@@ -51,6 +53,12 @@ function spend(use: Use, calls: number, callsPerSecond: number, nowUs: number): 
   if (use.paidUs >= nowUs + burstUs) use.pausedUntilUs = use.paidUs - burstUs + pauseUs;
 }
 
+function takeBack(use: Use, calls: number, callsPerSecond: number): void {
+  const us = (calls * 1_000_000) / callsPerSecond;
+  use.paidUs -= us;
+  use.pausedUntilUs -= us;
+}
+
 /** Limits each subject's rate of calls. It remembers only the subjects that have not regained their full burst. */
 export class CallRates {
   private readonly limits: () => SubjectLimits;
@@ -71,7 +79,8 @@ export class CallRates {
   /** How long the subject must wait before its next call; 0 if it need not. */
   waitMs(caller: Caller): number {
     const use = isLimited(this.limits(), caller) ? this.uses.get(subjectKey(caller)) : undefined;
-    const untilUs = Math.max(use?.pausedUntilUs ?? 0, caller.isVisitor === true ? this.allVisitors.pausedUntilUs : 0);
+    const ownUs = use === undefined ? 0 : this.pauseEndUs(caller, use);
+    const untilUs = Math.max(ownUs, caller.isVisitor === true ? this.allVisitors.pausedUntilUs : 0);
     return untilUs === 0 ? 0 : Math.max(0, Math.ceil((untilUs - this.nowUs()) / 1000));
   }
 
@@ -81,8 +90,14 @@ export class CallRates {
     if (!isLimited(limits, caller)) return;
     const [key, nowUs] = [subjectKey(caller), this.nowUs()];
     const use = this.uses.get(key) ?? { paidUs: 0, pausedUntilUs: 0 };
+    // The bodies of a paused address go on arriving. They count only for that address, or it could pause all the others.
+    const isShared = caller.isVisitor === true && this.pauseEndUs(caller, use) <= nowUs;
     spend(use, calls, limitsOf(limits, caller).callsPerSecond, nowUs);
-    if (caller.isVisitor === true) spend(this.allVisitors, calls, ofVisitors(limits).callsPerSecondTotal, nowUs);
+    if (isShared) spend(this.allVisitors, calls, ofVisitors(limits).callsPerSecondTotal, nowUs);
+    if (isShared && this.isSoft(caller) && this.allVisitors.paidUs < nowUs + pressureUs.start) {
+      use.paidUs = Math.min(use.paidUs, nowUs + burstUs);
+      use.pausedUntilUs = 0;
+    }
     if (!this.uses.delete(key)) this.forgetIdle(nowUs);
     this.uses.set(key, use);
   }
@@ -91,9 +106,16 @@ export class CallRates {
   refund(caller: Caller, calls: number): void {
     const use = this.uses.get(subjectKey(caller));
     if (use === undefined) return;
-    const us = (calls * 1_000_000) / limitsOf(this.limits(), caller).callsPerSecond;
-    use.paidUs -= us;
-    use.pausedUntilUs -= us;
+    takeBack(use, calls, limitsOf(this.limits(), caller).callsPerSecond);
+    if (caller.isVisitor === true) takeBack(this.allVisitors, calls, ofVisitors(this.limits()).callsPerSecondTotal);
+  }
+
+  private isSoft({ isVisitor }: Caller): boolean {
+    return isVisitor === true && ofVisitors(this.limits()).soft?.callsPerSecond === true;
+  }
+
+  private pauseEndUs(caller: Caller, { pausedUntilUs }: Use): number {
+    return this.isSoft(caller) ? Math.min(pausedUntilUs, this.allVisitors.paidUs - pressureUs.end) : pausedUntilUs;
   }
 
   private forgetIdle(nowUs: number): void {

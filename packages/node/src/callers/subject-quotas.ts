@@ -1,7 +1,7 @@
 import type { Caller } from '@kimberlite/base';
 import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
 import type { NodeMetrics } from '../metrics/metrics.ts';
-import type { Visitors } from '../security/visitors.ts';
+import { pressureShare, type Visitors } from '../security/visitors.ts';
 import { type Answer, errorAnswer, notApplied } from './answers.ts';
 import { bodyBytesTotalMax, requestsMax } from './http-limits.ts';
 
@@ -22,10 +22,12 @@ export interface Share {
   readonly end: () => void;
 }
 
-/** The part of a node's running requests and their bodies that a limited subject may take, and all visitors together. */
+/** The part of a node's running requests and their bodies that a limited subject may take. */
 export const shareMax = 1 / 4;
-/** One address may take half of the visitors' part of the bodies. */
-const addressBytesMax = (shareMax * bodyBytesTotalMax) / 2;
+/** What all visitors together may take. */
+const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
+/** Bytes of one address's bodies under pressure. */
+const addressBytesMax = visitorsMax.bytes / 4;
 const busyRetryMs = 1_000;
 
 const unlimited: Share = { reserve: () => null, counted: () => {}, end: () => {} };
@@ -64,16 +66,15 @@ export class SubjectQuotas {
     this.rates.charge(caller, 1);
     const requests = this.running.get(subjectKey(caller))?.requests ?? 0;
     if (caller.isVisitor !== true) return requests < shareMax * requestsMax ? null : tooBusy();
-    const hasSpace = requests < visitors.connectionsPerAddress && this.allVisitors.requests < shareMax * requestsMax;
-    return hasSpace ? null : this.refuseVisitor();
+    const all = this.allVisitors.requests;
+    if (requests >= visitors.addressMax(all, visitorsMax.requests))
+      return this.refuseVisitor(`${caller.subject} has ${requests} running requests (visitorConnections)`);
+    return all < visitorsMax.requests ? null : this.refuseVisitor(`this node has ${all} running requests`);
   }
 
-  private refuseVisitor(): Answer {
+  private refuseVisitor(why: string): Answer {
     this.options.metrics.count('visitor_refusals_total', 1);
-    return tooMany(
-      'too many requests without a token are running on this node; try again shortly, or sign in',
-      busyRetryMs,
-    );
+    return tooMany(`too many requests without a token: ${why}; try again shortly, or sign in`, busyRetryMs);
   }
 
   begin(caller: Caller | undefined): Share {
@@ -95,7 +96,11 @@ export class SubjectQuotas {
           caller,
           Math.floor(ownBytes / visitorCallBytes) - Math.floor((ownBytes - bytes) / visitorCallBytes),
         );
-        return use.bytes <= addressBytesMax && all.bytes <= shareMax * bodyBytesTotalMax ? null : this.refuseVisitor();
+        const bytesMax = (use.bytes <= addressBytesMax ? 1 : pressureShare) * visitorsMax.bytes;
+        if (all.bytes <= bytesMax) return null;
+        return this.refuseVisitor(
+          `their bodies take over ${bytesMax} bytes, of which ${use.bytes} are from ${caller.subject}`,
+        );
       },
       counted: (calls) => this.rates.charge(caller, Math.max(0, calls - 1)),
       end: () => {

@@ -17,7 +17,7 @@ export interface ClientLinkEvents {
   readonly read?: () => void;
 }
 
-const policyViolation = 1008;
+export const policyViolation = 1008;
 /** Bytes of memory that a waiting frame takes beside its content. */
 const frameOverheadBytes = 512;
 

@@ -19,7 +19,7 @@ import type { OriginCheck } from '../network/origin-check.ts';
 import { type Act, actionPath, serveAction } from '../admin/action-socket.ts';
 import type { Address } from '../config/address.ts';
 import { actionHeader } from '../admin/admin-actions.ts';
-import { ClientLink } from './client-link.ts';
+import { ClientLink, policyViolation } from './client-link.ts';
 import type { AdminAccess } from '../admin/admin-access.ts';
 import type { Authenticator, Login } from '../security/authenticator.ts';
 import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
@@ -30,6 +30,7 @@ import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
 import { accountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
 import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
 import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
+import { closeReason } from '../network/close-codes.ts';
 import { listenOn } from '../network/listen.ts';
 import { HttpIntake } from '../network/client/http-intake.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -235,11 +236,28 @@ export class ClientNetwork implements Clients {
     return throttle.shouldLog(text);
   }
 
-  private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
+  private refuse({ request, socket, head }: Upgrade, status: number, reason: string, why: string): void {
     const { origin, host } = request.headers;
     if (this.countRefusal(reason, `${why} ${origin} ${host}`))
       this.options.logger.write('warn', 'refused a client connection', { why, origin, host });
-    refuseUpgrade(socket, status, why);
+    if (reason !== 'too-many' || origin === undefined) return refuseUpgrade(socket, status, why);
+    // A browser hides the response to a refused upgrade from its page.
+    this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      webSocket.on('error', () => socket.destroy());
+      limitUntilLogin(request.socket);
+      for (const frame of this.lastFrames(reason, why, request.url?.endsWith(actionsPath) === true))
+        webSocket.send(frame);
+      webSocket.close(policyViolation, closeReason(`${reason}: ${why}`));
+      setTimeout(() => socket.destroy(), closeGraceMs).unref();
+    });
+  }
+
+  /** The SDK retries a full node silently until a call times out, so a notice reports the reason to the application. */
+  private lastFrames(code: ConnectionErrorCode, message: string, isForActions: boolean): Uint8Array[] {
+    const { codec } = this.options;
+    const error = codec.encodeServerFrame([{ type: 'error', code, message }]);
+    if (code !== 'too-many' || isForActions) return [error];
+    return [codec.encodeServerFrame([{ type: 'notice', position: 0, notice: 'TooManyConnections', message }]), error];
   }
 
   /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
@@ -446,12 +464,12 @@ export class ClientNetwork implements Clients {
   }
 
   private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {
-    const { logger, codec } = this.options;
+    const { logger } = this.options;
     const isNew = this.countRefusal(code, link.isUser ? `${link.id}` : '');
     // The authenticator logs failed logins.
     const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
     if (!isRoutine && isNew) logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
-    link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
+    for (const frame of this.lastFrames(code, message, link.actions !== null)) link.send(frame);
     link.close(`${code}: ${message}`);
   }
 

@@ -21,6 +21,10 @@ const subjectLimitsOf = (config: NodeConfig): SubjectLimits => ({
     callsPerSecond: config.visitorCallsPerSecond ?? visitorLimitsDefault.callsPerSecond,
     callsPerSecondTotal: config.visitorCallsPerSecondTotal ?? visitorLimitsDefault.callsPerSecondTotal,
     liveQueries: config.visitorLiveQueries ?? visitorLimitsDefault.liveQueries,
+    soft: {
+      callsPerSecond: config.visitorCallsPerSecond === undefined,
+      liveQueries: config.visitorLiveQueries === undefined,
+    },
   },
 });
 

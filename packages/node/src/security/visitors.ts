@@ -20,7 +20,9 @@ export interface VisitorsOptions {
   readonly forwardedAddress?: (request: IncomingMessage) => string | undefined;
 }
 
-/** A page has two connections, and an office or a mobile network puts many users behind one address. */
+/** Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity. */
+export const pressureShare = 3 / 4;
+/** A page has two connections. */
 const visitorConnectionsDefault = 128;
 /** Visitors have this many connections for each of `clientsMax`, in addition to those. */
 const connectionShare = 1 / 2;
@@ -61,9 +63,9 @@ export class Visitors {
     return this.sockets.size;
   }
 
-  /** The most connections, and running HTTP requests, of one address. */
-  get connectionsPerAddress(): number {
-    return this.config.visitorConnections ?? visitorConnectionsDefault;
+  /** The most connections, or running HTTP requests, of one address while all visitors have `used` of `capacity`. */
+  addressMax(used: number, capacity: number): number {
+    return this.config.visitorConnections ?? (used < pressureShare * capacity ? Infinity : visitorConnectionsDefault);
   }
 
   /** The tenant of a request that names none. */
@@ -93,14 +95,12 @@ export class Visitors {
 
   /** Counts a connection until it closes, or returns why there is no capacity for it. */
   connect(address: string, socket: Duplex): string | null {
-    const { connectionsPerAddress } = this;
-    if ((this.countByAddress.get(address) ?? 0) >= connectionsPerAddress) {
-      return `${address} has ${connectionsPerAddress} connections without a token; raise visitorConnections, or list a proxy in trustedProxies`;
+    const capacity = Math.min(connectionShare * this.config.clientsMax, descriptorShare * this.options.descriptorsMax);
+    const addressMax = this.addressMax(this.connections, capacity);
+    if ((this.countByAddress.get(address) ?? 0) >= addressMax) {
+      return `${address} has ${addressMax} or more connections without a token; raise visitorConnections, or list a proxy in trustedProxies`;
     }
-    if (
-      this.connections >=
-      Math.min(connectionShare * this.config.clientsMax, descriptorShare * this.options.descriptorsMax)
-    )
+    if (this.connections >= capacity)
       return `this node has ${this.connections} connections without a token; raise clientsMax and the open file limit`;
     if (socket.destroyed) return null;
     this.sockets.add(socket);
