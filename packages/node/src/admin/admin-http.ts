@@ -11,8 +11,9 @@ import { type AdminRoute, reply, replyJson } from './admin-route.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
 import { listenOn } from '../network/listen.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
-import { limitPipelining } from '../network/pipelining.ts';
-import { headerBytesMax, livenessTickMs, pipelinedMax } from '../network/socket-limits.ts';
+import { HttpIntake } from '../network/client/http-intake.ts';
+import { InputScheduler } from '../network/client/input-scheduler.ts';
+import { headerBytesMax, livenessTickMs } from '../network/socket-limits.ts';
 
 /** Self-contained HTML pages by path, such as `/`. */
 export type Pages = Readonly<Record<string, string>>;
@@ -67,9 +68,10 @@ export class AdminHttp {
         });
       },
     );
+    // A queue of its own, so that health checks do not wait for clients.
+    void new HttpIntake(this.server, { inputs: new InputScheduler(), callerOf: (socket) => socket.remoteAddress });
     options.tls?.protect(this.server, 'admin', options.budget);
     options.budget.guard(this.server);
-    limitPipelining(this.server, pipelinedMax.admin);
     // Without a timeout, unread responses would hold their sockets and eventually lock out health checks.
     this.server.setTimeout(options.idleMaxMs ?? idleMaxDefaultMs);
   }

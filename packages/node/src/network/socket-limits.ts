@@ -24,9 +24,6 @@ export const unhandledBytesMax = 65_536;
 /** Pings and pongs that a client may send between two liveness checks. Each costs as much as a small call. */
 export const controlFramesMax = 1024;
 
-/** HTTP requests that a connection may pipeline in one event-loop iteration. */
-export const pipelinedMax = { admin: 64 } as const;
-
 /** Peer connections that have not finished their handshake. */
 export const peerHandshakesMax = 64;
 
