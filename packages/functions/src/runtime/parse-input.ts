@@ -3,6 +3,7 @@ import { bytesOfBase64, decodeValue, parseIsoTime } from '@kimberlite/client/int
 import { type FieldError, inputFieldsMax } from '@kimberlite/kernel';
 import type { z } from 'zod';
 import { adaptCoercedDates } from './coerced-dates.ts';
+import { adaptCollections, type IssueBudget } from './issue-budget.ts';
 import { shortened } from './limits.ts';
 
 // Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
@@ -12,6 +13,10 @@ type Issue = z.core.$ZodIssue;
 
 /** Issues that an error message lists. */
 const shownIssuesMax = 3;
+/** Characters of an input that is too short to have a harmful number of issues. */
+const shortLength = 2_048;
+/** Rounds of conversion, each for one budget of issues. They cover a megabyte of one-digit bigints. */
+const roundsMax = 128;
 /** Matches every input that holds microseconds, as a tagged Date or as ISO 8601 text. */
 const microseconds = /"us":|:\d\d\.\d{4}/;
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
@@ -82,8 +87,17 @@ export function parseInput(schema: z.ZodType, text: string): Result<unknown, Inp
     return err(problemOf([{ code: 'custom', path: [], message: 'must be JSON text' }]));
   }
   if (microseconds.test(text)) adaptCoercedDates(schema);
-  let parsed = schema.safeParse(holder.input);
-  if (!parsed.success && text === '') parsed = schema.safeParse({});
-  else if (!parsed.success && convert(holder, parsed.error.issues, ['input'])) parsed = schema.safeParse(holder.input);
-  return parsed.success ? ok(parsed.data) : err(problemOf(parsed.error.issues));
+  const isLong = text.length > shortLength;
+  if (isLong) adaptCollections(schema);
+  for (let round = 0, mayConvert = true; ; round++) {
+    const budget: IssueBudget = { held: 0, isExceeded: false };
+    let parsed = schema.safeParse(holder.input, isLong ? ({ budget } as object) : undefined);
+    if (!parsed.success && text === '') parsed = schema.safeParse({});
+    if (parsed.success) return ok(parsed.data);
+    const { issues } = parsed.error;
+    const solved: number = mayConvert ? issues.filter((issue) => convert(holder, [issue], ['input'])).length : 0;
+    if (solved === 0) return err(problemOf(issues));
+    // The dropped issues may name further values to convert, which is futile if most issues remain.
+    mayConvert = budget.isExceeded && 2 * solved >= issues.length && round < roundsMax;
+  }
 }

@@ -1,0 +1,59 @@
+import type { z } from 'zod';
+import { type Internals, schemaAdapter, wrapParse } from './schema-parts.ts';
+
+// zod collects every issue, and a megabyte of `{},` has millions. A collection that has an issue fails whatever follows, so it can
+// drop the further ones without changing which inputs are valid.
+
+/** Issues that the unfinished collections of one input hold together. */
+const issuesMax = 5_000;
+const collections = ['array', 'map', 'record', 'set', 'tuple'];
+
+/** Passed in zod's context, so that a handler's own use of the schema is unchanged. */
+export interface IssueBudget {
+  held: number;
+  isExceeded: boolean;
+}
+
+type Issue = z.core.$ZodRawIssue | z.core.$ZodIssue;
+
+function weightOf(issue: Issue): number {
+  const nested = (issue.code === 'invalid_union' ? issue.errors.flat() : []) as readonly Issue[];
+  return nested.reduce((sum, each) => sum + weightOf(each), 1);
+}
+
+/** An intersection may withdraw an issue about the collection's own keys. */
+const isProvisional = ({ code, path = [] }: Issue): boolean =>
+  (code === 'invalid_key' && path.length === 1) || (code === 'unrecognized_keys' && path.length === 0);
+
+function adapt(internals: Internals): void {
+  const { def } = internals;
+  if (!collections.includes(def.type) && Reflect.get(def, 'catchall') === undefined) return;
+  wrapParse(internals, (parse) => (payload, context) => {
+    const { budget } = (context ?? {}) as { readonly budget?: IssueBudget };
+    if (budget === undefined) return parse(payload, context);
+    const { issues, value } = payload;
+    const { held } = budget;
+    // Emptying this copy ends zod's loop.
+    const items = def.type === 'array' && Array.isArray(value) ? (payload.value = [...value]) : [];
+    let isFull = false;
+    issues.push = (...added) => {
+      for (const issue of added) {
+        if (isFull) break;
+        issues[issues.length] = issue;
+        if (isProvisional(issue) || (budget.held += weightOf(issue)) <= issuesMax) continue;
+        // Refinements must not run on the unchecked rest.
+        Object.assign(issue, { continue: false });
+        isFull = budget.isExceeded = true;
+        items.length = 0;
+      }
+      return issues.length;
+    };
+    const result = parse(payload, context);
+    Reflect.deleteProperty(issues, 'push');
+    budget.held = held;
+    return result;
+  });
+}
+
+/** Makes the schema's collections keep to the `budget` of a parse. */
+export const adaptCollections = schemaAdapter(adapt);
