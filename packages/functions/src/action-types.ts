@@ -87,4 +87,30 @@ export type ParameterName<Pattern extends string> = string extends Pattern
 export interface RouteContext<App = unknown, Pattern extends string = string> extends ActionContext<App> {
   /** The decoded segments that the pattern names, and as `*` the rest of the path. */
   readonly params: { readonly [Name in ParameterName<Pattern>]: string };
+  /** The caller's IPv4 address or IPv6 network, such as `2001:db8:0:1::/64`, also behind `trustedProxies`. A node always sets it. */
+  readonly address?: string | undefined;
+}
+
+/** How a node treats a route's requests and responses. */
+export interface RouteHttpOptions {
+  /**
+   * Bytes of the largest request body. With this option, the handler must read the body before its response ends.
+   * @default 4 MiB
+   */
+  readonly bodyBytesMax?: number;
+  /**
+   * Origins that may use the route besides the nodes' `allowedOrigins`. With `'*'`, any may, and the handler sets the CORS headers.
+   * @default []
+   */
+  readonly origins?: readonly string[] | '*';
+  /**
+   * Whether `?tenantId=` selects the tenant. With false, the parameter is the handler's own.
+   * @default true
+   */
+  readonly tenantParameter?: boolean;
+  /**
+   * Sends a streamed response with the handler's `Content-Length`, and cuts it if that is wrong.
+   * @default false
+   */
+  readonly exactLength?: boolean;
 }

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { ActionContext, RouteContext } from './action-types.ts';
+import type { ActionContext, RouteContext, RouteHttpOptions } from './action-types.ts';
 import { accessOf } from './define-functions.ts';
 import type {
   ActionRole,
@@ -81,6 +81,28 @@ export function action<Schema extends z.ZodType, Returned, Role extends ActionRo
 }
 action.use = middlewareFor<ActionDefiner<unknown, never>['use']>(action, composeAsync);
 
+const isOrigin = (value: unknown): boolean =>
+  typeof value === 'string' && /^[a-z][a-z\d+.-]*:\/\/[^\s/*?#A-Z]+$/.test(value);
+
+const httpOptions: Record<keyof RouteHttpOptions, readonly [isValid: (value: unknown) => boolean, wanted: string]> = {
+  bodyBytesMax: [(value) => Number.isSafeInteger(value) && Number(value) > 0, 'a positive integer'],
+  origins: [
+    (value) => value === '*' || (Array.isArray(value) && value.every(isOrigin)),
+    "'*' or a list such as ['https://shop.example']",
+  ],
+  tenantParameter: [(value) => typeof value === 'boolean', 'true or false'],
+  exactLength: [(value) => typeof value === 'boolean', 'true or false'],
+};
+
+function routeSettingsOf(options: ActionOptions<RouteRole> & RouteHttpOptions): object {
+  for (const [name, [isValid, wanted]] of Object.entries(httpOptions)) {
+    const value: unknown = Reflect.get(options, name);
+    if (value !== undefined && !isValid(value))
+      throw new TypeError(`route: ${name} is ${String(value)}; pass ${wanted}.`);
+  }
+  return { ...options, ...settingsOf('route', options, Object.keys(httpOptions)) };
+}
+
 /**
  * Defines a handler for HTTP requests to the nodes' client port. The pattern is a method or `ALL`, and a path in which `:name` matches
  * one segment and a final `*` the rest.
@@ -90,7 +112,7 @@ action.use = middlewareFor<ActionDefiner<unknown, never>['use']>(action, compose
 export function route<const Pattern extends string, App = unknown>(
   pattern: Pattern,
   handler: (context: RouteContext<App, NoInfer<Pattern>>, request: Request) => Response | Promise<Response>,
-  options: ActionOptions<RouteRole> = {},
+  options: ActionOptions<RouteRole> & RouteHttpOptions = {},
 ): DefinedRoute<App> {
-  return { kind: 'route', pattern, handler, site: callSite(), ...settingsOf('route', options) } as never;
+  return { kind: 'route', pattern, handler, site: callSite(), ...routeSettingsOf(options) } as never;
 }

@@ -9,9 +9,9 @@ import { type Credentials, subjectKey } from '@kimberlite/host';
 import { type Answer, type ErrorReport, refusal } from '../callers/answers.ts';
 import type { HttpCallers, Identity } from '../callers/http-callers.ts';
 import type { Share } from '../callers/subject-quotas.ts';
-import { type RunHandle, tooManyRuns } from './action-runs.ts';
+import { type RouteCaller, type RunHandle, tooManyRuns } from './action-runs.ts';
 import { waitMsMax } from './protocol/limits.ts';
-import type { Job, ResponsePart, RunEnd } from './protocol/messages.ts';
+import type { Job, RunEnd } from './protocol/messages.ts';
 import type { NodeActions } from './node-actions.ts';
 
 export interface ActionCallersOptions {
@@ -121,7 +121,7 @@ export class AdmittedCall {
   private readonly lapsed: () => string | null;
   private readonly account: Account;
   private reservedBytes = 0;
-  private hasRun = false;
+  private runOwnsShare = false;
 
   constructor(
     actions: NodeActions,
@@ -157,8 +157,8 @@ export class AdmittedCall {
     return this.share.reserve(bytes);
   };
 
-  /** The run keeps the caller's share until it ends. */
-  run(input: Job['input'], key?: string, respond?: (part: ResponsePart) => void): RunHandle {
+  /** The run keeps the caller's share until it ends, and a route's until `release`. */
+  run(input: Job['input'], key?: string, route?: RouteCaller): RunHandle {
     const { name, tenantId, address } = this.arrival;
     const { definition, account, holder, lapsed } = this;
     const caller = callerOf(holder);
@@ -169,18 +169,22 @@ export class AdmittedCall {
           .digest('hex')
           .slice(0, 32)
       : randomUUID();
-    this.hasRun = true;
-    this.release();
+    this.runOwnsShare = route === undefined;
+    this.unreserve();
     const job = { name, tenantId, caller, address, runId, attempt: 1, mayRepeat, input };
-    const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, ...(respond && { respond }) });
-    void handle.ended.then(this.share.end);
+    const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, route });
+    if (this.runOwnsShare) void handle.ended.then(this.share.end);
     return handle;
   }
 
   release(): void {
-    this.actions.runs.bytes.add(this.account, -this.reservedBytes);
+    this.unreserve();
+    if (!this.runOwnsShare) this.share.end();
+  }
+
+  private unreserve(): void {
+    if (this.reservedBytes > 0) this.actions.runs.bytes.add(this.account, -this.reservedBytes);
     this.reservedBytes = 0;
-    if (!this.hasRun) this.share.end();
   }
 
   /** Has the form of a mutation's, so that the SDK and the HTTP API convert both alike. */

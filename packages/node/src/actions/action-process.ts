@@ -1,8 +1,10 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Functions } from '@kimberlite/functions';
 import { Executor } from './child/executor.ts';
+import { Channel } from './protocol/channel.ts';
 import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
 import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './protocol/messages.ts';
 
@@ -48,6 +50,7 @@ export class ActionChild implements ActionProcess {
   private readonly events: ProcessEvents;
   private readonly checks = setInterval(() => this.check(), heartbeatMs);
   private child: ChildProcess | undefined;
+  private channel: Channel<ToExecutor | Load, FromChild> | undefined;
   private phase: 'loading' | 'running' | 'ended' = 'loading';
   private silentMs = 0;
 
@@ -55,17 +58,16 @@ export class ActionChild implements ActionProcess {
     this.events = events;
     const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
     try {
-      this.child = fork(mainPath(), [String(process.pid), String(memoryBytes)], {
-        // With a larger heap, garbage alone could pass the limit of the process.
-        execArgv: [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'],
-        serialization: 'advanced',
-        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      // With a larger heap, garbage alone could pass the limit of the process.
+      const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'];
+      this.child = spawn(process.execPath, [...flags, mainPath(), String(process.pid), String(memoryBytes)], {
+        stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
         // In a group of its own, it is spared a terminal's signals, and the programs that it starts end with it.
         detached: hasGroups,
       })
         .on('error', failed)
-        .on('message', (message: FromChild) => this.receive(message))
         .on('exit', (code, signal) => this.end(describeExit(code, signal, memoryBytes)));
+      this.channel = new Channel(this.child.stdio[3] as Duplex, (message) => this.receive(message));
       this.send(load);
     } catch (error) {
       setImmediate(failed, error);
@@ -78,7 +80,7 @@ export class ActionChild implements ActionProcess {
 
   /** A failure to send is followed by the exit, or by silence. */
   send(message: ToExecutor | Load): void {
-    if (this.phase !== 'ended') this.child?.send(message, () => {});
+    if (this.phase !== 'ended') this.channel?.send(message);
   }
 
   kill(): void {

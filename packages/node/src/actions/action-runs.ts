@@ -2,13 +2,32 @@ import type { Caller } from '@kimberlite/base';
 import { type Account, Share } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
-import { stoppingMessage } from '../callers/answers.ts';
+import { type Answer, errorAnswer, stoppingMessage } from '../callers/answers.ts';
 import { expire } from '../platform/expire.ts';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
-import { heldBytesMax, runBytes, tokenCheckMs, waitMsMax } from './protocol/limits.ts';
-import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './protocol/messages.ts';
+import {
+  actionMemoryBytesDefault,
+  heldBytesMax,
+  routeMemoryShare,
+  runBytes,
+  tokenCheckMs,
+  waitMsMax,
+} from './protocol/limits.ts';
+import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd, ToExecutor } from './protocol/messages.ts';
+import { RouteMemory } from './route-memory.ts';
 import { WaitingRuns } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
+
+/** The HTTP side of a route's run. */
+export interface RouteCaller {
+  /** The request's body, unless it is empty or streams. */
+  readonly body: Uint8Array | undefined;
+  /** Resolves with the next chunk of a body that streams, or with none at its end. */
+  pull(): Promise<Uint8Array | undefined>;
+  respond(part: ResponsePart): void;
+  /** Aborts the run, and answers in the handler's place. */
+  refuse(answer: Answer): void;
+}
 
 export interface RunRequest {
   readonly job: Job;
@@ -18,8 +37,7 @@ export interface RunRequest {
   readonly holder?: Caller | undefined;
   /** Returns why the caller has lost its access, or null. The run then ends. */
   readonly lapsed?: () => string | null;
-  /** Receives a route's response. */
-  readonly respond?: (part: ResponsePart) => void;
+  readonly route?: RouteCaller | undefined;
 }
 
 export interface RunHandle {
@@ -34,6 +52,8 @@ export interface RunHandle {
 
 export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'ended'> {
   readonly runsMax: number;
+  /** The limit of each process. */
+  readonly memoryBytes?: number | undefined;
   /** Never rejects. */
   readonly answer: (request: RunRequest, question: Question) => Promise<Reply>;
   readonly observe: (request: RunRequest, end: RunEnd, tookMs: number) => void;
@@ -43,16 +63,35 @@ interface Run extends RunRequest {
   readonly id: number;
   readonly resolve: (end: RunEnd) => void;
   /** Limits the wait, and then the run. */
-  timer: NodeJS.Timeout;
+  timer: NodeJS.Timeout | undefined;
+  /** Whether the handler waits for its request's body, which has a timeout of its own. */
+  isPulling: boolean;
   begun: { readonly process: ActionProcess; readonly atMs: number } | null;
 }
 
 export const tooManyRuns = 'this node has too many waiting actions and routes; try again shortly';
 
-/** Runs that begin in one event-loop iteration. Each is a write to the child. */
+const tooManyUnread = 'the handler has run, but this node holds too many unread responses; try again shortly';
+
+/** Waiting runs that begin in one event-loop iteration. */
 const beginsPerIteration = 64;
 
-const bytesOf = ({ input }: Job): number => runBytes + (typeof input === 'string' ? input : input.body).length;
+const bytesOf = ({ job: { input }, route }: RunRequest): number =>
+  runBytes + (typeof input === 'string' ? input.length : (route?.body?.length ?? 0));
+
+function messageOf(run: number, question: number, reply: Reply): ToExecutor {
+  const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : undefined;
+  if (result !== undefined && result.type !== 'failure') {
+    const isQuery = result.type === 'answer';
+    const { position, timestamp } = isQuery ? result.answer : result.outcome;
+    const row = isQuery
+      ? result.answer.rows[0]
+      : (result.outcome.result as { row?: { json?: unknown } } | undefined)?.row;
+    const payload = row?.['json'];
+    if (typeof payload === 'string') return { type: 'returned', run, question, isQuery, position, timestamp, payload };
+  }
+  return { type: 'reply', run, question, reply };
+}
 
 function failureOf(reply: Reply): CallFailure | null {
   if (!reply.ok) return reply.error;
@@ -77,10 +116,13 @@ export class ActionRuns {
   readonly slots: Share;
   readonly bytes = new Share(heldBytesMax);
   private readonly options: ActionRunsOptions;
+  private readonly memory: RouteMemory;
   private readonly runs = new Map<number, Run>();
   private readonly queue = new WaitingRuns<Run>();
   private readonly tokenChecks = setInterval(() => {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
+    this.memory.age();
+    this.schedule();
   }, tokenCheckMs).unref();
   private lastId = 0;
   private isScheduled = false;
@@ -90,6 +132,7 @@ export class ActionRuns {
   constructor(options: ActionRunsOptions) {
     this.options = options;
     this.slots = new Share(options.runsMax);
+    this.memory = new RouteMemory(routeMemoryShare * (options.memoryBytes ?? actionMemoryBytesDefault));
     this.supervisor = new Supervisor({
       ready: () => this.schedule(),
       message: (message) => this.receive(message),
@@ -107,18 +150,15 @@ export class ActionRuns {
     const id = ++this.lastId;
     const { account, job } = request;
     const ended = new Promise<RunEnd>((resolve) => {
-      const fits = bytesOf(job) <= this.bytes.available(account);
-      const late = `"${job.name}" could not start within ${waitMsMax} ms; try again shortly`;
-      const run: Run = {
-        id,
-        resolve,
-        begun: null,
-        timer: setTimeout(() => this.abort(id, late), waitMsMax),
-        ...request,
-      };
+      const fits = bytesOf(request) <= this.bytes.available(account);
+      const run: Run = { id, resolve, begun: null, timer: undefined, isPulling: false, ...request };
       this.runs.set(id, run);
-      this.bytes.add(account, bytesOf(job));
+      this.bytes.add(account, bytesOf(request));
       if (this.isStopping || !fits) return this.abort(id, this.isStopping ? stoppingMessage : tooManyRuns);
+      const isNext = this.queue.size === 0 && this.supervisor.isReady && this.slots.available(account) > 0;
+      if (isNext && this.memory.admits(run)) return this.begin(run);
+      const late = `"${job.name}" could not start within ${waitMsMax} ms; try again shortly`;
+      run.timer = setTimeout(() => this.abort(id, late), waitMsMax);
       this.queue.add(run);
       this.schedule();
     });
@@ -148,7 +188,9 @@ export class ActionRuns {
     setImmediate(() => {
       this.isScheduled = false;
       for (let i = 0; i < beginsPerIteration; i++) {
-        const run = this.supervisor.isReady ? this.queue.take(this.slots) : undefined;
+        const run = this.supervisor.isReady
+          ? this.queue.take(this.slots, (next) => this.memory.admits(next))
+          : undefined;
         if (run === undefined) return;
         this.begin(run);
       }
@@ -162,12 +204,13 @@ export class ActionRuns {
     const { timeoutMs } = run.definition;
     clearTimeout(run.timer);
     run.timer = setTimeout(
-      () => this.abort(id, `it ran for more than its timeoutMs of ${timeoutMs}`, 'failed'),
+      () => run.isPulling || this.abort(id, `it ran for more than its timeoutMs of ${timeoutMs}`, 'failed'),
       timeoutMs,
     );
     run.begun = { process: this.supervisor.assign(id), atMs: performance.now() };
     this.slots.add(account, 1);
-    run.begun.process.send({ type: 'run', run: id, job });
+    this.memory.begin(run);
+    run.begun.process.send({ type: 'run', run: id, job, payload: run.route?.body });
   }
 
   private receive(message: FromExecutor): void {
@@ -175,13 +218,33 @@ export class ActionRuns {
     if (run === undefined) return;
     if (message.type === 'ended') return this.end(run.id, message.end);
     if (!this.keepsAccess(run)) return;
-    if (message.type !== 'ask') return run.respond?.(message);
+    if (message.type === 'part') return this.respond(run, message);
+    if (message.type === 'pull') return void this.pull(run);
     const { question, asked } = message;
     void this.options.answer(run, asked).then((reply) => {
       const reason = reasonToEnd(run, asked, reply);
       if (reason !== null) this.abort(run.id, reason);
-      else run.begun?.process.send({ type: 'reply', run: run.id, question, reply });
+      else run.begun?.process.send(messageOf(run.id, question, reply));
     });
+  }
+
+  private respond(run: Run, part: ResponsePart): void {
+    if (!this.memory.hold(run, part.heldBytes, part.head !== undefined))
+      return run.route?.refuse(
+        errorAnswer({ code: 'Overloaded', message: tooManyUnread, outcome: 'unknown', retryable: false }, 503),
+      );
+    run.route?.respond(part);
+    if (part.end !== undefined) this.end(run.id, part.end);
+    else if (part.head !== undefined) this.schedule();
+  }
+
+  private async pull(run: Run): Promise<void> {
+    run.isPulling = true;
+    const payload = await run.route?.pull();
+    if (!this.runs.has(run.id) || !this.keepsAccess(run)) return;
+    run.isPulling = false;
+    run.timer?.refresh();
+    run.begun?.process.send({ type: 'body', run: run.id, payload });
   }
 
   /** Ends the run and returns false if its caller has lost its access. */
@@ -205,10 +268,11 @@ export class ActionRuns {
     const { account, begun } = run;
     this.runs.delete(id);
     clearTimeout(run.timer);
-    this.bytes.add(account, -bytesOf(run.job));
+    this.bytes.add(account, -bytesOf(run));
     if (begun === null) this.queue.delete(run);
     else {
       this.slots.add(account, -1);
+      this.memory.end(run);
       this.supervisor.release(begun.process, id);
       this.schedule();
     }

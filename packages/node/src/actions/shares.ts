@@ -19,10 +19,13 @@ export class WaitingRuns<Run extends { readonly account: Account }> {
     if (lane.work.size === 0) this.queue.close(lane);
   }
 
-  /** Removes the next run whose account may take a slot. It passes over only accounts that hold some. */
-  take(slots: Share): Run | undefined {
+  /** Removes the next run that `admits` accepts and whose account may take a slot. */
+  take(slots: Share, admits: (run: Run) => boolean = () => true): Run | undefined {
     const isFull = (tenant: unknown): boolean => slots.available({ tenant, caller: newcomer }) === 0;
-    const lane = slots.free > 0 ? this.queue.find(({ account }) => slots.available(account) > 0, isFull) : undefined;
+    const lane =
+      slots.free > 0
+        ? this.queue.find(({ account, work: [first] }) => slots.available(account) > 0 && admits(first as Run), isFull)
+        : undefined;
     const [run] = lane?.work ?? [];
     if (lane === undefined || run === undefined) return undefined;
     this.queue.endTurn(lane);

@@ -204,7 +204,8 @@ export class RequestForwarder {
     const { statusCode = 502, headers } = answer;
     this.options.metrics.countResponse(statusCode);
     response.writeHead(statusCode, endToEnd(headers));
-    if (headers['content-length'] === undefined) response.flushHeaders();
+    // `flushHeaders` would encode the bytes of the headers as UTF-8.
+    if (headers['content-length'] === undefined) response.write(Buffer.alloc(0));
     // If either side breaks off, the other's connection is closed, which is all that can be reported.
     await pipeline(answer, response).catch(() => {});
     return null;

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { err, ok, requestBodyBytesMax, type Result, type Role } from '@kimberlite/base';
 import type { Steps } from '../network/client/input-scheduler.ts';
+import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { type Answer, type ErrorReport, notApplied, refusal } from '../callers/answers.ts';
 import {
   bytesAtLeast,
@@ -14,10 +15,12 @@ import { bodyBytesMax, commandsMax } from '../callers/http-limits.ts';
 
 const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
 
+export const noBytes = Buffer.alloc(0);
+
 const malformed = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
 
-const tooLarge = (): Answer =>
-  refusal(413, 'RequestTooLarge', `the body is larger than ${bodyBytesMax} bytes; split it into several requests`);
+export const tooLarge = (bytesMax = bodyBytesMax): Answer =>
+  refusal(413, 'RequestTooLarge', `the body is larger than ${bytesMax} bytes; split it into several requests`);
 
 /**
  * Why the headers rule out the body, or null. A web page can send a JSON type only after a CORS preflight, so a form on
@@ -39,36 +42,70 @@ export function bodyProblem({ headers }: IncomingMessage): Answer | null {
   return Number(headers['content-length']) > bodyBytesMax ? tooLarge() : null;
 }
 
-/** `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded. */
-export function readBody(
-  request: IncomingMessage,
-  reserve: (bytes: number) => Answer | null,
-): Promise<Result<Buffer, Answer>> {
+const silent = (): Answer => ({
+  ...refusal(408, 'Timeout', `no part of the body has arrived for ${transferTimeoutMs} ms; send the request again`),
+  headers: { connection: 'close' },
+});
+
+/** Resolves with what has arrived of the body, or with undefined at its end. Only silence times out, so a slow caller can finish. */
+export function readChunk(request: IncomingMessage): Promise<Result<Buffer | undefined, Answer>> {
+  const { socket } = request;
+  const arrived = (): Result<Buffer | undefined, Answer> | null => {
+    if (socket.destroyed) return malformed('the connection closed before the end of the body');
+    const chunk = request.read() as Buffer | null;
+    return chunk !== null || request.complete ? ok(chunk ?? undefined) : null;
+  };
   return new Promise((resolve) => {
-    // One buffer, because a list of chunks would take far more memory than their bytes if each is tiny.
-    let body = Buffer.alloc(0);
-    let length = 0;
-    const finish = (result: Result<Buffer, Answer>): void => {
-      request.off('data', add).off('end', end).off('close', cut);
+    const first = arrived();
+    if (first !== null) return resolve(first);
+    const finish = (result: ReturnType<typeof arrived>): void => {
+      if (result === null) return;
+      clearTimeout(timer);
+      request.off('readable', check);
+      socket.off('close', check);
       resolve(result);
     };
-    const add = (chunk: Buffer): void => {
-      const needed = length + chunk.length;
-      if (needed > bodyBytesMax) return finish(err(tooLarge()));
-      if (needed > body.length) {
-        const capacity = Math.min(bodyBytesMax, Math.max(needed, 2 * body.length));
-        const refused = reserve(capacity - body.length);
-        if (refused !== null) return finish(err(refused));
-        body = Buffer.concat([body], capacity);
-      }
-      length += chunk.copy(body, length);
-    };
-    const end = (): void => finish(ok(body.subarray(0, length)));
-    const cut = (): void => finish(malformed('the connection closed before the end of the body'));
-    if (request.destroyed) cut();
-    else request.on('data', add).on('end', end).on('close', cut);
+    const check = (): void => finish(arrived());
+    const timer = setTimeout(() => finish(err(silent())), transferTimeoutMs);
+    request.on('readable', check);
+    // The request has no event for this once its response has ended.
+    socket.on('close', check);
   });
 }
+
+/** `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded. */
+export async function readBody(
+  request: IncomingMessage,
+  reserve: (bytes: number) => Answer | null,
+  bytesMax = bodyBytesMax,
+): Promise<Result<Buffer, Answer>> {
+  const stated = Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY);
+  // One buffer, because a list of chunks would take far more memory than their bytes if each is tiny.
+  let body = noBytes;
+  let length = 0;
+  try {
+    while (length < stated) {
+      const chunk = await readChunk(request);
+      if (!chunk.ok) return chunk;
+      if (chunk.value === undefined) break;
+      const needed = length + chunk.value.length;
+      if (needed > bytesMax) return err(tooLarge(bytesMax));
+      if (needed > body.length) {
+        const capacity = Math.min(bytesMax, stated, Math.max(needed, 2 * body.length));
+        const refused = reserve(capacity - body.length);
+        if (refused !== null) return err(refused);
+        body = Buffer.concat([body], capacity);
+      }
+      length += chunk.value.copy(body, length);
+    }
+    return ok(body.subarray(0, length));
+  } finally {
+    discardBody(request);
+  }
+}
+
+/** Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped listening. */
+export const discardBody = (request: IncomingMessage): void => void request.on('data', () => {}).resume();
 
 function textOf(body: Buffer): Result<string, Answer> {
   if (!isUtf8(body) || body.includes(0)) return malformed('the body is not UTF-8 text; convert it to UTF-8');

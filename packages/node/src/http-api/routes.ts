@@ -1,19 +1,22 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { err, type Result } from '@kimberlite/base';
+import type { IncomingMessage } from 'node:http';
+import { err, ok, type Result } from '@kimberlite/base';
+import type { Route, RouteHttpOptions } from '@kimberlite/functions';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
-import type { HeaderList, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
+import { chunkBytesMax } from '../actions/protocol/limits.ts';
+import type { HeaderList, RouteRequest } from '../actions/protocol/messages.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { type Fleet, proofHeader } from '../fleet/fleet.ts';
 import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
 import type { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
-import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import type { Visitors } from '../security/visitors.ts';
-import { type Answer, errorAnswer, refusal, reportOf } from '../callers/answers.ts';
-import { readBody } from './read-body.ts';
+import { type Answer, refusal } from '../callers/answers.ts';
+import { bodyBytesMax } from '../callers/http-limits.ts';
+import { noBytes, readBody, tooLarge } from './read-body.ts';
+import { type Exchange, RouteTransfer } from './route-transfer.ts';
 
 // Serves the application's routes: every path of the client port outside /v1/.
 
@@ -26,40 +29,67 @@ export interface RoutesOptions {
   readonly metrics: NodeMetrics;
 }
 
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly signal: AbortSignal;
-  /** Resolves when the response has been sent or its connection has closed. */
-  readonly ended: Promise<void>;
+interface Target {
+  readonly name: string;
+  readonly params: RouteRequest['params'];
+  readonly route: Route & RouteHttpOptions;
 }
 
-/** The `Host` header must have been checked. */
 function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
   const text = `${schemeOf(headers, isEncrypted(socket))}://${headers.host}${url}`;
-  return url.startsWith('/') && URL.canParse(text) ? new URL(text) : null;
+  try {
+    return url.startsWith('/') ? new URL(text) : null;
+  } catch {
+    return null;
+  }
 }
 
 /** The URL and headers that the caller has sent, also if another cluster has forwarded them. */
 function asSent(request: IncomingMessage, url: URL, fleet: Fleet): Pick<RouteRequest, 'url' | 'headers'> {
-  const { [proofHeader]: _proof, [forwardedHeader]: _forwarded, ...own } = request.headers;
   const forwarded = forwardedOf(request, fleet);
-  if (forwarded?.origin !== undefined) own['origin'] ??= forwarded.origin;
-  if (forwarded?.url !== undefined) own['host'] = new URL(forwarded.url).host;
-  const headers = Object.entries(own).flatMap(([name, values = []]) =>
-    [values].flat().map((value): HeaderList[0] => [name, value]),
-  );
+  const own = forwarded === null ? request.headers : { origin: forwarded.origin, ...request.headers };
+  if (forwarded?.url !== undefined) own.host = new URL(forwarded.url).host;
+  const headers: HeaderList = [];
+  for (const name of Object.keys(own)) {
+    const values = name === proofHeader || name === forwardedHeader ? [] : (own[name] ?? []);
+    for (const value of typeof values === 'string' ? [values] : values) headers.push([name, value]);
+  }
   return { url: forwarded?.url ?? url.href, headers };
 }
 
-/** Adds the CORS headers for an origin that has been accepted. Returns the answer if the request is a preflight, which has no token. */
-function allowOrigin({ request: { method, headers }, response }: Exchange): Answer | null {
+function find(method: string, url: URL, { actions }: ActionCallers): Result<Target, Answer> {
+  const match = actions.router.match(method, url.pathname);
+  if ('name' in match) return ok({ name: match.name, params: match.params, route: actions.find(match.name) as Route });
+  const allow = match.allowed.join(', ');
+  if (allow === '') return err(refusal(404, 'WrongUsage', 'no route has this path'));
+  return err({ ...refusal(405, 'WrongUsage', `this path takes only ${allow}`), headers: { allow } });
+}
+
+/** Checks the host and the origin, and adds the CORS headers. Returns a refusal, the answer to a preflight, or null. */
+function checkOrigin(
+  { request, response }: Exchange,
+  url: URL | null,
+  found: Target | null,
+  options: RoutesOptions,
+): Answer | null {
+  const { method, headers, socket } = request;
+  const { origin } = headers;
+  const wanted = method === 'OPTIONS' && origin !== undefined ? headers['access-control-request-method'] : undefined;
+  const asked = wanted === undefined || url === null ? null : find(wanted, url, options.actionCallers);
+  const origins = (asked?.ok === true ? asked.value : found)?.route.origins ?? [];
+  const problem = options.access.problem(headers, socket.localAddress, isEncrypted(socket));
+  if (problem !== null && (problem.header === 'host' || (origins !== '*' && !origins.includes(String(origin)))))
+    return refusal(403, 'PermissionDenied', problem.message);
+  // A preflight has no token, so only a public route can answer it.
+  if (found?.route.origins === '*' && origins === '*' && (wanted === undefined || found.route.public === true))
+    return null;
   response.setHeader('vary', 'origin');
-  if (headers.origin === undefined) return null;
-  response.setHeader('access-control-allow-origin', headers.origin);
-  response.setHeader('access-control-allow-credentials', 'true');
-  const wanted = headers['access-control-request-method'];
-  if (method !== 'OPTIONS' || wanted === undefined) return null;
+  // Sandboxed pages share the origin `null` with the site's own forms.
+  if (origin === undefined || (origin === 'null' && problem === null && !options.access.originAllowed(origin)))
+    return null;
+  response.setHeader('access-control-allow-origin', origin);
+  if (problem === null || origins !== '*') response.setHeader('access-control-allow-credentials', 'true');
+  if (wanted === undefined) return null;
   const allowed = {
     'access-control-allow-methods': wanted,
     'access-control-allow-headers': headers['access-control-request-headers'] ?? '',
@@ -71,13 +101,13 @@ function allowOrigin({ request: { method, headers }, response }: Exchange): Answ
 async function admit(
   request: IncomingMessage,
   url: URL,
-  name: string,
+  { name, route }: Target,
   options: RoutesOptions,
 ): Promise<Result<AdmittedCall, Answer>> {
   const { actionCallers: callers, visitors } = options;
   const { method, headers } = request;
   const address = visitors.addressOf(request);
-  const isPublic = callers.actions.find(name)?.public === true;
+  const isPublic = route.public === true;
   // The sender of a webhook may use the header for a secret of its own.
   const given = bearerToken(headers);
   const token = isPublic && given?.split('.').length !== 3 ? undefined : given;
@@ -86,45 +116,13 @@ async function admit(
     login = await callers.identify(undefined, address);
   if (!login.ok) return login;
   const own = login.value?.caller.tenantId ?? 'all';
-  const named = url.searchParams.get('tenantId') ?? headers['kimberlite-tenant'];
+  const inUrl = route.tenantParameter === false || url.search === '' ? null : url.searchParams.get('tenantId');
+  const named = inUrl ?? headers['kimberlite-tenant'];
   const tenant = String(named ?? (own === 'all' ? (visitors.defaultTenant ?? 1) : own));
   if (!/^[1-9]\d{0,14}$/.test(tenant))
     return err(refusal(400, 'WrongUsage', 'select the tenant with a positive integer, such as ?tenantId=1'));
   const onlyReads = method === 'GET' || method === 'HEAD';
   return callers.admit({ kind: 'route', name, tenantId: Number(tenant), credentials: login.value, address, onlyReads });
-}
-
-async function run(
-  { request, response, ended }: Exchange,
-  call: AdmittedCall,
-  input: RouteRequest,
-  metrics: NodeMetrics,
-): Promise<Answer | null> {
-  let unread: NodeJS.Timeout | undefined;
-  const respond = (part: ResponsePart): void => {
-    if (request.socket.destroyed) return;
-    if (part.type === 'head') {
-      for (const [name, value] of part.headers) {
-        if (name === 'set-cookie' || name === 'vary') response.appendHeader(name, value);
-        else if (name !== forwardedHeader) response.setHeader(name, value);
-      }
-      metrics.countResponse(part.status);
-      return response.writeHead(part.status).flushHeaders();
-    }
-    unread = setTimeout(() => request.socket.destroy(), transferTimeoutMs).unref();
-    response.write(part.bytes, () => {
-      clearTimeout(unread);
-      handle.more();
-    });
-  };
-  const handle = call.run(input, undefined, respond);
-  void ended.then(handle.left);
-  const end = await handle.ended;
-  clearTimeout(unread);
-  if (end.type === 'ok') response.end();
-  else if (response.headersSent) response.destroy();
-  else return errorAnswer(reportOf(call.failureOf(end)));
-  return null;
 }
 
 /** Resolves with the node's own answer, or with null once the handler has responded. */
@@ -133,32 +131,53 @@ export async function serveRoute(
   options: RoutesOptions,
   forwarder: RequestForwarder,
 ): Promise<Answer | null> {
-  const { request } = exchange;
-  const { method = '', socket } = request;
-  const untrusted = options.access.problem(request.headers, socket.localAddress, isEncrypted(socket));
-  if (untrusted !== null) return refusal(403, 'PermissionDenied', untrusted.message);
-  const preflight = allowOrigin(exchange);
-  if (preflight !== null) return preflight;
+  const { request, response } = exchange;
+  const { method = '', headers } = request;
   const url = urlOf(request);
   // A `Request` cannot have that method.
-  if (url === null || method === 'TRACE') return refusal(400, 'WrongUsage', 'no route can take this method and URL');
-  const match = options.actionCallers.actions.router.match(method, url.pathname);
-  if ('allowed' in match) {
-    const allow = match.allowed.join(', ');
-    if (allow === '') return refusal(404, 'WrongUsage', 'no route has this path');
-    return { ...refusal(405, 'WrongUsage', `this path takes only ${allow}`), headers: { allow } };
-  }
-  const call = await admit(request, url, match.name, options);
+  const target = url === null || method === 'TRACE' ? null : find(method, url, options.actionCallers);
+  const early = checkOrigin(exchange, url, target?.ok === true ? target.value : null, options);
+  if (early !== null) return early;
+  if (url === null || target === null) return refusal(400, 'WrongUsage', 'no route can take this method and URL');
+  if (!target.ok) return target.error;
+  const call = await admit(request, url, target.value, options);
   if (!call.ok) return call.error;
-  options.budget.established(socket);
+  options.budget.established(request.socket);
   try {
-    const body = await readBody(request, call.value.reserve);
+    const { route, params } = target.value;
+    const { moved, timeoutMs, reserve } = call.value;
+    const bytesMax = route.bodyBytesMax ?? bodyBytesMax;
+    const length = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
+    if (length !== null && length > bytesMax) return tooLarge(bytesMax);
+    const takesBody = method !== 'GET' && method !== 'HEAD';
+    // A body of unknown length may be small or over the limit, so a route must ask for it to stream.
+    const isLarge = length === null ? route.bodyBytesMax !== undefined : length > chunkBytesMax;
+    // A forwarded body is kept, because it may have to be sent again.
+    const streams = takesBody && moved === undefined && isLarge;
+    const body = streams || length === 0 ? ok(noBytes) : await readBody(request, reserve, bytesMax);
     if (!body.ok) return body.error;
-    const input = { method, body: body.value, params: match.params, ...asSent(request, url, options.fleet) };
-    const { moved, timeoutMs } = call.value;
+    const sent = asSent(request, url, options.fleet);
     if (moved !== undefined)
-      return await forwarder.forward({ moved, timeoutMs, body: body.value, url: input.url, ...exchange });
-    return await run(exchange, call.value, input, options.metrics);
+      return await forwarder.forward({
+        request,
+        response,
+        signal: exchange.signal,
+        moved,
+        timeoutMs,
+        body: body.value,
+        url: sent.url,
+      });
+    const input: RouteRequest = {
+      method,
+      params,
+      url: sent.url,
+      headers: sent.headers,
+      streamedBytes: streams ? (length ?? bytesMax) : 0,
+      keepsBody: route.bodyBytesMax === undefined,
+      trustsLength: route.exactLength === true || method === 'HEAD' || request.httpVersion === '1.0',
+    };
+    const bytes = takesBody && body.value.length > 0 ? body.value : undefined;
+    return await new RouteTransfer(exchange, call.value, input, bytes, options.metrics).run();
   } finally {
     call.value.release();
   }

@@ -44,6 +44,8 @@ export const schemeOf = (headers: IncomingHttpHeaders, isEncrypted: boolean): 'h
 
 export class OriginCheck {
   private hosts: ReadonlySet<string> = new Set();
+  /** Nearly all requests have the same header, and parsing it is slow. */
+  private lastHost: { readonly header?: string | undefined; readonly host?: string | undefined } = {};
   private readonly origins: () => readonly string[];
   private readonly routeOrigins: OriginCheckOptions['routeOrigins'];
 
@@ -68,6 +70,8 @@ export class OriginCheck {
     }
     if (this.originAllowed(origin) || this.isFromRoute(String(origin), host, schemeOf(headers, isEncrypted)))
       return null;
+    // A page with `Referrer-Policy: no-referrer` hides its origin from its own site. No page can forge `Sec-Fetch-Site`.
+    if (origin === 'null' && headers['sec-fetch-site'] === 'same-origin' && this.routeOrigins?.() != null) return null;
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
 
@@ -82,7 +86,8 @@ export class OriginCheck {
 
   /** `localAddress`: where the connection arrived; it counts as a name of this node. */
   hostAllowed(header: string | undefined, localAddress: string | undefined): boolean {
-    const host = hostOf(header);
+    if (header !== this.lastHost.header) this.lastHost = { header, host: hostOf(header) };
+    const { host } = this.lastHost;
     if (host === undefined) return false;
     const local = localAddress?.replace(/^::ffff:/, '');
     return isLoopback(host) || this.hosts.has(host) || host === local;

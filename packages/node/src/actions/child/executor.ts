@@ -1,5 +1,5 @@
 import { unreachable } from '@kimberlite/base';
-import type { Action, Functions } from '@kimberlite/functions';
+import type { Action, Functions, RouteContext } from '@kimberlite/functions';
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
 import { describeThrown } from '../../containment/places.ts';
 import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../protocol/messages.ts';
@@ -8,6 +8,8 @@ import { RunContext } from './run-context.ts';
 
 /** UTF-16 units of a stack that reach the node. The frames are at its end. */
 const stackLengthMax = 8192;
+/** How long handlers run before the process sends their messages and its heartbeat. */
+const sliceMs = 2;
 
 /** `fetch` says only "fetch failed", and has the reason as the cause. */
 export function thrownOf(error: unknown): Thrown {
@@ -19,7 +21,7 @@ export function thrownOf(error: unknown): Thrown {
 
 interface Running {
   readonly context: RunContext;
-  exchange?: RouteExchange;
+  readonly exchange: RouteExchange | undefined;
 }
 
 async function runAction(action: Action, text: string, run: RunContext): Promise<RunEnd> {
@@ -45,21 +47,30 @@ export class Executor {
   private readonly send: (message: FromExecutor) => void;
   private readonly runs = new Map<number, Running>();
   private readonly inbox = new Set<ToExecutor>();
+  private sliceEndMs = 0;
 
   constructor(functions: Functions, send: (message: FromExecutor) => void) {
     this.functions = functions;
     this.send = send;
   }
 
-  /** Handles one message per event-loop iteration, so that many handlers that each compute briefly do not hold up the heartbeat. */
   receive(message: ToExecutor): void {
-    if (this.inbox.add(message).size === 1) setImmediate(this.next);
+    // Dropping a response frees memory, which the runs in the inbox may need.
+    if (message.type === 'abort') this.runs.get(message.run)?.exchange?.cancel();
+    if (this.inbox.add(message).size === 1) setImmediate(this.beginSlice);
   }
 
+  private readonly beginSlice = (): void => {
+    this.sliceEndMs = performance.now() + sliceMs;
+    this.next();
+  };
+
   private readonly next = (): void => {
+    if (performance.now() > this.sliceEndMs) return void setImmediate(this.beginSlice);
     const message = this.inbox.values().next().value as ToExecutor;
     this.inbox.delete(message);
-    if (this.inbox.size > 0) setImmediate(this.next);
+    // A tick from a microtask follows all other microtasks, so the slice counts what a handler does after an `await`.
+    if (this.inbox.size > 0) void Promise.resolve(this.next).then(process.nextTick);
     this.handle(message);
   };
 
@@ -67,7 +78,11 @@ export class Executor {
     const running = this.runs.get(message.run);
     switch (message.type) {
       case 'run':
-        return void this.run(message.run, message.job);
+        return void this.run(message.run, message.job, message.payload);
+      case 'body':
+        return running?.exchange?.received(message.payload);
+      case 'returned':
+        return running?.context.replied(message.question, message);
       case 'reply':
         return running?.context.replied(message.question, message.reply);
       case 'more':
@@ -83,27 +98,41 @@ export class Executor {
     }
   }
 
-  private async run(run: number, job: Job): Promise<void> {
-    const running: Running = { context: new RunContext(run, job, this.functions, this.send) };
+  private async run(run: number, job: Job, body: Uint8Array | undefined): Promise<void> {
+    const context = new RunContext(run, job, this.functions, this.send);
+    const exchange = typeof job.input === 'string' ? undefined : new RouteExchange(run, job.input, body, this.send);
+    const running = { context, exchange };
     this.runs.set(run, running);
-    const end = await this.callHandler(run, job, running).catch((error: unknown): RunEnd => {
-      running.exchange?.cancel();
-      return { type: 'failed', ...thrownOf(error) };
-    });
-    await running.context.finish();
+    let end: RunEnd;
+    try {
+      end = (await this.callHandler(job, running)) ?? { type: 'ok', json: '', seen: context.seen };
+    } catch (error) {
+      exchange?.cancel();
+      end = { type: 'failed', ...thrownOf(error) };
+    }
+    await context.finish();
     // Calls that the handler has not awaited may have moved the position.
-    const { seen } = running.context;
-    if (this.runs.delete(run)) this.send({ type: 'ended', run, end: 'seen' in end ? { ...end, seen } : end });
+    if ('seen' in end) end = { ...end, seen: context.seen };
+    let last = end.type === 'ok' ? exchange?.last() : undefined;
+    const uploading = last && exchange?.finishUpload();
+    if (last !== undefined && uploading !== undefined) {
+      this.send(last);
+      last = undefined;
+      await uploading;
+    }
+    if (this.runs.delete(run)) this.send(last ? Object.assign(last, { end }) : { type: 'ended', run, end });
   }
 
-  private async callHandler(run: number, { name, input }: Job, running: Running): Promise<RunEnd> {
+  /** A route that has responded resolves with nothing. */
+  private callHandler({ name, input, address }: Job, { context, exchange }: Running): Promise<RunEnd | void> {
     const definition = this.functions[name];
-    const { context } = running;
     if (definition?.kind === 'action' && typeof input === 'string') return runAction(definition, input, context);
-    if (definition?.kind !== 'route' || typeof input === 'string')
-      return { type: 'notRun', message: `a reload has removed "${name}"` };
-    const exchange = (running.exchange = new RouteExchange(input, (part) => this.send({ run, ...part })));
-    await exchange.respond(await definition.handler({ params: input.params, ...context.context }, exchange.request()));
-    return { type: 'ok', json: '', seen: context.seen };
+    if (definition?.kind !== 'route' || typeof input === 'string' || exchange === undefined)
+      return Promise.resolve({ type: 'notRun', message: `a reload has removed "${name}"` });
+    // If a proxy names no caller, the node's key for it ends in the connection's port.
+    const own: RouteContext = Object.assign(context.context, { params: input.params, address: address?.split('#')[0] });
+    return Promise.resolve(definition.handler(own, exchange.source.request())).then((response) =>
+      exchange.respond(response),
+    );
   }
 }

@@ -1,20 +1,24 @@
 // The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit in bytes.
 import { once } from 'node:events';
-import { assert } from '@kimberlite/base';
+import { Socket } from 'node:net';
 import { loadFunctions } from '../../functions/load-functions.ts';
+import { Channel } from '../protocol/channel.ts';
 import { heartbeatMs } from '../protocol/limits.ts';
 import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
+import { withFetchPrepared } from './prepare-fetch.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
 const uncaughtMax = 5;
 
-const sendToNode = process.send?.bind(process);
-assert(sendToNode !== undefined, 'a node starts this process with a channel');
-// Libraries that find this method report to a process manager through it.
-delete process.send;
-const send = (message: FromChild): void => void sendToNode(message, () => {});
+let executor: Executor | undefined;
+const channel = new Channel<FromChild, Load | ToExecutor>(new Socket({ fd: 3 }), (message) =>
+  message.type === 'load' ? void load(message) : executor?.receive(message),
+);
+const send = (message: FromChild): void => channel.send(message);
+// A handler that exits must not take the results of finished runs with it.
+process.on('exit', channel.flush);
 
 const guard = startGuardThread(Number(process.argv[2]), Number(process.argv[3]));
 const guarded = once(guard, 'online');
@@ -31,16 +35,16 @@ for (const stream of [process.stdout, process.stderr]) stream.on('error', () => 
 function heartbeat(): void {
   uncaught = 0;
   send({ type: 'heartbeat' });
+  channel.flush();
 }
 
-process.once('message', async ({ path, texts }: Load) => {
+async function load({ path, texts }: Load): Promise<void> {
   try {
     await guarded;
-    const executor = new Executor((await loadFunctions(path, texts)).functions, send);
-    process.on('message', (message: ToExecutor) => executor.receive(message));
+    executor = new Executor((await withFetchPrepared(() => loadFunctions(path, texts))).functions, send);
     setInterval(heartbeat, heartbeatMs);
     heartbeat();
   } catch (error) {
     send({ type: 'unloadable', message: thrownOf(error).message });
   }
-});
+}

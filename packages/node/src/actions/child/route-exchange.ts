@@ -1,64 +1,164 @@
-import { validateHeaderValue } from 'node:http';
-import { chunkBytesMax, responseHeaderBytesMax } from '../protocol/limits.ts';
-import type { HeaderList, ResponsePart, RouteRequest } from '../protocol/messages.ts';
+import { chunkBytesMax } from '../protocol/limits.ts';
+import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../protocol/messages.ts';
+import { RequestSource } from './lazy-request.ts';
+import { headOf, mayBeEncoded } from './response-head.ts';
 
-/** The node frames the response itself. A wrong length from a handler would corrupt the next response on the connection. */
-const framingHeaders = ['connection', 'content-length', 'keep-alive', 'trailer', 'transfer-encoding', 'upgrade'];
-
-function headersOf({ headers, type }: Response): HeaderList {
-  // `fetch` has decoded the body of a response that the handler passes on.
-  const dropped = type === 'default' ? framingHeaders : [...framingHeaders, 'content-encoding'];
-  const kept = [...headers].filter(([name]) => !dropped.includes(name));
-  for (const [name, value] of kept) validateHeaderValue(name, value);
-  if (kept.join().length <= responseHeaderBytesMax) return kept;
-  throw new RangeError(`the response has more than ${responseHeaderBytesMax} bytes of headers; send fewer`);
-}
+/** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
+const chunksMax = 256;
+/** A chunk up to this size is copied, because its stream may fill the same buffer for the next read. */
+const copiedBytesMax = 1_048_576;
 
 /** Gives a route its `Request`, and sends its `Response` to the node no faster than the caller reads. */
 export class RouteExchange {
+  readonly source: RequestSource;
+  private readonly run: number;
   private readonly given: RouteRequest;
-  private readonly send: (part: ResponsePart) => void;
-  private readonly controller = new AbortController();
-  /** Kept, because its signal follows the controller only while the request is reachable. */
-  private made: Request | undefined;
+  private readonly send: (message: FromExecutor) => void;
+  private controller: AbortController | undefined;
+  private isCancelled = false;
+  /** Set while more of the request's body is to come. */
+  private upload: ReadableByteStreamController | undefined;
+  private pulling: Promise<void> | undefined;
+  private pulled: (() => void) | undefined;
+  /** Set until the response's body has been read. */
   private reader: ReadableStreamDefaultReader<unknown> | undefined;
-  /** Lets the next chunk go. */
-  more: () => void = () => {};
+  /** Set until it has been sent. */
+  private head: ResponseHead | undefined;
+  private unsent: Uint8Array[] = [];
+  private unsentBytes = 0;
+  private flushing: NodeJS.Immediate | undefined;
+  private isInFlight = false;
+  private wake: (() => void) | undefined;
 
-  constructor(given: RouteRequest, send: (part: ResponsePart) => void) {
+  constructor(run: number, given: RouteRequest, body: Uint8Array | undefined, send: RouteExchange['send']) {
+    this.run = run;
     this.given = given;
     this.send = send;
+    this.source = new RequestSource(given, given.streamedBytes > 0 ? this.stream() : (body ?? null), () => {
+      this.controller = new AbortController();
+      if (this.isCancelled) this.controller.abort();
+      return this.controller.signal;
+    });
   }
 
-  request(): Request {
-    const { method, url, headers, body } = this.given;
-    const hasBody = body.length > 0 && method !== 'GET' && method !== 'HEAD';
-    this.made ??= new Request(url, { method, headers, body: hasBody ? body : null, signal: this.controller.signal });
-    return this.made;
+  /** Takes the next chunk of the request's body, or its end. */
+  received(bytes: Uint8Array | undefined): void {
+    const { upload } = this;
+    this.pulling = undefined;
+    this.pulled?.();
+    if (bytes !== undefined) return upload?.enqueue(new Uint8Array(bytes));
+    this.upload = undefined;
+    upload?.close();
+    upload?.byobRequest?.respond(0);
   }
 
-  /** The rest of the response has no reader. */
+  /** The node has written the last part that it got. */
+  more(): void {
+    this.isInFlight = false;
+    this.flush();
+    this.wake?.();
+  }
+
+  /** The rest of the response has no reader, and the rest of the request will not come. */
   cancel(): void {
-    this.controller.abort();
+    this.isCancelled = true;
+    this.controller?.abort();
     this.reader?.cancel().catch(() => {});
-    this.more();
+    this.upload?.error(new DOMException('the request has ended before its body was read', 'AbortError'));
+    this.upload = undefined;
+    this.unsent = [];
+    this.unsentBytes = 0;
+    this.pulled?.();
+    this.wake?.();
   }
 
-  async respond(response: unknown): Promise<void> {
+  /** Resolves once the rest fits the last part. It does not keep the response, which has its own copy of the body. */
+  respond(response: unknown): Promise<void> {
     if (!(response instanceof Response) || response.type === 'error')
       throw new TypeError("a route must return a Response, such as new Response('ok')");
-    const { signal } = this.controller;
-    const reader = (this.reader = response.body?.getReader());
-    this.send({ type: 'head', status: response.status, headers: headersOf(response) });
-    if (reader === undefined) return;
-    if (signal.aborted || this.given.method === 'HEAD') return this.cancel();
-    for (let read = await reader.read(); !read.done; read = await reader.read()) {
-      const bytes: unknown = typeof read.value === 'string' ? Buffer.from(read.value) : read.value;
-      if (!(bytes instanceof Uint8Array)) throw new TypeError("a response's stream must yield bytes or text");
-      for (let at = 0; at < bytes.length && !signal.aborted; at += chunkBytesMax) {
-        this.send({ type: 'chunk', bytes: bytes.subarray(at, at + chunkBytesMax) });
-        await new Promise<void>((resolve) => (this.more = resolve));
-      }
+    this.reader = response.body?.getReader();
+    this.head = headOf(response);
+    if (this.isCancelled) this.cancel();
+    return this.pump();
+  }
+
+  /** The part that completes the response. */
+  last(): ResponsePart {
+    clearImmediate(this.flushing);
+    return this.take(true);
+  }
+
+  /** Ends the request's body, or returns a promise if the handler may still read it after its response. */
+  finishUpload(): Promise<void> | undefined {
+    if (this.upload === undefined) return undefined;
+    return this.given.keepsBody ? this.pull().then(() => this.finishUpload()) : void this.cancel();
+  }
+
+  private stream(): ReadableStream<Uint8Array> {
+    return new ReadableStream({
+      type: 'bytes',
+      start: (controller) => void (this.upload = controller),
+      pull: () => this.pull(),
+      cancel: () => (this.upload = undefined),
+    });
+  }
+
+  private pull(): Promise<void> {
+    if (this.pulling === undefined) this.send({ type: 'pull', run: this.run });
+    return (this.pulling ??= new Promise((resolve) => (this.pulled = resolve)));
+  }
+
+  private async pump(): Promise<void> {
+    while (!this.isCancelled) {
+      this.flushing ??= setImmediate(() => {
+        this.flushing = undefined;
+        this.flush();
+      });
+      // One read past the first chunk finds the end of a body that is in memory, and so its length.
+      const looksAhead = this.head !== undefined && this.reader !== undefined && this.unsent.length === 1;
+      if ((this.unsentBytes > chunkBytesMax && !looksAhead) || this.unsent.length > chunksMax)
+        await new Promise<void>((resolve) => (this.wake = resolve));
+      else if (this.reader === undefined) return;
+      else this.keep(await this.reader.read());
     }
+  }
+
+  private keep({ done, value }: { readonly done: boolean; readonly value?: unknown }): void {
+    if (this.isCancelled) return;
+    if (done) return (this.reader = undefined);
+    if (typeof value !== 'string' && !(value instanceof Uint8Array))
+      throw new TypeError("a response's stream must yield bytes or text");
+    const bytes = typeof value === 'string' || value.length <= copiedBytesMax ? Buffer.from(value) : value;
+    this.unsent.push(bytes);
+    this.unsentBytes += bytes.length;
+  }
+
+  private flush(): void {
+    if (this.isInFlight || this.isCancelled) return;
+    const isHead = this.given.method === 'HEAD';
+    // A head that names an encoding waits for the bytes that confirm it.
+    if (this.unsent.length === 0 && (this.head === undefined || (this.head.encoding !== undefined && !isHead))) return;
+    this.isInFlight = true;
+    this.send(this.take(false));
+    if (isHead) this.cancel();
+  }
+
+  private take(isLast: boolean): ResponsePart {
+    const { run, head, unsent, unsentBytes, given } = this;
+    const all = unsent.length === 1 ? (unsent[0] as Uint8Array) : Buffer.concat(unsent);
+    this.head = undefined;
+    this.unsent = unsentBytes > chunkBytesMax ? [all.subarray(chunkBytesMax)] : [];
+    this.unsentBytes = Math.max(0, unsentBytes - chunkBytesMax);
+    if (head !== undefined) {
+      const isRead = this.reader === undefined;
+      if (head.encoding !== undefined && unsentBytes > 0 && !mayBeEncoded(head.encoding, all, isRead))
+        head.encoding = head.length = undefined;
+      const isOmitted = (given.method === 'HEAD' && unsentBytes === 0) || head.status === 304;
+      // If all is sent early, calls are still running. Without a length, the response ends only after them.
+      if (isRead && !isOmitted) head.length = isLast || this.unsentBytes > 0 ? unsentBytes : undefined;
+      else if (!isOmitted && !given.trustsLength) head.length = undefined;
+    }
+    const heldBytes = this.unsentBytes > 0 ? all.buffer.byteLength : 0;
+    return { type: 'part', run, head, payload: all.subarray(0, chunkBytesMax), heldBytes, isLast };
   }
 }

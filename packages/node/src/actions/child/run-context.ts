@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
-import { encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
+import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
-import { Slots } from '../../platform/slots.ts';
 import { callsPerRunMax } from '../protocol/limits.ts';
-import type { CallReply, FromExecutor, Job, Question, Reply, Seen } from '../protocol/messages.ts';
+import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } from '../protocol/messages.ts';
 
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 
@@ -23,6 +22,11 @@ function checkOptions(options: ActionCallOptions): void {
   if (typeof (token ?? '') !== 'string') throw new TypeError('call: token must be text, or null for a visitor');
 }
 
+function valueOf(reply: Reply): CallReply | string {
+  if (reply.ok) return reply.value;
+  throw new KimberliteError(reply.error);
+}
+
 /** What a handler can do during one run. */
 export class RunContext {
   readonly context: ActionContext;
@@ -33,12 +37,15 @@ export class RunContext {
   private readonly job: Job;
   private readonly functions: Functions;
   private readonly send: (message: FromExecutor) => void;
-  private readonly controller = new AbortController();
-  private readonly slots = new Slots(callsPerRunMax);
-  private readonly waiting = new Map<number, (reply: Reply) => void>();
-  private readonly unanswered = new Set<Promise<Reply>>();
+  private controller: AbortController | undefined;
+  private readonly waiting = new Map<
+    number,
+    { replied: Promise<unknown>; resolve: (reply: Reply | Returned) => void }
+  >();
+  /** The questions beyond `callsPerRunMax`. */
+  private readonly unsent: FromExecutor[] = [];
   /** How often each mutation has been called with each input. */
-  private readonly repeats = new Map<string, number>();
+  private repeats: Map<string, number> | undefined;
   private lastQuestion = 0;
   /** The reply to every question once the run has ended. */
   private refusal: Reply | null = null;
@@ -49,37 +56,53 @@ export class RunContext {
     this.functions = functions;
     this.send = send;
     const { tenantId, caller, runId, attempt } = job;
-    const { signal } = this.controller;
-    setMaxListeners(0, signal);
+    let signal = (): AbortSignal => this.control().signal;
     this.context = {
       tenantId,
       caller,
       runId,
       attempt,
-      signal,
+      get signal() {
+        return signal();
+      },
+      set signal(own) {
+        signal = () => own;
+      },
       call: (name, input, options = {}) => this.call(name, input, options),
-      signToken: (options) => this.ask({ type: 'sign', options }) as Promise<string>,
+      signToken: async (options) =>
+        valueOf((await this.ask({ type: 'sign', options: structuredClone(options) })) as Reply) as string,
     };
   }
 
-  replied(question: number, reply: Reply): void {
-    this.waiting.get(question)?.(reply);
+  replied(question: number, reply: Reply | Returned): void {
+    this.waiting.get(question)?.resolve(reply);
     this.waiting.delete(question);
+    const next = this.refusal === null ? this.unsent.shift() : undefined;
+    if (next !== undefined) this.send(next);
   }
 
   abort(message: string): void {
     this.refusal = err({ code: 'Aborted', message, outcome: 'unknown', retryable: false });
     for (const question of this.waiting.keys()) this.replied(question, this.refusal);
-    this.controller.abort(new DOMException(message, 'AbortError'));
+    this.control().abort(new DOMException(message, 'AbortError'));
   }
 
   /** Waits for the calls that the handler has not awaited, and refuses later ones. */
   async finish(): Promise<void> {
-    await Promise.allSettled(this.unanswered);
+    if (this.waiting.size > 0) await Promise.all([...this.waiting.values()].map(({ replied }) => replied));
     const message = `"${this.job.name}" has already returned; await the work that uses its context`;
     this.refusal ??= err({ code: 'Aborted', message, outcome: 'not-applied', retryable: false });
     for (const question of this.waiting.keys())
       this.replied(question, err({ code: 'Aborted', message, outcome: 'unknown', retryable: false }));
+  }
+
+  private control(): AbortController {
+    if (this.controller === undefined) setMaxListeners(0, (this.controller = new AbortController()).signal);
+    return this.controller;
+  }
+
+  private see({ position, timestamp }: Seen): void {
+    if (position > this.seen.position) this.seen = { position, timestamp };
   }
 
   private async call(name: string, value: unknown, options: ActionCallOptions): Promise<unknown> {
@@ -99,12 +122,15 @@ export class RunContext {
     const token = 'token' in options ? (options.token ?? '') : undefined;
     const writes = kind === 'query' ? 0 : 1;
     this.writes += writes;
-    const { result, isQuery } = (await this.ask({ type: 'call', name, input, idempotencyKey, token })) as CallReply;
-    if (result.type === 'failure' && result.failure.outcome === 'not-applied') this.writes -= writes;
-    if (result.type !== 'failure') {
-      const { position, timestamp } = result.type === 'answer' ? result.answer : result.outcome;
-      if (position > this.seen.position) this.seen = { position, timestamp };
+    const reply = await this.ask({ type: 'call', name, input, idempotencyKey, token });
+    if ('payload' in reply) {
+      this.see(reply);
+      const result = decodeValue(reply.payload);
+      return reply.isQuery ? result : { ok: true, result, position: reply.position, timestamp: reply.timestamp };
     }
+    const { result, isQuery } = valueOf(reply) as CallReply;
+    if (result.type === 'failure' && result.failure.outcome === 'not-applied') this.writes -= writes;
+    if (result.type !== 'failure') this.see(result.type === 'answer' ? result.answer : result.outcome);
     return finishCall(result, isQuery);
   }
 
@@ -113,29 +139,20 @@ export class RunContext {
     if (given !== undefined) return hashOf(name, given);
     if (!this.job.mayRepeat) return undefined;
     const call = hashOf(this.job.runId, name, input);
+    this.repeats ??= new Map();
     const repeats = this.repeats.get(call) ?? 0;
     this.repeats.set(call, repeats + 1);
     return `${call}:${repeats}`;
   }
 
-  private async ask(asked: Question): Promise<CallReply | string> {
-    const replied = this.slots.take().then((release) => this.exchange(asked).finally(release));
-    this.unanswered.add(replied);
-    try {
-      const reply = await replied;
-      if (reply.ok) return reply.value;
-      throw new KimberliteError(reply.error);
-    } finally {
-      this.unanswered.delete(replied);
-    }
-  }
-
-  private exchange(asked: Question): Promise<Reply> {
-    return new Promise((resolve) => {
-      if (this.refusal !== null) return resolve(this.refusal);
-      const question = ++this.lastQuestion;
-      this.waiting.set(question, resolve);
-      this.send({ type: 'ask', run: this.id, question, asked });
-    });
+  private ask(asked: Question): Promise<Reply | Returned> {
+    if (this.refusal !== null) return Promise.resolve(this.refusal);
+    const message = { type: 'ask', run: this.id, question: ++this.lastQuestion, asked } as const;
+    if (this.waiting.size < callsPerRunMax) this.send(message);
+    else this.unsent.push(message);
+    let resolve: (reply: Reply | Returned) => void = () => {};
+    const replied = new Promise<Reply | Returned>((given) => (resolve = given));
+    this.waiting.set(message.question, { replied, resolve });
+    return replied;
   }
 }

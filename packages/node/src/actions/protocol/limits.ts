@@ -29,7 +29,11 @@ export const retiredMax = 2;
 
 /** Calls that one run has in flight. Further ones wait in the child, so that a loop cannot flood the node. */
 export const callsPerRunMax = 128;
-/** Bytes of a response's body that the node holds at a time. */
+/** The part of the child's memory for unread responses and large uploads. Their copies and garbage take as much again. */
+export const routeMemoryShare = 1 / 4;
+/** The assumed size of a route's responses until it has sent one. */
+export const firstResponseBytes = 4 * mebibyte;
+/** Bytes of a route's request or response that cross in one message. A larger body streams. */
 export const chunkBytesMax = 65_536;
 /** Bytes of a response's headers. */
 export const responseHeaderBytesMax = 65_536;

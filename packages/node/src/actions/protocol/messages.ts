@@ -12,7 +12,12 @@ export interface RouteRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: HeaderList;
-  readonly body: Uint8Array;
+  /** The most bytes of a body that the executor pulls. Zero if the body comes with the run. */
+  readonly streamedBytes: number;
+  /** Whether what is left of the body after the response is still delivered. */
+  readonly keepsBody: boolean;
+  /** Whether a stream is sent with the handler's `Content-Length`, which cannot be checked beforehand. */
+  readonly trustsLength: boolean;
   readonly params: Readonly<Record<string, string>>;
 }
 
@@ -74,13 +79,41 @@ export interface CallReply {
 /** The end of a call, or a token. */
 export type Reply = Result<CallReply | string, CallFailure>;
 
-/** The executor sends a further chunk only after `more`. */
-export type ResponsePart =
-  | { readonly type: 'head'; readonly status: number; readonly headers: HeaderList }
-  | { readonly type: 'chunk'; readonly bytes: Uint8Array };
+/** The usual reply to a call, in a form that is cheap to send. */
+export interface Returned extends Seen {
+  readonly type: 'returned';
+  readonly question: number;
+  readonly isQuery: boolean;
+  /** The function's encoded result. */
+  readonly payload: string;
+}
+
+export interface ResponseHead {
+  readonly status: number;
+  /** Without `Content-Length` and `Content-Encoding`, which depend on the body. */
+  readonly headers: HeaderList;
+  length: number | undefined;
+  encoding: string | undefined;
+}
+
+/** Except for the last part, the executor sends a further one only after `more`. */
+export interface ResponsePart {
+  readonly type: 'part';
+  readonly run: number;
+  readonly head: ResponseHead | undefined;
+  readonly payload: Uint8Array;
+  /** The memory that the rest of the body takes in the executor. */
+  readonly heldBytes: number;
+  readonly isLast: boolean;
+  /** Set if the run ends with this part. */
+  end?: RunEnd;
+}
 
 export type ToExecutor = { readonly run: number } & (
-  | { readonly type: 'run'; readonly job: Job }
+  | { readonly type: 'run'; readonly job: Job; readonly payload?: Uint8Array | undefined }
+  /** Answers `pull` with a chunk of the request's body, or without one at its end. */
+  | { readonly type: 'body'; readonly payload: Uint8Array | undefined }
+  | Returned
   | { readonly type: 'reply'; readonly question: number; readonly reply: Reply }
   | { readonly type: 'abort'; readonly message: string }
   | { readonly type: 'more' }
@@ -91,6 +124,7 @@ export type ToExecutor = { readonly run: number } & (
 export type FromExecutor = { readonly run: number } & (
   | { readonly type: 'ask'; readonly question: number; readonly asked: Question }
   | { readonly type: 'ended'; readonly end: RunEnd }
+  | { readonly type: 'pull' }
   | ResponsePart
 );
 

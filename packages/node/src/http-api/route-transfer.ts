@@ -1,0 +1,141 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { AdmittedCall } from '../actions/action-callers.ts';
+import type { RouteCaller, RunHandle } from '../actions/action-runs.ts';
+import type { ResponseHead, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
+import { type Answer, errorAnswer, reportOf } from '../callers/answers.ts';
+import { bodyBytesMax } from '../callers/http-limits.ts';
+import { forwardedHeader } from '../fleet/forwarded.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import { transferTimeoutMs } from '../network/socket-limits.ts';
+import { isEncrypted } from '../security/node-tls.ts';
+import { discardBody, readChunk, tooLarge } from './read-body.ts';
+
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly signal: AbortSignal;
+  /** Resolves when the response has been sent or its connection has closed. */
+  readonly ended: Promise<void>;
+}
+
+/** Moves the bytes of one run of a route between the HTTP connection and the handler. */
+export class RouteTransfer implements RouteCaller {
+  readonly body: Uint8Array | undefined;
+  private readonly exchange: Exchange;
+  private readonly call: AdmittedCall;
+  private readonly input: RouteRequest;
+  private readonly metrics: NodeMetrics;
+  /** Set during the run. */
+  private handle: RunHandle | undefined;
+  private refusal: Answer | undefined;
+  private unread: NodeJS.Timeout | undefined;
+  private receivedBytes = 0;
+  /** What is left of the response's `Content-Length`. */
+  private owedBytes: number | undefined;
+
+  constructor(
+    exchange: Exchange,
+    call: AdmittedCall,
+    input: RouteRequest,
+    body: Uint8Array | undefined,
+    metrics: NodeMetrics,
+  ) {
+    this.exchange = exchange;
+    this.call = call;
+    this.input = input;
+    this.body = body;
+    this.metrics = metrics;
+  }
+
+  /** Resolves with the node's own answer, or with null once the handler has responded. */
+  async run(): Promise<Answer | null> {
+    const { request, response, ended } = this.exchange;
+    const { socket } = request;
+    const handle = (this.handle = this.call.run(this.input, undefined, this));
+    void ended.then(() => {
+      clearTimeout(this.unread);
+      if (!response.writableEnded) handle.left();
+    });
+    const end = await handle.ended;
+    this.handle = undefined;
+    if (this.input.streamedBytes > 0) this.dropUpload();
+    if (response.writableEnded || end.type === 'ok') {
+      // The last part counts for its caller until it is read.
+      if (response.writableLength > 0) await ended;
+      return null;
+    }
+    if (!response.headersSent) return this.refusal ?? errorAnswer(reportOf(this.call.failureOf(end)));
+    // Without framing, an orderly close would pass for the end of the body.
+    if (request.httpVersion === '1.0' && !isEncrypted(socket) && !socket.destroyed) socket.resetAndDestroy();
+    else response.destroy();
+    return null;
+  }
+
+  async pull(): Promise<Uint8Array | undefined> {
+    const chunk = await readChunk(this.exchange.request);
+    if (this.handle === undefined) return undefined;
+    const refusal = chunk.ok ? this.count(chunk.value?.length ?? 0) : chunk.error;
+    if (refusal !== null) this.refuse(refusal);
+    return chunk.ok ? chunk.value : undefined;
+  }
+
+  refuse(answer: Answer): void {
+    this.refusal = answer;
+    this.handle?.abort(String(answer.error?.message));
+  }
+
+  respond({ head, payload, isLast }: ResponsePart): void {
+    const { request, response } = this.exchange;
+    const { socket } = request;
+    if (socket.destroyed) return;
+    if (head !== undefined) this.writeHead(head);
+    if (this.owedBytes !== undefined) {
+      this.owedBytes -= payload.length;
+      // A wrong length would corrupt the next response on the connection.
+      if (this.owedBytes < 0 || (isLast && this.owedBytes > 0))
+        return this.handle?.abort("the response's body does not have the length in its Content-Length");
+    }
+    // Unlike `flushHeaders`, writing even no bytes leaves those of the headers unchanged.
+    if (isLast) response.end(payload);
+    else response.write(payload, () => this.written());
+    if (!isLast || response.writableLength > 0)
+      this.unread ??= setTimeout(() => socket.destroy(), transferTimeoutMs).unref();
+  }
+
+  private written(): void {
+    if (this.exchange.response.writableEnded) return;
+    clearTimeout(this.unread);
+    this.unread = undefined;
+    this.handle?.more();
+  }
+
+  private writeHead({ status, headers, length, encoding }: ResponseHead): void {
+    const { request, response } = this.exchange;
+    for (const [name, value] of headers) {
+      if (name === 'set-cookie' || name === 'vary') response.appendHeader(name, value);
+      else if (name !== forwardedHeader) response.setHeader(name, value);
+    }
+    if (encoding !== undefined) response.setHeader('content-encoding', encoding);
+    // Last, because Node.js re-encodes a `Content-Disposition` that follows it.
+    if (length !== undefined && status !== 204) response.setHeader('content-length', length);
+    if (request.method !== 'HEAD' && status !== 304) this.owedBytes = length;
+    this.metrics.countResponse(status);
+    response.writeHead(status);
+  }
+
+  /** The handler may keep what it reads. `RouteMemory` has charged for a body above the usual limit. */
+  private count(bytes: number): Answer | null {
+    this.receivedBytes += bytes;
+    if (this.receivedBytes > this.input.streamedBytes) return tooLarge(this.input.streamedBytes);
+    return this.receivedBytes > bodyBytesMax ? null : this.call.reserve(bytes);
+  }
+
+  /** Closing at once could lose the response while the caller is still sending. */
+  private dropUpload(): void {
+    const { request } = this.exchange;
+    discardBody(request);
+    if (request.complete) return;
+    const timer = setTimeout(() => request.socket.destroy(), transferTimeoutMs).unref();
+    request.once('close', () => clearTimeout(timer));
+  }
+}
