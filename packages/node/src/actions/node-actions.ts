@@ -49,6 +49,7 @@ export class NodeActions {
     this.processBytes = config.actionMemoryBytes ?? actionMemoryBytesDefault;
     const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
+      memoryBytes: config.actionMemoryBytes,
       answer: (request, question) => calls.answer(request, question),
       observe: (request, end, tookMs) => this.observe(request, end, tookMs),
       uncaught: ({ message, stack }) =>
