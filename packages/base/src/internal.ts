@@ -1,4 +1,4 @@
 // `@kimberlite/base/internal`: names that only other packages need. It is not public.
-export { type Account, subjectKey } from './fairness/account.ts';
+export { type Account, accountOf, subjectKey } from './fairness/account.ts';
 export { FairQueue, type Lane } from './fairness/fair-queue.ts';
 export * from './fairness/share.ts';

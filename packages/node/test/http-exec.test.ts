@@ -9,7 +9,7 @@ import { exec } from '../src/http-api/exec.ts';
 import { ExecResponse } from '../src/http-api/exec-response.ts';
 import { ResponseBudget } from '../src/http-api/response-budget.ts';
 import { Slots } from '../src/platform/slots.ts';
-import { accountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
+import { inputAccountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
 
 // `/v1/exec` in front of the real state machine, without sockets or replication.
 
@@ -46,7 +46,7 @@ async function start(version = protocolVersion, budgetBytes = 1e9) {
   const queue = new CommandQueue({ send, slots: new Slots(1), canChain: () => cluster.version > 2 });
   const post = (body: unknown, key?: string, resize: (bytes: number) => void = () => {}) =>
     new InputScheduler().run(
-      accountOf(undefined, 1),
+      inputAccountOf(undefined, 1),
       exec(Buffer.from(JSON.stringify(body)), key, {
         ...{ version: cluster.version, queue, budget, resize },
         deadlineMs: performance.now() + 60_000,

@@ -6,15 +6,28 @@ export interface Account<Tenant = unknown, Key = unknown> {
   readonly caller: Key;
 }
 
-/** Identifies a token's subject across its connections. A caller without one is identified by `otherwise`, such as its client. */
+const subjectOf = (caller: Caller | undefined): string | undefined =>
+  caller?.subject == null ? undefined : `${caller.issuer ?? ''}\n${caller.subject}`;
+
+/** A caller is a token's subject, across its connections. One without a subject is identified by `otherwise`, such as its client. */
 export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
-  caller?.account ?? (caller?.subject == null ? otherwise : `${caller.issuer ?? ''}\n${caller.subject}`);
+  caller?.account ?? subjectOf(caller) ?? otherwise;
 
 const keys = new WeakMap<Caller, string>();
 
-/** Equal for all tokens of one subject in one tenant. */
+/** The subject with its tenant, for limits that are kept in one map. An issuer's tokens without a subject share theirs. */
 export function subjectKey(caller: Caller): string {
   let key = keys.get(caller);
-  if (key === undefined) keys.set(caller, (key = JSON.stringify([caller.tenantId, caller.issuer, caller.subject])));
+  if (key === undefined) keys.set(caller, (key = `${caller.tenantId} ${subjectOf(caller) ?? caller.issuer}`));
   return key;
+}
+
+/** Visitors choose their tenant and must not crowd out its users, so they count as one. Without a tenant, `source` is the caller. */
+export function accountOf(
+  caller: Caller | undefined,
+  source: unknown,
+  tenantId: Caller['tenantId'] = caller?.tenantId ?? 'all',
+): Account {
+  const tenant = caller?.isVisitor === true ? 'visitors' : tenantId;
+  return { tenant, caller: (tenant !== 'all' && callerKey(caller, '')) || source };
 }

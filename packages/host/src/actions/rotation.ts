@@ -21,7 +21,7 @@ export interface RotationOptions<State> {
 /** What is remembered of a tenant while it has ready actions. */
 type Backlog = Lane<{ lastName: string; hasWarned: boolean }, Account<number | Throttle>>;
 
-interface Round<State> {
+interface DispatchPass<State> {
   readonly state: State;
   readonly proposal: Proposal;
   readonly names: readonly string[];
@@ -93,7 +93,7 @@ export class Rotation<State> {
   }
 
   /** Leases up to `share` of a tenant's actions, and returns whether there was any. */
-  private serve(round: Round<State>, tenantId: number, backlog: Backlog, share: number): boolean {
+  private serve(round: DispatchPass<State>, tenantId: number, backlog: Backlog, share: number): boolean {
     const { queue, port } = this.options;
     const { state, proposal, names, nowUs } = round;
     const heldUntil = queue.heldUntil(state, tenantId);
@@ -126,7 +126,7 @@ export class Rotation<State> {
   }
 
   /** A tenant that cannot use its turn leaves the throttle, and joins it again when its own lane is woken. */
-  private serveThrottle(round: Round<State>, throttle: Throttle, share: number): void {
+  private serveThrottle(round: DispatchPass<State>, throttle: Throttle, share: number): void {
     const { queue } = this.options;
     const { state, proposal, names, nowUs } = round;
     const { name } = throttle;
@@ -138,7 +138,12 @@ export class Rotation<State> {
   }
 
   /** Leases the next of `runs` if there is one and its action may take a slot. */
-  private lease(round: Round<State>, tenantId: number, name: string, runs: Iterator<string, undefined>): boolean {
+  private lease(
+    round: DispatchPass<State>,
+    tenantId: number,
+    name: string,
+    runs: Iterator<string, undefined>,
+  ): boolean {
     const { queue, leases, nonce } = this.options;
     if (!leases.admits(tenantId, name, round.free)) return false;
     for (let runId = runs.next().value; runId !== undefined; runId = runs.next().value) {
@@ -152,7 +157,7 @@ export class Rotation<State> {
     return false;
   }
 
-  private review({ state, names }: Round<State>, tenantId: number, backlog: Backlog): void {
+  private review({ state, names }: DispatchPass<State>, tenantId: number, backlog: Backlog): void {
     const ready = [...this.options.queue.readyActions(state, tenantId).keys()];
     if (ready.length === 0) this.backlogs.close(backlog);
     const action = ready.find((name) => !names.includes(name));

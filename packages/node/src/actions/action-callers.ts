@@ -1,11 +1,11 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type Caller, err, ok, type Result, unreachable, withoutToken } from '@kimberlite/base';
-import type { Account } from '@kimberlite/base/internal';
+import { type Account, accountOf } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
 import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
-import { type Credentials, subjectKey } from '@kimberlite/host';
+import type { Credentials } from '@kimberlite/host';
 import { type Answer, type ErrorReport, refusal } from '../callers/answers.ts';
 import type { HttpCallers, Identity } from '../callers/http-callers.ts';
 import type { Share } from '../callers/subject-quotas.ts';
@@ -137,10 +137,8 @@ export class AdmittedCall {
     this.definition = definition;
     this.share = share;
     this.lapsed = lapsed;
-    const holder = (this.holder = runHolderOf(arrival.credentials));
-    // Visitors choose their tenant, and must not crowd out its users.
-    const tenant = holder?.isVisitor === true ? 'visitors' : arrival.tenantId;
-    this.account = { tenant, caller: holder?.subject == null ? arrival.address : subjectKey(holder) };
+    this.holder = runHolderOf(arrival.credentials);
+    this.account = accountOf(this.holder, arrival.address, arrival.tenantId);
   }
 
   /** How long it may wait and run. */

@@ -27,7 +27,7 @@ import { CallTokenChecker } from './call-token-checker.ts';
 import { ownRelayKey } from '../fleet/relay.ts';
 import type { Visitors } from '../security/visitors.ts';
 import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
-import { accountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
+import { inputAccountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
 import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
 import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
@@ -417,7 +417,7 @@ export class ClientNetwork implements Clients {
   }
 
   private schedule(link: ClientLink, frame: Uint8Array): void {
-    const account = accountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
+    const account = inputAccountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
     link.waits(frame);
     // The first step decodes the frame, at a cost that its number of messages bounds.
     this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));

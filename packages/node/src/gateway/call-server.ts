@@ -1,6 +1,6 @@
 import { type Caller, err, ok, type Result, withoutToken } from '@kimberlite/base';
 import type { Credentials, Host, TokenCheck } from '@kimberlite/host';
-import { accountOf, type InputScheduler, type Step } from '../network/client/input-scheduler.ts';
+import { inputAccountOf, type InputScheduler, type Step } from '../network/client/input-scheduler.ts';
 import type { Source } from '../network/client/source.ts';
 import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';
 import type { Delivery, DeliveryEnd, Sender } from './delivery.ts';
@@ -74,7 +74,7 @@ export class CallServer {
     }
     const schedule = (login: Verdict): void => {
       const caller = login.ok ? login.value?.caller : undefined;
-      inputs.add(accountOf(caller, sender.address, unreadBytes === undefined), handle(login));
+      inputs.add(inputAccountOf(caller, sender.address, unreadBytes === undefined), handle(login));
     };
     const login = this.login(delivery);
     if (login instanceof Promise) void login.then(schedule);

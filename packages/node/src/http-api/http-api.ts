@@ -6,7 +6,12 @@ import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
-import { accountOf, type InputAccount, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
+import {
+  inputAccountOf,
+  type InputAccount,
+  type InputScheduler,
+  type Steps,
+} from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
@@ -259,7 +264,7 @@ export class HttpApi {
     await this.serveAdmitted(exchange, {
       sender: { token, caller: token === undefined ? caller : undefined, address, isEncrypted: isEncrypted(socket) },
       work: work.value,
-      account: accountOf(holder, socket),
+      account: inputAccountOf(holder, socket),
       caller,
       share: share.value,
       tenants: new Set(),
@@ -283,7 +288,7 @@ export class HttpApi {
     });
     if (!admitted.ok) return admitted.error;
     this.options.budget.established(request.socket);
-    const account = accountOf(credentials?.caller, request.socket);
+    const account = inputAccountOf(credentials?.caller, request.socket);
     return callAction(request, admitted.value, {
       budget,
       resize,

@@ -1,5 +1,5 @@
 import type { Caller } from '@kimberlite/base';
-import { type Account, FairQueue, type Lane, subjectKey } from '@kimberlite/base/internal';
+import { type Account, accountOf, FairQueue, type Lane } from '@kimberlite/base/internal';
 
 /** Inputs started in one event-loop iteration. This also bounds the replies that one commit sends. */
 export const inputsPerIteration = 256;
@@ -23,16 +23,11 @@ export interface InputAccount extends Account {
   readonly isRelayed?: boolean;
 }
 
-/** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. All visitors count as one tenant. */
-export const accountOf = (caller: Caller | undefined, source: unknown, isRelayed = false): InputAccount => ({
-  tenant: caller?.isVisitor === true ? 'visitors' : (caller?.tenantId ?? 'all'),
-  caller:
-    caller === undefined || caller.subject === null || (caller.tenantId === 'all' && caller.isVisitor !== true)
-      ? source
-      : subjectKey(caller),
-  holder: caller,
-  isRelayed,
-});
+/** `source` is the connection. */
+export function inputAccountOf(holder: Caller | undefined, source: unknown, isRelayed = false): InputAccount {
+  const { tenant, caller } = accountOf(holder, source);
+  return { tenant, caller, holder, isRelayed };
+}
 
 /** The handling of one input. Each step yields the number of bytes that the next one handles at once. */
 export type Steps<T = void> = Generator<number, T>;
@@ -79,7 +74,7 @@ export class InputScheduler {
   private used: { inputs: number; ms: number } | null = null;
   private isWorking = false;
   /** The latest caller, and when one last followed a different one. */
-  private latest: unknown;
+  private latest: Account | undefined;
   private switchedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: InputSchedulerOptions = {}) {
@@ -95,8 +90,9 @@ export class InputScheduler {
     else lane.work.last.next = job;
     lane.work.last = job;
     if (account.isRelayed !== true) {
-      if (this.latest !== undefined && this.latest !== account.caller) this.switchedMs = performance.now();
-      this.latest = account.caller;
+      const { tenant, caller } = this.latest ?? account;
+      if (tenant !== account.tenant || caller !== account.caller) this.switchedMs = performance.now();
+      this.latest = account;
     }
     this.work();
   }
