@@ -1,9 +1,10 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
 import {
@@ -34,6 +35,7 @@ import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { CommandLanes, type CommandLanesOptions } from './command-lanes.ts';
 import type { Job } from './command-queue.ts';
+import { Exchange } from './exchange.ts';
 import { exec } from './exec.ts';
 import { HttpCallers, type HttpCallersOptions, type Identity } from '../callers/http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from '../callers/http-limits.ts';
@@ -73,18 +75,6 @@ interface Admitted {
   readonly share: Share;
   /** The tenants that its commands or its query have turned out to be for. */
   readonly tenants: Set<number>;
-}
-
-/** One request, from its headers until its response has been sent or its connection has closed. */
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  /** Aborted at the end of the exchange. */
-  readonly signal: AbortSignal;
-  readonly ended: Promise<void>;
-  readonly budget: ResponseBudget;
-  /** Sets the size with which the response is counted. */
-  readonly resize: (bytes: number) => void;
 }
 
 const purposes = new Map<string, Purpose>([
@@ -145,6 +135,7 @@ export class HttpApi {
   private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
   /** The admitted requests. Each resolves when its calls have settled and its exchange has ended. */
   private readonly running = new Set<Promise<unknown>>();
+  private readonly failures = new LogThrottle();
   private bodyBytes = 0;
   private isStopping = false;
 
@@ -170,7 +161,8 @@ export class HttpApi {
       ? this.route(exchange)
       : serveRoute(exchange, this.options, this.forwarder).then((answer) => this.send(exchange, answer));
     served.catch((error: unknown) => {
-      this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
+      if (this.failures.shouldLog(String(error)))
+        this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
       if (response.headersSent) return void response.destroy();
       const message = 'internal error; see the log of this node';
       this.send(exchange, errorAnswer({ code: 'Unexpected', message, outcome: 'unknown', retryable: false }, 500));
@@ -201,20 +193,15 @@ export class HttpApi {
       });
     }
     const isVisitor = this.options.authenticator.isRequired && bearerToken(request.headers) === undefined;
-    const budget = isVisitor ? this.visitorResponses : this.responses;
-    const controller = new AbortController();
-    const ended = new Promise<void>((resolve) => {
-      const end = (): void => {
-        open.delete(end);
-        if (open.size === 0) this.options.budget.idle(socket, isVisitor);
-        // Without a reason, every request would pay for an exception with a stack.
-        controller.abort('ended');
-        resolve();
-      };
-      open.add(end);
-      response.once('close', end);
-    });
-    return { request, response, signal: controller.signal, ended, budget, resize: budget.open() };
+    const exchange = new Exchange(request, response, isVisitor ? this.visitorResponses : this.responses);
+    const end = (): void => {
+      open.delete(end);
+      if (open.size === 0) this.options.budget.idle(socket, isVisitor);
+      exchange.end();
+    };
+    open.add(end);
+    response.on('close', end);
+    return exchange;
   }
 
   private async route(exchange: Exchange): Promise<void> {
@@ -294,7 +281,8 @@ export class HttpApi {
       resize,
       timeoutMs,
       schedule: (steps) => inputs.run(account, steps),
-      forward: (body, moved) => this.forwarder.forward({ body, moved, timeoutMs, ...exchange }),
+      forward: (body, moved) =>
+        this.forwarder.forward({ body, moved, timeoutMs, ...exchange, signal: exchange.signal }),
     });
   }
 
@@ -334,7 +322,13 @@ export class HttpApi {
       const answer = known === undefined ? await this.runHere(exchange, admitted, body.value) : null;
       const moved = known ?? answer?.error;
       if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return answer;
-      return await this.forwarder.forward({ moved, body: body.value, timeoutMs: work.timeoutMs, ...exchange });
+      return await this.forwarder.forward({
+        moved,
+        body: body.value,
+        timeoutMs: work.timeoutMs,
+        ...exchange,
+        signal: exchange.signal,
+      });
     } finally {
       this.bodyBytes -= reserved;
     }
@@ -350,10 +344,10 @@ export class HttpApi {
   }
 
   /** Notes a tenant of a request. The first decides whether the request counts as one for another cluster. */
-  private reach({ signal }: Exchange, { tenants }: Admitted, tenantId: number): ErrorReport | null {
+  private reach(exchange: Exchange, { tenants }: Admitted, tenantId: number): ErrorReport | null {
     const moved = tenants.size === 0 ? this.options.fleet.movedError(tenantId) : undefined;
     tenants.add(tenantId);
-    return moved === undefined ? null : this.forwarder.admit(moved, signal);
+    return moved === undefined ? null : this.forwarder.admit(moved, exchange.signal);
   }
 
   private perform(exchange: Exchange, admitted: Admitted, body: Buffer): Steps<Answer | Promise<Answer>> {
@@ -396,24 +390,23 @@ export class HttpApi {
   }
 
   /** Null means that a handler or another cluster has responded. */
-  private send({ request, response, signal, ended, resize }: Exchange, answer: Answer | null): void {
-    if (answer === null || signal.aborted) return resize(0);
+  private send({ request, response, hasEnded, ended, resize }: Exchange, answer: Answer | null): void {
+    if (answer === null || hasEnded) return resize(0);
     const length = lengthOf(answer);
     this.options.metrics.countResponse(answer.status);
-    response.writeHead(answer.status, {
-      ...(length > 0 && { 'content-type': 'application/json', 'content-length': length }),
+    const headers: OutgoingHttpHeaders = {
       'x-content-type-options': 'nosniff',
       'cache-control': 'no-store',
       vary: 'origin',
-      ...(this.isStopping && { connection: 'close' }),
-      ...statusHeaders[answer.status],
-      ...answer.headers,
-    });
-    response.cork();
-    for (const chunk of answer.chunks) response.write(chunk);
-    response.end();
+    };
+    if (length > 0) [headers['content-type'], headers['content-length']] = ['application/json', length];
+    if (this.isStopping) headers.connection = 'close';
+    response.writeHead(answer.status, Object.assign(headers, statusHeaders[answer.status], answer.headers));
+    for (const chunk of answer.chunks.slice(0, -1)) response.write(chunk);
+    response.end(answer.chunks.at(-1));
     resize(length);
-    const late = setTimeout(() => request.socket.destroy(), transferTimeoutMs).unref();
+    const late =
+      response.writableLength === 0 ? undefined : setTimeout(() => request.socket.destroy(), transferTimeoutMs).unref();
     void ended.then(() => {
       resize(0);
       clearTimeout(late);

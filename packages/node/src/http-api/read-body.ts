@@ -107,10 +107,12 @@ export async function readBody(
 /** Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped listening. */
 export const discardBody = (request: IncomingMessage): void => void request.on('data', () => {}).resume();
 
+const decoder = new TextDecoder();
+
 function textOf(body: Buffer): Result<string, Answer> {
   if (!isUtf8(body) || body.includes(0)) return malformed('the body is not UTF-8 text; convert it to UTF-8');
   // The decoder drops a byte order mark.
-  return ok(new TextDecoder().decode(body));
+  return ok(decoder.decode(body));
 }
 
 /** Parses the input of a function. An empty body stands for none. */

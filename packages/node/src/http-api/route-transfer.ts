@@ -1,4 +1,3 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { RouteCaller, RunHandle } from '../actions/action-runs.ts';
 import type { ResponseHead, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
@@ -9,14 +8,7 @@ import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import { discardBody, readChunk, tooLarge } from './read-body.ts';
-
-export interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly signal: AbortSignal;
-  /** Resolves when the response has been sent or its connection has closed. */
-  readonly ended: Promise<void>;
-}
+import type { Exchange } from './exchange.ts';
 
 /** Moves the bytes of one run of a route between the HTTP connection and the handler. */
 export class RouteTransfer implements RouteCaller {

@@ -16,7 +16,8 @@ import type { Visitors } from '../security/visitors.ts';
 import { type Answer, refusal } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { noBytes, readBody, tooLarge } from './read-body.ts';
-import { type Exchange, RouteTransfer } from './route-transfer.ts';
+import type { Exchange } from './exchange.ts';
+import { RouteTransfer } from './route-transfer.ts';
 
 // Serves the application's routes: every path of the client port outside /v1/.
 
