@@ -10,9 +10,17 @@ import type { Replica } from '../replica.ts';
 import { awaitSegment } from '../segments/fetch.ts';
 import { describeSessions } from '../sessions/table.ts';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '../protocol/state-machine.ts';
-import { addDeferred, hasBacklog, isDeferred, nextDeferred, removeDeferred, tenantOf } from './deferred/state.ts';
 import type { RunningAnswer } from './running/state.ts';
-import type { Captured, DueAnswer } from './state.ts';
+import {
+  addDeferred,
+  type Captured,
+  type DueAnswer,
+  hasBacklog,
+  isDeferred,
+  nextDeferred,
+  removeDeferred,
+  tenantOf,
+} from './state.ts';
 
 // A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
 // answers are computed in slices. Callers that have used less time get their first slices first, and equal ones round-robin,
