@@ -1,7 +1,10 @@
 import { PassThrough } from 'node:stream';
+import { Share } from '@kimberlite/base/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { RouteExchange } from '../src/actions/child/route-exchange.ts';
 import { Channel } from '../src/actions/protocol/channel.ts';
 import { RouteMemory } from '../src/actions/route-memory.ts';
+import { WaitingRuns } from '../src/actions/shares.ts';
 import { readBody } from '../src/http-api/read-body.ts';
 
 it('messages share a write, and arrive however it is split', () => {
@@ -59,4 +62,42 @@ it('long polls stop counting as large responses', () => {
     memory.age();
   }
   expect(begun).toBe(1000);
+});
+
+it("large uploads wait for memory, and their caller's small requests pass them", () => {
+  const memory = new RouteMemory(100e6);
+  const upload = (tenant) => ({ ...runOf(tenant), definition: {}, job: { input: { streamedBytes: 100e6 } } });
+  for (const tenant of [1, 2, 3, 4]) memory.begin(upload(tenant));
+  const [waiting, small] = [new WaitingRuns(), runOf(5)];
+  for (const run of [upload(5), small]) waiting.add(run);
+  expect(waiting.take(new Share(10), (run) => memory.admits(run))).toBe(small);
+});
+
+it.each([2, 17])('a stream may refill its buffer of %i MiB', async (mebibytes) => {
+  const buffer = Buffer.alloc(mebibytes * 2 ** 20);
+  const counts = [0, 0, 0];
+  const count = ({ payload }) => payload.length > 0 && (counts[payload[0]] += payload.length);
+  const exchange = new RouteExchange(1, { method: 'GET' }, undefined, (part) =>
+    setImmediate(() => exchange.more(count(part))),
+  );
+  function* chunks() {
+    for (const byte of counts.keys()) yield buffer.fill(byte);
+  }
+  await exchange.respond(new Response(ReadableStream.from(chunks())));
+  count(exchange.last());
+  await new Promise(setImmediate);
+  expect(counts).toEqual(counts.map(() => buffer.length));
+});
+
+it('an event stream that names no real encoding sends its head before its first event', async () => {
+  const send = vi.fn();
+  const exchange = new RouteExchange(1, { method: 'GET' }, undefined, send);
+  void exchange.respond(new Response(new ReadableStream(), { headers: { 'content-encoding': 'none' } }));
+  await new Promise(setImmediate);
+  expect(send.mock.calls).toMatchObject([[{ head: { encoding: 'none' } }]]);
+});
+
+it('a request survives a change of its prototype', async () => {
+  const { source } = new RouteExchange(1, { method: 'PUT', url: 'http://a/', headers: [] }, Buffer.from('x'));
+  expect(await Object.setPrototypeOf(source.request(), class extends Request {}.prototype).text()).toBe('x');
 });

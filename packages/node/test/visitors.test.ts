@@ -135,3 +135,15 @@ test("a visitor's run loses its access when its tenant is no longer public", () 
   visitors.configure({ ...config, publicTenants: [1] });
   expect([1, 2].map((tenantId) => callers.lapseOf(visitor, tenantId))).toEqual([null, notPublicMessage]);
 });
+
+test('a slow body ends only under pressure', () => {
+  const quotas = new SubjectQuotas({ visitors: visitorsOf(), metrics, subjectLimits: () => subjectLimitsDefault });
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  const slow = quotas.begin(visitorAt('a'));
+  now.mockReturnValue(60_000);
+  const alone = slow.reserve(1);
+  const others = Array.from({ length: requestsMax / 2 - 1 }, (_, i) => quotas.begin(visitorAt(`${i}`)));
+  const crowded = [slow.reserve(0)?.status, others[0].reserve(1)];
+  now.mockRestore();
+  expect([alone, crowded]).toEqual([null, [429, null]]);
+});

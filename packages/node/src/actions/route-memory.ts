@@ -33,7 +33,7 @@ export class RouteMemory {
   admits(run: Run): boolean {
     const { held } = this;
     if (this.estimateOf(run) + this.uploadOf(run) === 0 || held.available(run.account) > 0) return true;
-    return held.ofCaller(run.account) === 0 && this.estimatedBytes < held.capacity / 8;
+    return this.uploadOf(run) === 0 && held.ofCaller(run.account) === 0 && this.estimatedBytes < held.capacity / 8;
   }
 
   begin(run: Run): void {

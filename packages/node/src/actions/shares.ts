@@ -22,11 +22,16 @@ export class WaitingRuns<Run extends { readonly account: Account }> {
   /** Removes the next run that `admits` accepts and whose account may take a slot. */
   take(slots: Share, admits: (run: Run) => boolean = () => true): Run | undefined {
     const isFull = (tenant: unknown): boolean => slots.available({ tenant, caller: newcomer }) === 0;
-    const lane =
-      slots.free > 0
-        ? this.queue.find(({ account, work: [first] }) => slots.available(account) > 0 && admits(first as Run), isFull)
-        : undefined;
-    const [run] = lane?.work ?? [];
+    const firstOf = (runs: Iterable<Run> = []): Run | undefined => {
+      for (const run of runs) if (admits(run)) return run;
+      return undefined;
+    };
+    if (slots.free <= 0) return undefined;
+    const lane = this.queue.find(
+      ({ account, work }) => slots.available(account) > 0 && firstOf(work) !== undefined,
+      isFull,
+    );
+    const run = firstOf(lane?.work);
     if (lane === undefined || run === undefined) return undefined;
     this.queue.endTurn(lane);
     this.delete(run);

@@ -1,6 +1,7 @@
 import type { Caller } from '@kimberlite/base';
 import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
 import type { NodeMetrics } from '../metrics/metrics.ts';
+import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { pressureShare, type Visitors } from '../security/visitors.ts';
 import { type Answer, errorAnswer, notApplied } from './answers.ts';
 import { bodyBytesTotalMax, requestsMax } from './http-limits.ts';
@@ -26,6 +27,7 @@ export interface Share {
 export const shareMax = 1 / 4;
 /** What all visitors together may take. */
 const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
+const subjectMax = { requests: shareMax * requestsMax, bytes: shareMax * bodyBytesTotalMax } as const;
 /** Bytes of one address's bodies under pressure. */
 const addressBytesMax = visitorsMax.bytes / 4;
 const busyRetryMs = 1_000;
@@ -65,7 +67,7 @@ export class SubjectQuotas {
     }
     this.rates.charge(caller, 1);
     const requests = this.running.get(subjectKey(caller))?.requests ?? 0;
-    if (caller.isVisitor !== true) return requests < shareMax * requestsMax ? null : tooBusy();
+    if (caller.isVisitor !== true) return requests < subjectMax.requests ? null : tooBusy();
     const all = this.allVisitors.requests;
     if (requests >= visitors.addressMax(all, visitorsMax.requests))
       return this.refuseVisitor(`${caller.subject} has ${requests} running requests (visitorConnections)`);
@@ -86,11 +88,20 @@ export class SubjectQuotas {
     use.requests += 1;
     if (all !== null) all.requests += 1;
     let ownBytes = 0;
+    const slowAtMs = performance.now() + transferTimeoutMs;
+    const [held, max] = all === null ? [use, subjectMax] : [all, visitorsMax];
     return {
       reserve: (bytes) => {
+        const isPressed = held.requests > pressureShare * max.requests || held.bytes > pressureShare * max.bytes;
+        if (isPressed && performance.now() > slowAtMs)
+          return tooMany(
+            `this node is busy, and the body has taken over ${transferTimeoutMs} ms; send it again`,
+            busyRetryMs,
+          );
+        if (bytes === 0) return null;
         ownBytes += bytes;
         use.bytes += bytes;
-        if (all === null) return use.bytes <= shareMax * bodyBytesTotalMax ? null : tooBusy();
+        if (all === null) return use.bytes <= subjectMax.bytes ? null : tooBusy();
         all.bytes += bytes;
         this.rates.charge(
           caller,

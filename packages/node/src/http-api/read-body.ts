@@ -90,12 +90,11 @@ export async function readBody(
       if (chunk.value === undefined) break;
       const needed = length + chunk.value.length;
       if (needed > bytesMax) return err(tooLarge(bytesMax));
-      if (needed > body.length) {
-        const capacity = Math.min(bytesMax, stated, Math.max(needed, 2 * body.length));
-        const refused = reserve(capacity - body.length);
-        if (refused !== null) return err(refused);
-        body = Buffer.concat([body], capacity);
-      }
+      const capacity =
+        needed > body.length ? Math.min(bytesMax, stated, Math.max(needed, 2 * body.length)) : body.length;
+      const refused = reserve(capacity - body.length);
+      if (refused !== null) return err(refused);
+      if (capacity > body.length) body = Buffer.concat([body], capacity);
       length += chunk.value.copy(body, length);
     }
     return ok(body.subarray(0, length));

@@ -119,7 +119,7 @@ export class RouteTransfer implements RouteCaller {
   private count(bytes: number): Answer | null {
     this.receivedBytes += bytes;
     if (this.receivedBytes > this.input.streamedBytes) return tooLarge(this.input.streamedBytes);
-    return this.receivedBytes > bodyBytesMax ? null : this.call.reserve(bytes);
+    return this.call.reserve(this.receivedBytes > bodyBytesMax ? 0 : bytes);
   }
 
   /** Closing at once could lose the response while the caller is still sending. */

@@ -151,8 +151,8 @@ export async function serveRoute(
     const length = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
     if (length !== null && length > bytesMax) return tooLarge(bytesMax);
     const takesBody = method !== 'GET' && method !== 'HEAD';
-    // A body of unknown length may be small or over the limit, so a route must ask for it to stream.
-    const isLarge = length === null ? route.bodyBytesMax !== undefined : length > chunkBytesMax;
+    // A streamed body can break off after the handler has begun, so a route must ask for that.
+    const isLarge = route.bodyBytesMax !== undefined && (length === null || length > chunkBytesMax);
     // A forwarded body is kept, because it may have to be sent again.
     const streams = takesBody && moved === undefined && isLarge;
     const body = streams || length === 0 ? ok(noBytes) : await readBody(request, reserve, bytesMax);
@@ -174,7 +174,6 @@ export async function serveRoute(
       url: sent.url,
       headers: sent.headers,
       streamedBytes: streams ? (length ?? bytesMax) : 0,
-      keepsBody: route.bodyBytesMax === undefined,
       trustsLength: route.exactLength === true || method === 'HEAD' || request.httpVersion === '1.0',
     };
     const bytes = takesBody && body.value.length > 0 ? body.value : undefined;

@@ -113,13 +113,7 @@ export class Executor {
     await context.finish();
     // Calls that the handler has not awaited may have moved the position.
     if ('seen' in end) end = { ...end, seen: context.seen };
-    let last = end.type === 'ok' ? exchange?.last() : undefined;
-    const uploading = last && exchange?.finishUpload();
-    if (last !== undefined && uploading !== undefined) {
-      this.send(last);
-      last = undefined;
-      await uploading;
-    }
+    const last = end.type === 'ok' ? exchange?.last() : undefined;
     if (this.runs.delete(run)) this.send(last ? Object.assign(last, { end }) : { type: 'ended', run, end });
   }
 

@@ -93,9 +93,11 @@ class LazyRequest {
 }
 
 let prototype: object | null | undefined;
+/** Each stand-in has them itself, because a framework may replace its prototype. */
+const symbols: PropertyDescriptorMap = {};
 
 function standIn(members: object, from: RequestSource): Request {
-  const request = Object.create(members) as Request & LazyRequest;
+  const request = Object.create(members, symbols) as Request & LazyRequest;
   request[source] = from;
   return request;
 }
@@ -107,11 +109,11 @@ function lazyPrototype(): object | null {
     if (name !== 'constructor') Object.defineProperty(members, name, { ...member, enumerable: true });
   const probe = new RequestSource({ method: 'PUT', url: 'http://localhost/', headers: [] }, null, () => null);
   for (const key of Object.getOwnPropertySymbols(probe.real())) {
-    Object.defineProperty(members, key, {
+    symbols[key] = {
       get(this: LazyRequest): unknown {
         return Reflect.get(this[source].real(), key);
       },
-    });
+    };
   }
   try {
     const request = standIn(members, probe);

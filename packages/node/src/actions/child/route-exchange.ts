@@ -1,12 +1,12 @@
 import { chunkBytesMax } from '../protocol/limits.ts';
 import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../protocol/messages.ts';
 import { RequestSource } from './lazy-request.ts';
-import { headOf, mayBeEncoded } from './response-head.ts';
+import { headOf, isTestedEncoding, mayBeEncoded } from './response-head.ts';
 
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
 const chunksMax = 256;
-/** A chunk up to this size is copied, because its stream may fill the same buffer for the next read. */
-const copiedBytesMax = 1_048_576;
+/** A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent before that read. */
+const copiedBytesMax = 16_777_216;
 
 /** Gives a route its `Request`, and sends its `Response` to the node no faster than the caller reads. */
 export class RouteExchange {
@@ -27,6 +27,7 @@ export class RouteExchange {
   private unsent: Uint8Array[] = [];
   private unsentBytes = 0;
   private flushing: NodeJS.Immediate | undefined;
+  private isBorrowed = false;
   private isInFlight = false;
   private wake: (() => void) | undefined;
 
@@ -82,16 +83,12 @@ export class RouteExchange {
     return this.pump();
   }
 
-  /** The part that completes the response. */
+  /** The part that completes the response. It also ends the request's body. */
   last(): ResponsePart {
     clearImmediate(this.flushing);
-    return this.take(true);
-  }
-
-  /** Ends the request's body, or returns a promise if the handler may still read it after its response. */
-  finishUpload(): Promise<void> | undefined {
-    if (this.upload === undefined) return undefined;
-    return this.given.keepsBody ? this.pull().then(() => this.finishUpload()) : void this.cancel();
+    const part = this.take(true);
+    if (this.upload !== undefined) this.cancel();
+    return part;
   }
 
   private stream(): ReadableStream<Uint8Array> {
@@ -116,7 +113,8 @@ export class RouteExchange {
       });
       // One read past the first chunk finds the end of a body that is in memory, and so its length.
       const looksAhead = this.head !== undefined && this.reader !== undefined && this.unsent.length === 1;
-      if ((this.unsentBytes > chunkBytesMax && !looksAhead) || this.unsent.length > chunksMax)
+      this.isBorrowed &&= this.unsentBytes > 0 || this.isInFlight;
+      if (this.isBorrowed || (this.unsentBytes > chunkBytesMax && !looksAhead) || this.unsent.length > chunksMax)
         await new Promise<void>((resolve) => (this.wake = resolve));
       else if (this.reader === undefined) return;
       else this.keep(await this.reader.read());
@@ -129,6 +127,7 @@ export class RouteExchange {
     if (typeof value !== 'string' && !(value instanceof Uint8Array))
       throw new TypeError("a response's stream must yield bytes or text");
     const bytes = typeof value === 'string' || value.length <= copiedBytesMax ? Buffer.from(value) : value;
+    this.isBorrowed = bytes === value;
     this.unsent.push(bytes);
     this.unsentBytes += bytes.length;
   }
@@ -137,7 +136,8 @@ export class RouteExchange {
     if (this.isInFlight || this.isCancelled) return;
     const isHead = this.given.method === 'HEAD';
     // A head that names an encoding waits for the bytes that confirm it.
-    if (this.unsent.length === 0 && (this.head === undefined || (this.head.encoding !== undefined && !isHead))) return;
+    if (this.unsent.length === 0 && (this.head === undefined || (isTestedEncoding(this.head.encoding) && !isHead)))
+      return;
     this.isInFlight = true;
     this.send(this.take(false));
     if (isHead) this.cancel();

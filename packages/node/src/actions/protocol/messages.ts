@@ -14,8 +14,6 @@ export interface RouteRequest {
   readonly headers: HeaderList;
   /** The most bytes of a body that the executor pulls. Zero if the body comes with the run. */
   readonly streamedBytes: number;
-  /** Whether what is left of the body after the response is still delivered. */
-  readonly keepsBody: boolean;
   /** Whether a stream is sent with the handler's `Content-Length`, which cannot be checked beforehand. */
   readonly trustsLength: boolean;
   readonly params: Readonly<Record<string, string>>;
