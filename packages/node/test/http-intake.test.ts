@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { setImmediate as iteration } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { readBody } from '../src/http-api/read-body.ts';
 import { HttpIntake, unansweredMax } from '../src/network/client/http-intake.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import { transferTimeoutMs } from '../src/network/socket-limits.ts';
@@ -91,4 +92,17 @@ test('a body that outlasts its response has a deadline', async () => {
   vi.advanceTimersByTime(transferTimeoutMs);
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, true]);
   await once(connect('c', head('/', 'expect: much\r\ncontent-length: 9\r\n')), 'finish');
+});
+
+test('large bodies arrive whole over TCP, where Node stops and starts the descriptor', async () => {
+  const { server } = serve(async (request, response) =>
+    response.end(`${(await readBody(request, () => null)).value?.length}`),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const body = Buffer.alloc(1_500_000);
+  for (let i = 0; i < 20; i++) {
+    const response = await fetch(`http://127.0.0.1:${server.address().port}`, { method: 'PUT', body });
+    expect(await response.json()).toBe(body.length);
+  }
 });

@@ -8,6 +8,7 @@ export const unansweredMax = 32;
 /** Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines cheap. */
 const sliceBytes = { min: 512, max: 16_384 } as const;
 const blankLine = Buffer.from('\r\n\r\n');
+const noBytes = Buffer.alloc(0);
 const done = { done: true, value: undefined } as const;
 
 function afterBlankLine(bytes: Buffer, from: number): number | null {
@@ -94,8 +95,13 @@ class Connection implements Iterator<Step, void> {
     this.offered = null;
     if (socket.destroyed) return done;
     this.state = 'turn';
-    if (offered === null) socket.resume().read();
-    else this.parseSlice(offered);
+    if (offered !== null) this.parseSlice(offered);
+    else {
+      socket.resume().read();
+      // A turn can run inside the socket's own `push`, after which Node may stop the descriptor. An empty chunk ends the read
+      // that the stream believes to be pending, so that the next one starts the descriptor again.
+      socket.push(noBytes);
+    }
     return done;
   }
 
