@@ -72,6 +72,10 @@ function recover(harness: Harness, health: ClusterHealth): void {
   expectAnswers(harness, health, settledUs);
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
+  // A request that its client has given up stays queued while its caller rests.
+  const isDrained = (): boolean => health.healthy.every(({ intake }) => intake.queue.length === 0);
+  if (!isDrained() && !harness.within(patienceSeconds, () => isDrained() && health.converged()))
+    return reportStall(harness, 'requests stay queued');
   // The clients have stopped, and their leases and timers are much shorter than the timeout.
   const allExpired = (): boolean =>
     health.healthy.every(({ state }) => !awaitsTimer(state, [simTenant, projectTenant, ...programTenants]));
