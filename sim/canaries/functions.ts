@@ -1,4 +1,4 @@
-import { type Canary, functions, kernel, ordinary, plain, rareSeedsMax, wire } from './canary.ts';
+import { type Canary, functions, kernel, plain, rareSeedsMax, wire } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
 // Transactions that read, and functions (pitfalls 77 to 79, and 86). The workload of programs finds these.
@@ -60,7 +60,6 @@ export const inFunctions: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'serializability', message: 'saw' },
-    world: ordinary,
   },
   {
     ...inPrograms,
