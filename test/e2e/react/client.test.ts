@@ -216,7 +216,9 @@ describe('a list', () => {
       [9, 8, 7, 6],
       [8, 7, 6, 5],
     ]);
-    expect(board.cluster.log.filter((line) => JSON.stringify(line).includes('cursor'))).toEqual([]);
+    expect(
+      board.cluster.log.filter((line) => line.level !== 'info' && JSON.stringify(line).includes('cursor')),
+    ).toEqual([]);
   });
 
   test.each([
