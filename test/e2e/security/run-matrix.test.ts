@@ -130,6 +130,7 @@ test('at a lagging node, a revoked token reads, writes and signs nothing', async
   const localNote = () => overHttp('/v1/call/note?consistency=local')(bySubject, {}, late);
   await until('the late node has the note', async () => (await localNote()) === 'first');
   stopReplication(late);
+  const { op } = await notes.upsert({ id: 1, text: 'first' });
   for (const subject of ['eve', 'anonymous']) await db.exec({ type: 'RevokeTokens', subject });
   await db.exec({ type: 'RevokeTokens', subject: 'evi', forTenant: 2 });
   await Promise.all([byId, withoutSubject].map(revoke));
@@ -148,7 +149,9 @@ test('at a lagging node, a revoked token reads, writes and signs nothing', async
   ]);
   expect(await Promise.all(cells.map(([found]) => found))).toMatchObject(cells.map(([, wanted]) => wanted));
   expect(await notes.get({ id: 2 })).toBeNull();
-  expect(await localNote()).toBe('first');
+  expect((await db.status()).replicas[late].commit).toBeLessThan(op);
+  // The node's callers have seen later ops, so it asks the primary.
+  expect(await localNote()).toMatchObject({ code: 'Unauthenticated' });
 });
 
 describe('a run ends', () => {
