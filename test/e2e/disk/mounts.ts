@@ -60,9 +60,15 @@ export const freeBytes = (path: string): number => {
 };
 
 /** Leaves that many bytes free. */
-export function fill(path: string, leaveBytes: number): void {
+export function fill(path: string, leaveBytes: number, retries = 5): void {
   empty(path);
-  writeFileSync(join(path, ballast), new Uint8Array(Math.max(0, freeBytes(path) - leaveBytes)));
+  try {
+    writeFileSync(join(path, ballast), new Uint8Array(Math.max(0, freeBytes(path) - leaveBytes)));
+  } catch (error) {
+    // A running node can take space after it was measured.
+    if (error.code !== 'ENOSPC' || retries === 0) throw error;
+    fill(path, leaveBytes, retries - 1);
+  }
 }
 
 export const empty = (path: string): void => rmSync(join(path, ballast), { force: true });
