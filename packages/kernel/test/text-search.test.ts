@@ -6,7 +6,7 @@ import { budgetGrowthBytes } from '../src/cost/estimate.ts';
 import { pendingBudgetBytes } from '../src/cost/build-estimate.ts';
 import { missWork, sliceWork } from '../src/query/plan/effort.ts';
 import { wordEntries } from '../src/indexes/words/word-entries.ts';
-import { wordsOf } from '../src/indexes/words/words.ts';
+import { countWords, wordsOf } from '../src/indexes/words/words.ts';
 import { validateInVersion } from '../../language/src/validation/validate.ts';
 import { audit, StoredReplica } from './catalog/stored-replica.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
@@ -72,6 +72,17 @@ test('any text has the words of its own search, also decomposed or beside other 
     for (const word of words) expect(word).toMatch(/^[0-9a-z\x80-\xf4]{1,128}$/);
   });
   fc.assert(property, { seed: 1, numRuns: 400 });
+});
+
+test('words are counted in the order of their first use, also if they repeat, collide or are cut', () => {
+  const letters = fc.constantFrom(...'aZ \ufdfa½㈠茶绿\u0301\u1100\u1161\u11a8\u093f𠮷', 'x'.repeat(127));
+  const expectCounts = (text: string) => {
+    const counts = new Map();
+    for (const word of wordsOf(text, 'index')) counts.set(word, (counts.get(word) ?? 0) + 1);
+    expect([...countWords(text)].join()).toBe([...counts].join());
+  };
+  fc.assert(fc.property(fc.string({ unit: letters, maxLength: 200, size: 'max' }), expectCounts), { seed: 1 });
+  expectCounts(`${manyWords(20_000)} `.repeat(2));
 });
 
 test('the entries for all characters are frozen', () => {

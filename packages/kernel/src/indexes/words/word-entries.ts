@@ -1,6 +1,6 @@
 import { bulkWork, type StoredRow } from '@kimberlite/language';
 import { cellAt, type Layout } from '../../rows/columns.ts';
-import { wordsOf } from './words.ts';
+import { countWords } from './words.ts';
 
 // A text index has one entry for each different word of each row. All of it is in the key:
 //   word · byte 0 · row key · u16 weight
@@ -38,10 +38,10 @@ function sharesOf(texts: readonly string[]): Shares {
   let shares = noShares;
   for (const text of texts) {
     if (text === '') continue;
-    const words = wordsOf(text, 'index');
-    const own = new Map<string, number>();
-    for (const word of words) own.set(word, (own.get(word) ?? 0) + 1);
-    const damping = Math.sqrt(roundedLength(words.length));
+    const own = countWords(text);
+    let words = 0;
+    for (const count of own.values()) words += count;
+    const damping = Math.sqrt(roundedLength(words));
     own.forEach((count, word) => own.set(word, count / (count + damping)));
     shares.forEach((share, word) => own.set(word, share + (own.get(word) ?? 0)));
     shares = own;

@@ -1,63 +1,129 @@
 import { wordBytesMax } from '@kimberlite/language';
-import { foldCase, hexRows } from '@kimberlite/language/values';
+import { utf8Key } from '@kimberlite/language/packed';
+import { foldingTable, hexRows } from '@kimberlite/language/values';
 import { kindRanges, plainRanges } from './word-tables.ts';
 
 // Splits text into words, without case and accents. Index entries depend on every rule here, so a change needs a protocol version.
 
 /** `unspaced` is a letter of a script without spaces between words. A `mark` is part of the letter before it. */
-const kinds = { separator: 0, letter: 1, unspaced: 2, mark: 3, ignored: 4 } as const;
+const kinds = { separator: 0, letter: 1, unspaced: 2, mark: 3, ignored: 4, phrase: 5 } as const;
+
+/**
+ * U+FDFA stands for four words, and its form is over twice as long as any other. The two in the middle cannot join other letters,
+ * so the character itself takes their place until strings are created.
+ */
+const phrase = 0xfdfa;
 
 interface Tables {
   readonly kindOf: Uint8Array;
-  readonly plainForms: ReadonlyMap<number, readonly number[]>;
+  /** For each code point, its index in `forms`, or 0 if it stands for itself. */
+  readonly formOf: Uint16Array;
+  /** The code points that replace one, without case and accents. */
+  readonly forms: readonly (readonly number[])[];
+  readonly phraseWords: readonly string[];
 }
 
 let tables: Tables | undefined;
 
 function buildTables(): Tables {
   const kindOf = new Uint8Array(0x110000);
-  hexRows(kindRanges).forEach(([first, kind = 0], i, ranges) => kindOf.fill(kind, first, ranges[i + 1]?.[0]));
-  const plainForms = new Map<number, readonly number[]>();
+  const formOf = new Uint16Array(0x110000);
+  const forms: (readonly number[])[] = [[], []];
+  hexRows(kindRanges).forEach(([first, kind = 0], i, ranges) => {
+    kindOf.fill(kind, first, ranges[i + 1]?.[0]);
+    if (kind === kinds.ignored) formOf.fill(1, first, ranges[i + 1]?.[0]);
+  });
   for (const [first = 0, count = 0, ...form] of hexRows(plainRanges)) {
-    for (let i = 0; i < count; i++)
-      plainForms.set(
-        first + i,
-        form.map((code) => code + i),
-      );
+    for (let i = 0; i < count; i++) formOf[first + i] = forms.push(form.map((code) => code + i)) - 1;
   }
-  return { kindOf, plainForms };
-}
-
-/** Appends a code point. Korean letters join into syllables, as in Unicode's composed form. */
-function append(codes: number[], code: number): void {
-  const last = code >= 0x1161 && code <= 0x11c2 ? (codes.at(-1) ?? 0) : 0;
-  if (code >= 0x1161 && code <= 0x1175 && last >= 0x1100 && last <= 0x1112) {
-    codes[codes.length - 1] = 0xac00 + ((last - 0x1100) * 21 + code - 0x1161) * 28;
-  } else if (code >= 0x11a8 && code <= 0x11c2 && last >= 0xac00 && last <= 0xd7a3 && (last - 0xac00) % 28 === 0) {
-    codes[codes.length - 1] = last + code - 0x11a7;
-  } else codes.push(code);
-}
-
-function plainCodes(text: string, { kindOf, plainForms }: Tables): readonly number[] {
-  const codes: number[] = [];
-  for (const letter of foldCase(text, 'full')) {
+  const plainForm = (letter: string): readonly number[] => {
     const code = letter.codePointAt(0) as number;
-    const form = code < 0x80 ? undefined : plainForms.get(code);
-    if (form !== undefined) for (const each of form) append(codes, each);
-    else if (kindOf[code] !== kinds.ignored) append(codes, code);
-  }
-  return codes;
+    return formOf[code] === 0 ? [code] : (forms[formOf[code] as number] as readonly number[]);
+  };
+  const folded = Array.from(foldingTable(), ([code, letters]) => [code, [...letters].flatMap(plainForm)] as const);
+  for (const [code, form] of folded) formOf[code] = forms.push(form) - 1;
+  const long = plainForm(String.fromCodePoint(phrase));
+  const [from, to] = [long.indexOf(0x20), long.lastIndexOf(0x20)];
+  formOf[phrase] = forms.push([...long.slice(0, from), phrase, ...long.slice(to + 1)]) - 1;
+  kindOf[phrase] = kinds.phrase;
+  return { kindOf, formOf, forms, phraseWords: utf8Key(String.fromCodePoint(...long.slice(from + 1, to))).split(' ') };
 }
 
-const beyondAscii = /[\u0080-\uffff]/;
-const asciiWords = /[a-z0-9]+/g;
+/** The plain code points of the current text, followed by a separator. */
+let codes = new Int32Array(1_024);
+/** A larger buffer is not kept for the next text. */
+const keptCodesMax = 262_144;
+/** The most code points that replace one. */
+const formLengthMax = 8;
+
+/** Appends a code point, and returns the new length. Korean letters join into syllables, as in Unicode's composed form. */
+function append(into: Int32Array, length: number, code: number): number {
+  const last = code >= 0x1161 && code <= 0x11c2 && length > 0 ? (into[length - 1] as number) : 0;
+  if (last >= 0x1100 && last <= 0x1112 && code <= 0x1175) {
+    into[length - 1] = 0xac00 + ((last - 0x1100) * 21 + code - 0x1161) * 28;
+  } else if (last >= 0xac00 && last <= 0xd7a3 && code >= 0x11a8 && (last - 0xac00) % 28 === 0) {
+    into[length - 1] = last + code - 0x11a7;
+  } else {
+    into[length] = code;
+    return length + 1;
+  }
+  return length;
+}
+
+/** Fills `codes`, and returns their number. */
+function readCodes(text: string): number {
+  const { formOf, forms } = (tables ??= buildTables());
+  if (codes.length > keptCodesMax) codes = new Int32Array(keptCodesMax);
+  let into = codes;
+  let length = 0;
+  for (let at = 0; at < text.length; at++) {
+    if (length + formLengthMax >= into.length) {
+      into = new Int32Array(2 * into.length);
+      into.set(codes);
+      codes = into;
+    }
+    const code = text.codePointAt(at) as number;
+    if (code > 0xffff) at++;
+    const index = formOf[code] as number;
+    if (index === 0) length = append(into, length, code);
+    else {
+      const form = forms[index] as readonly number[];
+      for (let i = 0; i < form.length; i++) length = append(into, length, form[i] as number);
+    }
+  }
+  into[length] = 0;
+  return length;
+}
+
+/**
+ * Visits the words in `codes` in order. In a script without spaces, each pair of adjacent letters is a word. An index has each such
+ * letter too, which a search needs only if it stands alone.
+ */
+function visitWords(length: number, use: 'index' | 'search', visit: (from: number, to: number) => void): void {
+  const { kindOf } = tables as Tables;
+  const plain = codes;
+  let previous = -1;
+  for (let from = 0, to = 1; from < length; from = to++) {
+    const kind = kindOf[plain[from] as number];
+    const isUnspaced = kind === kinds.unspaced;
+    if (!isUnspaced) previous = -1;
+    if (kind === kinds.separator) continue;
+    let next = kind === kinds.phrase ? kinds.separator : kindOf[plain[to] as number];
+    while (next === kinds.mark || (next === kinds.letter && !isUnspaced)) next = kindOf[plain[++to] as number];
+    const isPaired = isUnspaced && (previous >= 0 || next === kinds.unspaced);
+    if (previous >= 0) visit(previous, to);
+    if (use === 'index' || !isPaired) visit(from, to);
+    if (isUnspaced) previous = from;
+  }
+}
+
 /** The first byte of a UTF-8 character, by the number that follow it. */
 const leadBits = [0, 0xc0, 0xe0, 0xf0];
 
 const clip = (word: string): string => (word.length > wordBytesMax ? word.slice(0, wordBytesMax) : word);
 
 /** Encodes code points as a word. `utf8Key` would allocate a buffer for each. */
-function wordAt(codes: readonly number[], from: number, to: number): string {
+function wordAt(from: number, to: number): string {
   const bytes: number[] = [];
   for (let at = from; at < to && bytes.length < wordBytesMax; at++) {
     const code = codes[at] as number;
@@ -68,28 +134,50 @@ function wordAt(codes: readonly number[], from: number, to: number): string {
   return clip(String.fromCharCode(...bytes));
 }
 
-/**
- * The words of a text in order, as UTF-8 byte strings. In a script without spaces, each pair of adjacent letters is a word. An
- * index has each such letter too, which a search needs only if it stands alone.
- */
+const wordsAt = (from: number, to: number): readonly string[] =>
+  codes[from] === phrase ? (tables as Tables).phraseWords : [wordAt(from, to)];
+
+/** The words of a text in order, as UTF-8 byte strings. */
 export function wordsOf(text: string, use: 'index' | 'search'): readonly string[] {
-  if (!beyondAscii.test(text)) return text.toLowerCase().match(asciiWords)?.map(clip) ?? [];
-  tables ??= buildTables();
-  const { kindOf } = tables;
-  const codes = plainCodes(text, tables);
-  const kindAt = (at: number): number | undefined => kindOf[codes[at] ?? 0];
   const words: string[] = [];
-  let previous = '';
-  for (let from = 0, to = 1; from < codes.length; from = to++) {
-    const kind = kindAt(from);
-    if (kind !== kinds.unspaced) previous = '';
-    if (kind === kinds.separator) continue;
-    while (kindAt(to) === kinds.mark || (kind !== kinds.unspaced && kindAt(to) === kinds.letter)) to++;
-    const word = wordAt(codes, from, to);
-    const isPaired = kind === kinds.unspaced && (previous !== '' || kindAt(to) === kinds.unspaced);
-    if (previous !== '') words.push(clip(previous + word));
-    if (use === 'index' || !isPaired) words.push(word);
-    if (kind === kinds.unspaced) previous = word;
-  }
+  visitWords(readCodes(text), use, (from, to) => words.push(...wordsAt(from, to)));
   return words;
+}
+
+/** Three numbers for each word that `countWords` has met: its start and end in `codes`, and its count. */
+const met: number[] = [];
+/** By hash, the end in `met` of the latest such word. A collision only costs time. */
+const slots = new Int32Array(16_384);
+/** Changes with each text, so that no text can be written to collide. It affects no result. */
+let multiplier = 0x9e3779b1 | 0;
+
+function meet(from: number, to: number): void {
+  const plain = codes;
+  let hash = 0;
+  for (let at = from; at < to; at++) hash = Math.imul(hash ^ (hash >>> 15) ^ (plain[at] as number), multiplier);
+  const slot = hash >>> 18;
+  const end = slots[slot] as number;
+  if (end > 0 && end <= met.length && (met[end - 2] as number) - (met[end - 3] as number) === to - from) {
+    let at = from;
+    let other = met[end - 3] as number;
+    while (at < to && plain[at] === plain[other++]) at++;
+    if (at === to) return void (met[end - 1] = (met[end - 1] as number) + 1);
+  }
+  slots[slot] = met.push(from, to, 1);
+}
+
+/**
+ * How often each word of an index is in a text, in the order of first use. Work is counted by character and by different word, but a
+ * character can give three words. A repeat must therefore be cheap, and creates no string.
+ */
+export function countWords(text: string): Map<string, number> {
+  met.length = 0;
+  multiplier = Math.imul(multiplier, 0x2c9277b5);
+  visitWords(readCodes(text), 'index', meet);
+  const counts = new Map<string, number>();
+  for (let i = 0; i < met.length; i += 3) {
+    for (const word of wordsAt(met[i] as number, met[i + 1] as number))
+      counts.set(word, (counts.get(word) ?? 0) + (met[i + 2] as number));
+  }
+  return counts;
 }
