@@ -212,9 +212,10 @@ export class Batch {
   private readonly draft: Draft;
   private previous: Outcome | undefined;
 
-  /** `previous` is the outcome of the command before the first. */
-  constructor(state: KernelState, previous?: Outcome) {
+  /** `previous` is the outcome of the command before the first. `onTextWork` lets a node foresee a long op. */
+  constructor(state: KernelState, previous?: Outcome, onTextWork?: (work: number) => void) {
     this.draft = new Draft(state);
+    this.draft.context.onTextWork = onTextWork;
     this.previous = previous;
   }
 

@@ -33,4 +33,6 @@ export class CommandContext {
   result: CommandResult | undefined = undefined;
   /** Whether it has changed which row of some table expires first. A rollback restores it. */
   timerMoved = false;
+  /** Receives each row's work in a text index, whichever limit that counts towards. A fork has none. */
+  onTextWork: ((work: number) => void) | undefined = undefined;
 }

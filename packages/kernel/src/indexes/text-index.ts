@@ -70,6 +70,7 @@ export function wordChanges(
       textsOf(table, index.places, each && includes(index, key, each.version) ? each : null);
     const difference = entryDifference(key, indexed(old), indexed(row));
     if (difference === null) continue;
+    draft.context.onTextWork?.(difference.work);
     changes ??= { byIndex: [], growthBytes: 0, work: 0 };
     changes.byIndex.push([indexKey, difference]);
     changes.growthBytes += countedBytes(draft, difference.added) - countedBytes(draft, difference.removed);
@@ -118,7 +119,9 @@ export function textSlice(
   return {
     isSliceFull: (): boolean => filled() >= end,
     take: (key: string, row: StoredRow): undefined => {
-      const rows = Math.max(1, Math.ceil(addWords(draft, table, own, key, row) / textBuild.workPerRow));
+      const work = addWords(draft, table, own, key, row);
+      draft.context.onTextWork?.(work);
+      const rows = Math.max(1, Math.ceil(work / textBuild.workPerRow));
       draft.counters.spent = { ...draft.spentInOp, filled: Math.min(workRowsPerOp, filled() + rows) };
     },
   };

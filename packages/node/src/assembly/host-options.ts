@@ -35,6 +35,7 @@ export function hostOptionsOf(
     codec: node.codec,
     stateMachine: chooseStateMachine(program, node.functions.runner, {
       heapLimitBytes: node.heap.limitBytes,
+      mayPause: () => node.pauses.announce(Number.POSITIVE_INFINITY),
       peerVersions: () =>
         [...connectionsOf(node)].map(([peer, isUp]) => (isUp && node.peers.hellos()[peer]?.machine?.version) || null),
       warn: (message) => node.logger.write('warn', message, { alert: 'MachineFailed' }),

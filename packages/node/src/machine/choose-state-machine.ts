@@ -14,9 +14,18 @@ const opaque = <State>(machine: HostOptions<State>['stateMachine']): OpaqueState
 export function chooseStateMachine(
   program: Program | null,
   runner: FunctionRunner,
-  { heapLimitBytes, ...custom }: CustomOptions & { readonly heapLimitBytes: number },
+  {
+    heapLimitBytes,
+    mayPause,
+    ...custom
+  }: CustomOptions & { readonly heapLimitBytes: number; readonly mayPause: () => void },
 ): OpaqueStateMachine {
   if (program !== null) return opaque(createCustomStateMachine(program, custom));
-  const kernel = createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes, meter: runner.meter });
+  const kernel = createKernelStateMachine({
+    decodeText: nodeDecodeText,
+    heapLimitBytes,
+    meter: runner.meter,
+    mayPause,
+  });
   return opaque(withFunctions(kernel, runner));
 }

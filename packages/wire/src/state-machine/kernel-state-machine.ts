@@ -65,6 +65,7 @@ import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/marker.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
+import { LongTextWork } from './long-text-work.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../legacy/version-1-outcomes.ts';
@@ -104,6 +105,7 @@ interface Run {
   /** In a dry run, receives the changed and rewritten bytes of each command by its index. */
   readonly costs: number[] | undefined;
   readonly staleRuns: StaleRuns;
+  readonly textWork: LongTextWork;
   readonly meter: UsageMeter | undefined;
   /** Whether the primary has proposed the request itself, so that its commands are not calls. */
   readonly isSystem: boolean;
@@ -152,7 +154,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   if (commands.length === 0) return;
   const { op, timestamp } = when;
   const { version, chained, sender, rowsMax, costs } = run;
-  const batch = new Batch(run.state, run.outcomes.at(-1));
+  const batch = new Batch(run.state, run.outcomes.at(-1), (work) => run.textWork.add(op, work));
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as Parsed;
@@ -244,6 +246,7 @@ function apply(
   request: AppliedRequest,
   admitted: Body<ParsedCommand> | undefined,
   staleRuns: StaleRuns,
+  textWork: LongTextWork,
   meter: UsageMeter | undefined,
   costs?: number[],
 ): Applied<KernelState> {
@@ -258,6 +261,7 @@ function apply(
     rowsMax: request.rowsMax,
     costs,
     staleRuns,
+    textWork,
     meter,
     isSystem: request.client === systemClient,
     outcomes: [],
@@ -354,21 +358,25 @@ export interface KernelStateMachineOptions {
   readonly heapLimitBytes?: number;
   /** Receives what each tenant's writes, timers and queries cost. */
   readonly meter?: UsageMeter | undefined;
+  /** Called early in an op that may block the event loop for longer than the failure timeout. */
+  readonly mayPause?: () => void;
 }
 
 export function createKernelStateMachine({
   decodeText,
   heapLimitBytes,
   meter,
+  mayPause = () => {},
 }: KernelStateMachineOptions = {}): KernelStateMachine {
   const admitted = new AdmittedCommands(heapLimitBytes);
   const staleRuns = new StaleRuns();
+  const textWork = new LongTextWork(mayPause);
   const heldTimers = new HeldTimers();
   const dryRun: Parameters<typeof segmentedStates>[1] = (state, request) => {
     const costs: number[] = [];
     const applied =
       applyFirstCommand(state, request) ??
-      apply(state, request, admitted.cached(request.checksum), new StaleRuns(), undefined, costs);
+      apply(state, request, admitted.cached(request.checksum), new StaleRuns(), textWork, undefined, costs);
     return { commandBytes: Array.from(costs, (bytes = 0) => bytes), ...applied };
   };
   return {
@@ -394,7 +402,7 @@ export function createKernelStateMachine({
       try {
         const applied =
           applyFirstCommand(state, request) ??
-          apply(state, request, admitted.cached(request.checksum), staleRuns, meter);
+          apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter);
         // Only now, because a request that lacks a segment is applied again.
         admitted.take(request.checksum);
         return applied;
