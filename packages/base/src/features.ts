@@ -122,6 +122,8 @@ export const features = {
   'checkpoint-space': 5,
   /** The primary may lengthen the backoff of a failed attempt. */
   'backoff-jitter': 5,
+  /** The idempotency key of a call or a transaction may remember only a commit. */
+  'retry-rejected': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

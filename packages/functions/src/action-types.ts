@@ -9,6 +9,11 @@ export interface ActionCallOptions {
    */
   readonly idempotencyKey?: string | undefined;
   /**
+   * Makes the key, also the default one, remember only a commit. After a rejection, a later call or attempt runs the mutation again.
+   * @default false
+   */
+  readonly retryRejected?: boolean | undefined;
+  /**
    * Calls as the holder of this token, such as one from a cookie, with only that user's rights. If the member is present but null,
    * undefined or empty, the call is a visitor's.
    */

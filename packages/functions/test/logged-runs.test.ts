@@ -72,7 +72,7 @@ const anyStep = choice((id, n) => [
 ]);
 const anyCall = fc
   .tuple(fc.array(anyStep, { maxLength: 4 }), fc.nat(15))
-  .map(([steps, key]) => call('run', steps, key < 3 ? { idempotencyId: `k${key}` } : {}));
+  .map(([steps, key]) => call('run', steps, key < 3 ? { idempotencyId: `k${key}`, retryRejected: key === 0 } : {}));
 const anyOther = choice((id, n) => [
   elsewhere,
   command('Upsert', 'teams', { row: { id, n } }),
@@ -126,6 +126,59 @@ test('logged changes give the same state, effects and outcomes as checked reads,
   const rejections = ['ReferenceViolation', 'UniqueViolation', 'CheckViolation', 'QuotaExceeded', 'FunctionRejected'];
   expect([...seen]).toEqual(expect.arrayContaining([true, 'timer', 'DuplicateIdempotencyId', ...rejections]));
   expect(seen).not.toContain('Conflict');
+});
+
+describe('retryRejected', () => {
+  const keyed = (steps, retryRejected = true) => call('run', steps, { idempotencyId: 'k', retryRejected });
+  const team = command('Insert', 'teams', { row: { id: 7, n: 0 } });
+  const [refusal, update, join] = [
+    [null, 'reject'],
+    ['teams', 'increment', { id: 7 }, { n: 1 }],
+    ['users', 'insert', { team: 7 }],
+  ];
+
+  describe.each(['changes', 'commands'])('in a run that is logged as %s', (form) => {
+    test.each([
+      ['RowNotFound', update],
+      ['ReferenceViolation', join],
+    ])('lets a call commit once after %s, within an op and in later ones', (code, step) => {
+      const primary = start();
+      if (form === 'commands') primary.kernel.mustCheckReads = () => true;
+      const [retried, rejected] = [keyed([step]), call('run', [refusal], { idempotencyId: 'l', retryRejected: true })];
+      expect(codes(primary.send([retried, rejected]))).toEqual([code, 'FunctionRejected']);
+      const results = primary.send([retried, team, retried, retried, { ...run(look), idempotencyId: 'l' }]);
+      expect(codes(results)).toEqual([code, 'ok', 'ok', 'ok', 'ok']);
+      expect(primary.send([retried, keyed([step], false)])).toEqual([results[2], results[2]]);
+      expect(primary.rows('teams').at(-1).n + primary.rows('users').length).toBe(1);
+    });
+  });
+
+  test('forgets a rejection that only the log finds', () => {
+    const primary = start();
+    primary.kernel.mustCheckReads = () => true;
+    primary.send([team]);
+    const op = expand(primary, keyed([update]));
+    primary.send([command('Delete', 'teams', { key: { id: 7 } })]);
+    expect(codes(primary.commit(op))).toEqual(['RowNotFound']);
+    expect(codes(primary.send([team, keyed([update])]))).toEqual(['ok', 'ok']);
+  });
+
+  test('keeps the rejection of a call without it', () => {
+    const results = start().send([keyed([update], false), team, keyed([update])]);
+    expect(codes(results)).toEqual(['RowNotFound', 'ok', 'RowNotFound']);
+  });
+
+  test('is refused before protocol version 5, and leaves its key unused', () => {
+    const primary = start();
+    primary.version = 4;
+    expect(primary.send([keyed([bump]), run(bump)])).toMatchObject([
+      { code: 'InvalidCommand', message: expect.stringContaining('retryRejected needs protocol version 5') },
+      [{}],
+    ]);
+    primary.version = 5;
+    expect(codes(primary.send([keyed([bump])]))).toEqual(['ok']);
+    expect(primary.rows('teams')[0].n).toBe(2);
+  });
 });
 
 test('a rejection shows a key in the order of its columns', () => {

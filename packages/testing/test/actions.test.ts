@@ -17,6 +17,9 @@ const add = ({ tx, caller }, text) => tx.table(notes).insert({ text, by: caller.
 
 const app = defineFunctions({
   add: mutation(z.string(), add),
+  reply: mutation(z.any(), (context) =>
+    context.tx.table(notes).query().rows.length === 0 ? reject('NoNote') : add(context, 'reply'),
+  ),
   addInternal: mutation(z.string(), add, { role: 'internal' }),
   list: query(z.any(), ({ tx }) =>
     tx
@@ -207,6 +210,53 @@ describe('an awaited action', () => {
     handler = (_, i) => i;
     const inputs = Array.from({ length: 1200 }, (_, i) => i);
     expect(await Promise.all(inputs.map(async (i) => (await api.act(i)).result))).toEqual(inputs);
+  });
+});
+
+describe('retryRejected', () => {
+  const options = { idempotencyKey: 'k', retryRejected: true };
+  const replies = async () => (await api.list()).filter((text) => text.startsWith('reply'));
+  const overHttp = (name, value = 'true') =>
+    fetch(`${db.url}/v1/call/${name}?tenantId=${tenantId}&retryRejected=${value}`, {
+      method: 'POST',
+      headers: { 'idempotency-key': 'k', 'content-type': 'application/json' },
+    });
+
+  test.each([
+    ['the SDK', () => api.reply(null, options)],
+    ['HTTP', () => overHttp('reply')],
+    ['a route', () => send('/web/hook')],
+  ])('lets a rejected call from %s commit later, and once', async (_, deliver) => {
+    handler = async ({ call }) => new Response(null, { status: (await call('reply', null, options)).ok ? 200 : 409 });
+    expect((await deliver()).ok).toBe(false);
+    await api.add('first');
+    expect([(await deliver()).ok, (await deliver()).ok]).toEqual([true, true]);
+    expect(await replies()).toHaveLength(1);
+  });
+
+  test('commits once if an attempt has repeated a rejected call', async () => {
+    const outcomes = [];
+    handler = async ({ call, attempt }) => {
+      const reply = async () => outcomes.push((await call('reply', null, { retryRejected: true })).ok);
+      await reply();
+      if (attempt > 1) return;
+      await call('add', 'first');
+      await reply();
+      throw new Error('not yet');
+    };
+    await api.begin();
+    await db.settleActions();
+    await db.advanceTime(60_000);
+    expect(outcomes).toEqual([false, true, true]);
+    expect(await replies()).toHaveLength(1);
+  });
+
+  test('is refused for an action, and unless it is a boolean', async () => {
+    handler = vi.fn();
+    await expect(api.act(null, options)).rejects.toThrow('is not an option for an action');
+    await expect(api.reply(null, { ...options, retryRejected: 'no' })).rejects.toThrow('retryRejected');
+    expect([(await overHttp('act')).status, (await overHttp('reply', 'yes')).status]).toEqual([400, 400]);
+    expect(handler).not.toHaveBeenCalled();
   });
 });
 

@@ -162,6 +162,11 @@ describe('kimberlite call', () => {
     expect(JSON.parse(again.out)).toMatchObject({ ok: true, result: { id: 20 }, isReplay: true });
   });
 
+  test('leaves the key of a rejected call unused with --retry-rejected', async () => {
+    const add = (input) => call(['add', input, '--idempotency-key', 'retried', '--retry-rejected']);
+    expect([(await add('{"id":-1}')).code, (await add('{"id":21}')).code]).toEqual([1, 0]);
+  });
+
   test.each([
     [['add', '{"id":-1}'], 1, /FunctionRejected: .* Negative: .*\\u001b\[2J/],
     [['crash'], 1, /FunctionFailed/],

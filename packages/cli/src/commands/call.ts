@@ -20,6 +20,7 @@ import { line, type Terminal } from '../terminal.ts';
 interface Flags extends ClusterOptions {
   readonly tenant?: number;
   readonly idempotencyKey?: string;
+  readonly retryRejected?: true;
   readonly consistency?: 'linearizable' | 'local';
   readonly atLeast?: number;
   readonly timeoutMs?: number;
@@ -37,6 +38,7 @@ export function addCall(program: Command, context: Context): void {
     .argument('[json]', 'pass this input; - reads stdin')
     .option('--tenant <n>', "select the tenant (default: the token's, or 1)", whole('--tenant', 1))
     .option('--idempotency-key <key>', 'commit a mutation once, even if it is called again with this key')
+    .option('--retry-rejected', 'let the key remember only a commit, so that a rejected call can be made again')
     .option('--timeout-ms <n>', 'wait this long, as for a slow action (default: 30000)', whole('--timeout-ms', 1))
     .addOption(
       new Option('--consistency <level>', 'set how current a query must be (default: linearizable)')
@@ -59,13 +61,19 @@ async function call(context: Context, name: string, json: string | undefined, fl
   const input = json === undefined ? undefined : await readArgument(context, json);
   const endpoints = endpointsOf(context, flags);
   const tenantId = tenantOf(flags, endpoints);
-  const { idempotencyKey, atLeast, timeoutMs } = flags;
+  const { idempotencyKey, retryRejected, atLeast, timeoutMs } = flags;
   const consistency: ReadOptions['consistency'] = atLeast === undefined ? flags.consistency : { atLeast };
   const report = await withClient(endpoints, (client) => {
     // Ctrl-C aborts the call, whose error then tells whether it may still take effect.
     const interrupted = new AbortController();
     const release = onInterrupt(() => interrupted.abort());
-    const options = { signal: interrupted.signal, idempotencyKey, timeoutMs, ...(consistency && { consistency }) };
+    const options = {
+      signal: interrupted.signal,
+      idempotencyKey,
+      retryRejected,
+      timeoutMs,
+      ...(consistency && { consistency }),
+    };
     return callFunction(client, { tenantId, name, input }, options).finally(release);
   });
   if (flags.json === true) printJson(context, toJson(report));

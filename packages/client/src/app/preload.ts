@@ -27,7 +27,7 @@ type Call = (name: string, input: unknown, options: unknown) => Promise<unknown>
 export async function preload<App = AnyFunctions>(
   from: FunctionsClient<App> | ((...args: never) => Promise<unknown>),
   queries: readonly PreloadQuery<NoInfer<App>>[],
-  options?: Omit<FunctionOptions, 'idempotencyKey'>,
+  options?: Omit<FunctionOptions, 'idempotencyKey' | 'retryRejected'>,
 ): Promise<string> {
   const asked = (queries as readonly (readonly [string, unknown?, ListOptions?])[]).map(
     ([name, input, list]): Asked => [name, input, list && pageSizeOf(list)],

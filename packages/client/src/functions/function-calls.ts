@@ -2,31 +2,30 @@ import { encodeUtf8, isNatural, tokenLengthMax } from '@kimberlite/base';
 import { idempotencyIdBytesMax } from '@kimberlite/language';
 import { isName } from '@kimberlite/language/validation';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
-import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
+import type { ReadOptions } from '../calls/call-types.ts';
 import { answerText, cachedEncoders } from '../calls/named-calls.ts';
 import { levelOf } from '../calls/read-results.ts';
 import { retryableWithKey } from '../calls/retryable.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import type { Driver } from '../driver/driver.ts';
-import { KimberliteError } from '../session/failure.ts';
+import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
-import type { CallerOptions } from './caller-options.ts';
+import type { MutationOptions } from './mutation-options.ts';
 
-export type FunctionOptions = ReadOptions & WriteOptions & CallerOptions;
+export type FunctionOptions = ReadOptions & MutationOptions;
 
 /** Converts the end of a call. `isQuery` tells as what it was sent. */
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
-const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal', 'token'];
+const optionNames = ['idempotencyKey', 'retryRejected', 'consistency', 'timeoutMs', 'signal', 'token'];
 /** Tenants whose calls a client keeps. A cluster has at most this many. */
 const tenantsMax = 10_000;
 
-const invalid = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
+const invalid = (message: string, code: CallFailure['code'] = 'InvalidCommand'): KimberliteError =>
+  new KimberliteError({ ...invalidOption(message), code });
 
-// These two keep the general forms out of a browser bundle.
+// This keeps the general form out of a browser bundle.
 const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
-const isTooLong = (key: string): boolean =>
-  3 * key.length > idempotencyIdBytesMax && encodeUtf8(key).length > idempotencyIdBytesMax;
 
 /** An ignored `idempotencyId` would let a retry commit twice. */
 function checkOptions(options: FunctionOptions): void {
@@ -37,7 +36,7 @@ function checkOptions(options: FunctionOptions): void {
   }
   const { idempotencyKey: key } = options;
   if (key === undefined) return;
-  if (typeof key !== 'string' || key === '' || !isWellFormed(key) || isTooLong(key))
+  if (typeof key !== 'string' || key === '' || !isWellFormed(key) || encodeUtf8(key).length > idempotencyIdBytesMax)
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
 }
 
@@ -46,10 +45,7 @@ function tokenOf(options: FunctionOptions): string | undefined {
   if (!('token' in options)) return undefined;
   const token = options.token ?? '';
   if (typeof token === 'string' && token.length <= tokenLengthMax && isWellFormed(token)) return token.trim();
-  throw new KimberliteError({
-    ...invalidOption(`token: must be text of at most ${tokenLengthMax} characters`),
-    code: 'Unauthenticated',
-  });
+  throw invalid(`token: must be text of at most ${tokenLengthMax} characters`, 'Unauthenticated');
 }
 
 /** Sends one client's calls to one tenant's functions. Inputs and results are encoded text here. */
@@ -77,9 +73,8 @@ export class FunctionCalls {
    * Throws at once for an invalid argument. It is not an async function, which would add a suspended frame to every
    * pending call.
    */
-  call<T>(name: string, input: string, options: FunctionOptions | undefined, finish: Finish<T>): Promise<T> {
-    if (options !== undefined) checkOptions(options);
-    const given = options ?? {};
+  call<T>(name: string, input: string, given: FunctionOptions = {}, finish: Finish<T>): Promise<T> {
+    checkOptions(given);
     // Only a query can be a weak read, which must not wait for the primary to name the kinds.
     let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
@@ -105,6 +100,7 @@ export class FunctionCalls {
     });
     const act = (read: CallResult): T | Promise<T> => {
       if (!isAction || read.type === 'failure') return end(read);
+      if (given.retryRejected) throw invalid('retryRejected: is not an option for an action');
       const request = { tenantId, name, input, token, idempotencyKey: given.idempotencyKey };
       return driver.action(request, given, startedMs).then((result) => {
         // A node answers so only if the tenant left before the handler started. Another read finds its cluster.
@@ -134,25 +130,24 @@ export class FunctionCalls {
   }
 
   #commandBody(name: string, input: string, options: FunctionOptions): Uint8Array {
-    const { tenantId } = this;
     const encode = this.#encoderOf(name);
     const idempotencyId = options.idempotencyKey;
     const token = tokenOf(options);
     if ((idempotencyId ?? token) === undefined) return encode(input);
     return pack({
       type: 'Invoke',
-      tenantId,
+      tenantId: this.tenantId,
       name,
       input,
       ...(idempotencyId && { idempotencyId }),
+      ...(idempotencyId && options.retryRejected && { retryRejected: options.retryRejected }),
       ...(token !== undefined && { token }),
     });
   }
 
   #check(name: string): void {
-    if (!isNatural(this.tenantId) || this.tenantId === 0) {
-      throw new KimberliteError({ ...invalidOption('tenantId: must be a positive integer'), code: 'InvalidTenantId' });
-    }
+    if (!isNatural(this.tenantId) || this.tenantId === 0)
+      throw invalid('tenantId: must be a positive integer', 'InvalidTenantId');
     if (!isName(name)) throw invalid('name: is not a valid name for a function');
   }
 
@@ -162,8 +157,7 @@ export class FunctionCalls {
       .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Infinity }, this.tenantId)
       .then((result) => {
         if (result.type !== 'answer') return;
-        const kinds = Object.entries(JSON.parse(answerText(result.answer) ?? '{}'));
-        for (const [name, kind] of kinds) {
+        for (const [name, kind] of Object.entries(JSON.parse(answerText(result.answer) ?? '{}'))) {
           if (kind === 'action') this.#actions.add(name);
           else this.#kinds.set(name, kind === 'query');
         }

@@ -2,6 +2,7 @@ import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { CallerOptions } from './caller-options.ts';
 import type { LiveCall } from './live-call.ts';
+import type { MutationOptions } from './mutation-options.ts';
 
 // The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their package.
 
@@ -49,7 +50,7 @@ export type MutationOutcome<Result = unknown, Rejection = { readonly code: strin
       ? MutationRejected<Code, Details>
       : never);
 
-export type { CallerOptions };
+export type { CallerOptions, MutationOptions };
 
 /** The arguments of a call. The input may be omitted if its schema accepts `undefined` or `{}`. */
 export type CallArguments<Input, Options> = undefined extends Input
@@ -64,7 +65,7 @@ export type CallArguments<Input, Options> = undefined extends Input
  * threw, or the error of a write that the tables rejected. None of these changes anything.
  */
 export type MutationCall<T extends FunctionTypes> = (
-  ...args: CallArguments<T['input'], WriteOptions & CallerOptions>
+  ...args: CallArguments<T['input'], MutationOptions>
 ) => Promise<MutationOutcome<T['result'], T['rejection']>>;
 
 /**
@@ -72,7 +73,9 @@ export type MutationCall<T extends FunctionTypes> = (
  * @throws {@link KimberliteError} with `FunctionFailed` if it threw, timed out or was lost with its node. It may then have done part
  * of its work.
  */
-export type ActionCall<T extends FunctionTypes> = MutationCall<T>;
+export type ActionCall<T extends FunctionTypes> = (
+  ...args: CallArguments<T['input'], WriteOptions & CallerOptions>
+) => ReturnType<MutationCall<T>>;
 
 /** A query function. */
 export interface QueryCall<T extends FunctionTypes> {
@@ -91,8 +94,7 @@ export interface QueryCall<T extends FunctionTypes> {
 }
 
 /** A function of unknown kind. A mutation resolves with a {@link MutationOutcome}, and a query with its value. */
-export type UntypedCall = QueryCall<FunctionTypes> &
-  ((input: unknown, options: WriteOptions & CallerOptions) => Promise<unknown>);
+export type UntypedCall = QueryCall<FunctionTypes> & ((input: unknown, options: MutationOptions) => Promise<unknown>);
 
 /** The functions of a module by name, without those that no client may call. */
 export type FunctionsApi<App> = {

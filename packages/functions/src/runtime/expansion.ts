@@ -1,8 +1,9 @@
-import { assert, type Caller, encodeUtf8, isInForce, type SegmentUnavailable } from '@kimberlite/base';
+import { assert, type Caller, encodeUtf8, features, isInForce, type SegmentUnavailable } from '@kimberlite/base';
 import { withoutMicroseconds } from '@kimberlite/client/internal';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
+import { needsVersion } from '@kimberlite/wire/client';
 import {
   callerOf,
   isInternal,
@@ -35,6 +36,18 @@ interface Request {
 /** The endings that rest on what the run has read and written. The others are logged without that. */
 const isRecorded = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'FunctionFailed' || failure === 'Conflict';
+
+/** Whether the log will remember the run's outcome, so that a later call of the op with its key needs no run. */
+const takesKey = ({ ending, retryRejected }: Ran, { rejection }: Recording): boolean =>
+  retryRejected
+    ? ending.failure === undefined && rejection === undefined
+    : isRemembered(ending) && rejection?.retryable !== true;
+
+/** Running the call would let its key remember a rejection. */
+const prematureRetry: Ending = {
+  result: needsVersion('retryRejected', features['retry-rejected']).message,
+  failure: 'InvalidCommand',
+};
 
 function holderOf({ caller, callers }: ProposedRequest, { token }: Invoke, index: number): Caller | undefined {
   if (token === undefined) return caller;
@@ -95,7 +108,7 @@ export class Expansion {
     });
   }
 
-  private plan({ tenantId, name, input, idempotencyId: key }: Invoke, holder: Caller | undefined): Ran {
+  private plan({ tenantId, name, input, idempotencyId: key, retryRejected }: Invoke, holder: Caller | undefined): Ran {
     this.tenants.add(tenantId);
     const call: Call = {
       kind: 'mutation',
@@ -111,12 +124,20 @@ export class Expansion {
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
       return { call, ending: notRun, recording: null };
+    if (retryRejected === true && !isInForce('retry-rejected', this.op.version))
+      return { call, ending: prematureRetry, recording: null };
     const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
     const owner = keyOwnerOf(holder);
     const id = owner === null ? key : hash(...owner, key);
     // A later attempt of an action may compute another input, and must still get the first outcome.
     const fingerprint = isInternal(holder) ? hash(name) : hash(name, input);
-    const ran = { call, ending: notRun, recording: null, key: { id, fingerprint } };
+    const ran = {
+      call,
+      ending: notRun,
+      recording: null,
+      key: { id, fingerprint },
+      ...(retryRejected && { retryRejected }),
+    };
     const separate = isInForce('separate-run-keys', this.op.version) ? separateKeyOwnerOf(holder) : null;
     if (separate !== null) return { ...ran, key: { id: hash(...separate, key), fingerprint }, formerKey: ran.key };
     const coarse = isInternal(holder) ? input : withoutMicroseconds(input);
@@ -231,7 +252,8 @@ export class Expansion {
     } = ran;
     if (formerKey !== undefined && fork.remembers(tenantId, formerKey.id, formerKey.fingerprint)) ran.key = formerKey;
     const key = ran.key && `${tenantId} ${ran.key.id}`;
-    const needsNoRun = (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
+    const needsNoRun =
+      ran.ending !== notRun || (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
     if (needsNoRun || !this.hasTime(fork, startMsMax.call)) {
       if (key !== undefined) matchCoarseAttempt(fork, ran, this.keys.get(key));
       fork.skip(1);
@@ -240,8 +262,7 @@ export class Expansion {
     fork.record(tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
     const { recording, ending } = ran;
     if (recording === null) fork.forgetRun();
-    else if (key !== undefined && isRemembered(ending) && recording.rejection?.retryable !== true)
-      this.keys.set(key, ran.key?.fingerprint);
+    else if (key !== undefined && takesKey(ran, recording)) this.keys.set(key, ran.key?.fingerprint);
     return ending !== notRun;
   }
 

@@ -33,6 +33,8 @@ export interface Ran {
   readonly coarseFingerprint?: string;
   /** The key before protocol version 5, if it differs. An outcome that is stored under it still prevents a second commit. */
   readonly formerKey?: { readonly id: string; readonly fingerprint: string };
+  /** The key remembers only a commit. The kernel must enforce that, because only the log decides whether a run commits. */
+  readonly retryRejected?: true;
   ending: Ending;
   /** Null if the ending does not depend on any rows. */
   recording: Recording | null;
@@ -64,6 +66,7 @@ function transactionOf(ran: Ran): CommandInput {
     failure: ending.failure,
     idempotencyId: id?.id,
     fingerprint: id?.fingerprint,
+    retryRejected: ran.retryRejected,
   } as CommandInput;
 }
 
@@ -84,11 +87,15 @@ const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
 
 /** Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its bytes. */
 function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: number, runner: FunctionRunner): number {
-  const { call, ending } = ran;
+  const { call, ending, retryRejected } = ran;
   let run = ran.recording?.run;
   let fitsAlone = false;
   if (run?.changes != null) {
-    const bytes = body.addCall({ tenantId: call.tenantId, run, ending, key: loggedKey(ran) }, isChained, bytesMax);
+    const bytes = body.addCall(
+      { tenantId: call.tenantId, run, ending, key: loggedKey(ran), retryRejected },
+      isChained,
+      bytesMax,
+    );
     if (bytes <= bytesMax) return bytes;
     fitsAlone = bytes <= callBytesMax;
   }

@@ -114,6 +114,9 @@ function runFirst(draft: Draft, command: Parsed): Outcome {
     : { ok: true, position, op, timestamp, isReplay: false, result };
 }
 
+const retriesRejected = (command: ParsedCommand): boolean =>
+  'retryRejected' in command && command.retryRejected === true;
+
 /** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
 function runOnce(draft: Draft, command: ParsedCommand, id: string, sender?: OutcomeOwner): Outcome {
   const owner = hasFingerprint(command) ? sender : undefined;
@@ -149,7 +152,8 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, sender?: Outc
   const outcome = storesRejectionsByKind ? result : withVersion1Wording(result);
   // A retryable rejection is not remembered, because a retry may succeed. Neither is anything for a missing tenant, or
   // arbitrary tenant ids would fill the state.
-  const final = outcome.ok || !(outcome.error.retryable || passingCodes.includes(outcome.error.code));
+  const final =
+    outcome.ok || !(retriesRejected(command) || outcome.error.retryable || passingCodes.includes(outcome.error.code));
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
     remember(draft, tenantId, idKey, hash, storesRejectionsByKind ? storeOutcome(outcome) : outcome, owner);
   }

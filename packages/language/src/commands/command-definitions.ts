@@ -158,7 +158,11 @@ export const commandDefinitions = {
   Transaction: {
     ...alone,
     ...inTenant,
-    members: { 1: [...ofTenant, 'if', 'commands'], 3: ['reads', 'result', 'failure', 'fingerprint'] },
+    members: {
+      1: [...ofTenant, 'if', 'commands'],
+      3: ['reads', 'result', 'failure', 'fingerprint'],
+      5: ['retryRejected'],
+    },
     access: 'custom',
     addsData: true,
   },
@@ -231,7 +235,7 @@ export const commandDefinitions = {
   Invoke: {
     ...alone,
     ...inTenant,
-    members: { 3: [...ofTenant, 'name', 'input'], 4: ['token'] },
+    members: { 3: [...ofTenant, 'name', 'input'], 4: ['token'], 5: ['retryRejected'] },
     access: 'custom',
     addsData: true,
   },

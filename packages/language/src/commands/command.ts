@@ -440,6 +440,8 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly failure?: CallFailureKind;
   /** Stands for the whole command when its idempotency key is used again, because a second run may write something else. */
   readonly fingerprint?: string;
+  /** The idempotency key remembers only a commit. Needs protocol version 5. */
+  readonly retryRejected?: boolean;
 }
 
 /** Calls a mutation. The primary runs it, and logs a Transaction in its place. Needs protocol version 3. */
@@ -451,6 +453,8 @@ export interface Invoke extends Idempotent {
   readonly input: string;
   /** Calls as this token's holder, or as a visitor if it is empty. It is never logged. Needs protocol version 4. */
   readonly token?: string;
+  /** The idempotency key remembers only a commit. Needs protocol version 5. */
+  readonly retryRejected?: boolean;
 }
 
 /** A read that goes through the log. Takes no idempotency key: it changes nothing. */

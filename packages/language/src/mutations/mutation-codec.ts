@@ -41,7 +41,7 @@ const runFailures: readonly (CallFailureKind | undefined)[] = [
 ];
 
 const runFlags = { digest: 1, changes: 2, rejection: 4 } as const;
-const callFlags = { result: 1, key: 2 } as const;
+const callFlags = { result: 1, key: 2, retryRejected: 4 } as const;
 
 export function writeRun(writer: PackedWriter, { position, digest, changes }: LoggedMutation): void {
   writer.u8(
@@ -121,13 +121,19 @@ export interface CallParts {
   readonly run: LoggedMutation;
   readonly ending: Pick<LoggedCall, 'result' | 'failure'>;
   readonly key: { readonly id: string; readonly fingerprint: string } | undefined;
+  /** Needs protocol version 5. */
+  readonly retryRejected?: true | undefined;
 }
 
 export function writeLoggedCall(
   writer: PackedWriter,
-  { tenantId, run, ending: { result, failure }, key }: CallParts,
+  { tenantId, run, ending: { result, failure }, key, retryRejected }: CallParts,
 ): void {
-  writer.u8((result === '' ? 0 : callFlags.result) | (key === undefined ? 0 : callFlags.key));
+  writer.u8(
+    (result === '' ? 0 : callFlags.result) |
+      (key === undefined ? 0 : callFlags.key) |
+      (retryRejected ? callFlags.retryRejected : 0),
+  );
   writeVarint(writer, tenantId);
   writer.u8(runFailures.indexOf(failure));
   if (result !== '') writer.text(result);
@@ -163,6 +169,7 @@ export function readLoggedCall(reader: VarintReader): LoggedCall {
     failure,
     idempotencyId,
     fingerprint,
+    retryRejected: flags & callFlags.retryRejected ? true : undefined,
     run,
   } as LoggedCall;
 }

@@ -30,6 +30,12 @@ function checkCall({ name, input }: Unknowns, prefix: string): Checked<Pick<Invo
   return isText(input) ? ok({ name: checked.value, input }) : invalid(`${prefix}input`, ['rule', 'must be JSON text']);
 }
 
+function addRetryRejected(command: { retryRejected?: boolean }, { retryRejected }: Unknowns): Checked<undefined> {
+  if (retryRejected === true) command.retryRejected = true;
+  const isValid = retryRejected === undefined || typeof retryRejected === 'boolean';
+  return isValid ? ok(undefined) : invalid('retryRejected', ['flag', retryRejected]);
+}
+
 export function checkInvoke(value: Unknowns, { idempotencyId }: Given): Checked<Invoke> {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
@@ -38,6 +44,8 @@ export function checkInvoke(value: Unknowns, { idempotencyId }: Given): Checked<
   const { name, input } = call.value;
   const invoke: Mutable<Invoke> = { type: 'Invoke', tenantId: tenantId.value, name, input };
   if (idempotencyId !== undefined) invoke.idempotencyId = idempotencyId;
+  const flag = addRetryRejected(invoke, value);
+  if (!flag.ok) return flag;
   const { token } = value;
   if (token === undefined) return ok(invoke);
   if (!isText(token) || token.length > tokenLengthMax)
@@ -117,7 +125,7 @@ const isFailureKind = (value: unknown, version: number): value is CallFailureKin
     ? isInForce(value === 'DiskFull' ? 'segments' : 'callers', version)
     : typeof value === 'string' && Object.hasOwn(failureKinds, value);
 
-/** Checks `reads`, `result`, `failure` and `fingerprint`, and adds those that are given to a new transaction. */
+/** Checks `reads`, `result`, `failure`, `fingerprint` and `retryRejected`, and adds those that are given to a new transaction. */
 export function checkRun(transaction: Mutable<Transaction>, value: Unknowns, version: number): Checked<Transaction> {
   const { reads, result, failure, fingerprint } = value;
   if (result !== undefined) {
@@ -135,6 +143,8 @@ export function checkRun(transaction: Mutable<Transaction>, value: Unknowns, ver
     if (!text.ok) return text;
     transaction.fingerprint = text.value;
   }
+  const flag = addRetryRejected(transaction, value);
+  if (!flag.ok) return flag;
   if (reads === undefined) return ok(transaction);
   if (!Array.isArray(reads) || reads.length > transactionReadsMax) {
     return invalid('reads', ['parts', 0, transactionReadsMax, reads]);

@@ -93,11 +93,12 @@ export class RunCalls {
   }
 
   /** A run's calls take effect in the order in which it makes them, also if it does not await them. */
-  private call(run: RunRequest, { name, input, idempotencyKey, token }: Call): Promise<CallReply> {
+  private call(run: RunRequest, { name, input, idempotencyKey, retryRejected, token }: Call): Promise<CallReply> {
     const gateway = this.options.gateway();
     const deadlineMs = performance.now() + defaultTiming.callTimeoutMs;
     const to = { sender: senderOf(run, token?.trim()), tenantId: run.job.tenantId, deadlineMs };
-    const send = (): Promise<CallReply> => gateway.call(to, { name, input, idempotencyKey, level: linearizable });
+    const send = (): Promise<CallReply> =>
+      gateway.call(to, { name, input, idempotencyKey, retryRejected, level: linearizable });
     const { begins, results } = this.stageFor(run, gateway.isMutation(name), token);
     const result = begins === null ? send() : begins.then(send);
     results.push(result.then(ignore, ignore));

@@ -29,6 +29,7 @@ export interface FunctionCall {
   readonly name: string;
   readonly input: string;
   readonly idempotencyKey: string | undefined;
+  readonly retryRejected?: boolean | undefined;
   /** Only a query can have another level than `linearizable`. */
   readonly level: Level;
 }
@@ -119,10 +120,14 @@ export class Gateway {
     );
   }
 
-  private mutate(to: Addressed, { name, input, idempotencyKey: idempotencyId }: FunctionCall): Promise<CallResult> {
+  private mutate(
+    to: Addressed,
+    { name, input, idempotencyKey: idempotencyId, retryRejected }: FunctionCall,
+  ): Promise<CallResult> {
     const { sender, tenantId, deadlineMs } = to;
+    const key = idempotencyId && { idempotencyId, ...(retryRejected && { retryRejected }) };
     const encode = (token?: string): Uint8Array =>
-      pack({ type: 'Invoke', tenantId, name, input, ...(idempotencyId && { idempotencyId }), ...(token && { token }) });
+      pack({ type: 'Invoke', tenantId, name, input, ...key, ...(token && { token }) });
     const group = JSON.stringify([tenantId, sender]);
     const sent = this.send(
       to,

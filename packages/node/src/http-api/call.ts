@@ -21,6 +21,7 @@ export interface CallTarget {
   readonly name: string;
   readonly tenantId: number;
   readonly level: FunctionCall['level'];
+  readonly retryRejected: boolean;
 }
 
 export interface CallOptions {
@@ -31,7 +32,7 @@ export interface CallOptions {
   readonly resize: (bytes: number) => void;
 }
 
-const parameterNames = ['tenantId', 'consistency', 'atLeast', 'timeoutMs'];
+const parameterNames = ['tenantId', 'consistency', 'atLeast', 'timeoutMs', 'retryRejected'];
 
 const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
 
@@ -68,8 +69,10 @@ export function callTargetOf(
   if (tenantId === null || tenantId === 0) {
     return wrongUsage('select the tenant with a positive integer, such as ?tenantId=1, or use a token for one tenant');
   }
+  const retry = parameters.get('retryRejected') ?? 'false';
+  if (retry !== 'true' && retry !== 'false') return wrongUsage('retryRejected must be true or false');
   const level = levelOf(parameters);
-  return level.ok ? ok({ name, tenantId, level: level.value }) : level;
+  return level.ok ? ok({ name, tenantId, level: level.value, retryRejected: retry === 'true' }) : level;
 }
 
 /** A call goes on without its caller, as a command does. */

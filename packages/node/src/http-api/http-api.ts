@@ -260,10 +260,11 @@ export class HttpApi {
 
   private async serveAction(
     exchange: Exchange,
-    { name, tenantId }: CallTarget,
+    { name, tenantId, retryRejected }: CallTarget,
     timeoutMs: number,
     credentials: Identity | undefined,
   ): Promise<Answer | null> {
+    if (retryRejected) return refusal(400, 'WrongUsage', 'retryRejected: is not an option for an action');
     const { request, budget, resize } = exchange;
     const { actionCallers, visitors, inputs } = this.options;
     const admitted = actionCallers.admit({
@@ -357,9 +358,10 @@ export class HttpApi {
     const deadlineMs = performance.now() + work.timeoutMs;
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call') {
-      const { tenantId, name, level } = work.target;
+      const { tenantId, name, level, retryRejected } = work.target;
       const invoke: CallOptions['invoke'] = async (input, idempotencyKey) =>
-        (await gateway.call({ sender, tenantId, deadlineMs }, { name, input, idempotencyKey, level })).result;
+        (await gateway.call({ sender, tenantId, deadlineMs }, { name, input, idempotencyKey, retryRejected, level }))
+          .result;
       return call(body, key, { invoke, budget, resize });
     }
     const [role, version] = [admitted.caller?.role, versionInForce()];

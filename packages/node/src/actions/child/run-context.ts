@@ -1,14 +1,12 @@
-import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
 import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
 import { callsPerRunMax } from '../protocol/limits.ts';
 import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } from '../protocol/messages.ts';
+import { CallKeys } from './call-keys.ts';
 
-const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
-
-const callOptions = ['idempotencyKey', 'token'];
+const callOptions = ['idempotencyKey', 'retryRejected', 'token'];
 
 /** An ignored option could let a mutation commit twice, or run as another user. */
 function checkOptions(options: ActionCallOptions): void {
@@ -16,9 +14,10 @@ function checkOptions(options: ActionCallOptions): void {
     if (!callOptions.includes(name))
       throw new TypeError(`call: ${name} is not an option; valid options are ${callOptions.join(', ')}`);
   }
-  const { idempotencyKey: key, token } = options;
+  const { idempotencyKey: key, retryRejected = false, token } = options;
   if (key !== undefined && (typeof key !== 'string' || key === ''))
     throw new TypeError('call: idempotencyKey must be text that is not empty');
+  if (typeof retryRejected !== 'boolean') throw new TypeError('call: retryRejected must be true or false');
   if (typeof (token ?? '') !== 'string') throw new TypeError('call: token must be text, or null for a visitor');
 }
 
@@ -44,8 +43,7 @@ export class RunContext {
   >();
   /** The questions beyond `callsPerRunMax`. */
   private readonly unsent: FromExecutor[] = [];
-  /** How often each mutation has been called with each input. */
-  private repeats: Map<string, number> | undefined;
+  private keys: CallKeys | undefined;
   private lastQuestion = 0;
   /** The reply to every question once the run has ended. */
   private refusal: Reply | null = null;
@@ -118,31 +116,25 @@ export class RunContext {
       const message = `the input of "${name}" has more than ${requestBodyBytesMax} bytes; split it into several calls`;
       throw new KimberliteError({ code: 'RequestTooLarge', message, outcome: 'not-applied', retryable: false });
     }
-    const idempotencyKey = kind === 'query' ? undefined : this.keyOf(name, input, options.idempotencyKey);
+    const { retryRejected } = options;
+    const keys = kind === 'query' ? undefined : (this.keys ??= new CallKeys(this.job));
+    const idempotencyKey = keys?.take(name, input, options.idempotencyKey);
     const token = 'token' in options ? (options.token ?? '') : undefined;
     const writes = kind === 'query' ? 0 : 1;
     this.writes += writes;
-    const reply = await this.ask({ type: 'call', name, input, idempotencyKey, token });
+    const reply = await this.ask({ type: 'call', name, input, idempotencyKey, retryRejected, token });
     if ('payload' in reply) {
       this.see(reply);
       const result = decodeValue(reply.payload);
       return reply.isQuery ? result : { ok: true, result, position: reply.position, timestamp: reply.timestamp };
     }
     const { result, isQuery } = valueOf(reply) as CallReply;
-    if (result.type === 'failure' && result.failure.outcome === 'not-applied') this.writes -= writes;
+    if (result.type === 'failure' && result.failure.outcome === 'not-applied') {
+      this.writes -= writes;
+      if (retryRejected && idempotencyKey !== undefined) keys?.release(idempotencyKey);
+    }
     if (result.type !== 'failure') this.see(result.type === 'answer' ? result.answer : result.outcome);
     return finishCall(result, isQuery);
-  }
-
-  /** A key does not depend on the order of different calls, which may change between attempts. */
-  private keyOf(name: string, input: string, given: string | undefined): string | undefined {
-    if (given !== undefined) return hashOf(name, given);
-    if (!this.job.mayRepeat) return undefined;
-    const call = hashOf(this.job.runId, name, input);
-    this.repeats ??= new Map();
-    const repeats = this.repeats.get(call) ?? 0;
-    this.repeats.set(call, repeats + 1);
-    return `${call}:${repeats}`;
   }
 
   private ask(asked: Question): Promise<Reply | Returned> {

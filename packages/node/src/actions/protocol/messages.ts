@@ -64,6 +64,7 @@ export type Question =
       readonly name: string;
       readonly input: string;
       readonly idempotencyKey: string | undefined;
+      readonly retryRejected?: boolean | undefined;
       /** Empty for a visitor, and undefined for the run's own caller. */
       readonly token: string | undefined;
     }

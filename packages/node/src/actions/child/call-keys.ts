@@ -1,0 +1,43 @@
+import { createHash } from 'node:crypto';
+import type { Job } from '../protocol/messages.ts';
+
+const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
+
+/**
+ * The idempotency keys of one run's mutations. A default key numbers the calls with equal name and input, so it does not depend on
+ * the order of different calls, which may change between attempts.
+ */
+export class CallKeys {
+  private readonly job: Pick<Job, 'runId' | 'mayRepeat'>;
+  /** For each name and input, a number below which all are taken. */
+  private readonly lowest = new Map<string, number>();
+  private readonly taken = new Map<string, readonly [call: string, number: number]>();
+
+  constructor(job: Pick<Job, 'runId' | 'mayRepeat'>) {
+    this.job = job;
+  }
+
+  take(name: string, input: string, given: string | undefined): string | undefined {
+    if (given !== undefined) return hashOf(name, given);
+    if (!this.job.mayRepeat) return undefined;
+    const call = hashOf(this.job.runId, name, input);
+    let number = this.lowest.get(call) ?? 0;
+    while (this.taken.has(`${call}:${number}`)) number++;
+    const key = `${call}:${number}`;
+    this.lowest.set(call, number + 1);
+    this.taken.set(key, [call, number]);
+    return key;
+  }
+
+  /**
+   * Gives a key that remembers nothing to the next equal call. If that call committed under a later number, the next attempt would
+   * commit again under this one.
+   */
+  release(key: string): void {
+    const found = this.taken.get(key);
+    if (found === undefined) return;
+    const [call, number] = found;
+    this.taken.delete(key);
+    this.lowest.set(call, Math.min(number, this.lowest.get(call) ?? 0));
+  }
+}
