@@ -1,6 +1,6 @@
 // This build beside a release, on three nodes each, in alternating rounds. Linux only.
 //
-//   npm run bench -- [--workloads NAME,NAME] [--against COMMIT|DIR|none] [--peers] [--rounds 6] [--seconds 2] [--warm-up 20]
+//   npm run bench -- [--workloads NAME,NAME] [--against COMMIT|DIR|none] [--peers] [--rounds 16] [--seconds 1] [--warm-up 20]
 //     [--small] [--directory DIR] [--json]
 //
 //   wholesale              The transactions of TPC-C as functions, from 32 callers
@@ -46,13 +46,16 @@ const options = readArguments({
   workloads: 'wholesale,transfers,list,add',
   against: releases.at(-1),
   peers: false,
-  rounds: 6,
-  seconds: 2,
+  rounds: 16,
+  seconds: 1,
   warmUp: 20,
   small: false,
   directory: tmpdir(),
   json: false,
 });
+
+/** The warm-up alternates too: V8 shrinks the heap of a process that has been idle for some seconds, which slows it afterwards. */
+const warmUpRounds = 5;
 
 /** @type {(count: number) => number} */
 const sized = (count) => (options.small ? Math.ceil(count / 50) : count);
@@ -73,7 +76,7 @@ const suites = [
     settings: { system: 'kimberlite', items: sized(100_000), customers: sized(3000) },
     peers: ['postgres'],
     loads: { wholesale: { callers: sized(32) } },
-    settleSeconds: 1,
+    settleSeconds: 0.5,
   },
   transfers('transfers-many', 1000, 10, ['valkey', 'postgres']),
   transfers('transfers-connections', 1000, 1000, ['valkey']),
@@ -169,15 +172,15 @@ function otherBuild(against) {
 async function measure({ script, settings, peers, loads, settleSeconds }) {
   const { directory, rounds, seconds } = options;
   const systems = [...builds, ...peers.map((system) => ({ name: system, system }))];
-  const clients = [];
+  // A node's scrubs, audits and collections follow its age, so all systems start together.
+  const clients = systems.map((system) => startClient(system.name, script, { directory, ...settings, ...system }));
   try {
-    for (const [workload, load] of Object.entries(loads)) {
+    await Promise.all(clients.map(({ ask }) => ask({ warmUp: 0, seconds: 0, ...Object.values(loads)[0] })));
+    for (const [i, [workload, load]] of Object.entries(loads).entries()) {
       process.stderr.write(`${workload}\n`);
-      const warmUp = clients.length === 0 ? options.warmUp : options.warmUp / 2;
-      for (const [i, system] of systems.entries()) {
-        clients[i] ??= startClient(system.name, script, { directory, ...settings, ...system });
-        await clients[i].ask({ warmUp, seconds: 0, ...load });
-      }
+      const warmUp = (i === 0 ? options.warmUp : options.warmUp / 2) / warmUpRounds;
+      for (let round = 0; round < warmUpRounds; round++)
+        for (const { ask } of clients) await ask({ warmUp, seconds: 0, ...load });
       const rows = await compareInRounds(clients, rounds, ({ ask }) =>
         ask({ warmUp: settleSeconds, seconds, ...load }),
       );
