@@ -13,6 +13,14 @@ export interface CallServerOptions {
   readonly checkTokens: (check: TokenCheck, source: Source) => Iterable<Step>;
 }
 
+interface Served {
+  readonly connection: number;
+  readonly delivery: Delivery;
+  readonly unreadBytes: (() => number) | undefined;
+  /** Null once the sender has given the delivery up. */
+  ended: ((end: DeliveryEnd) => void) | null;
+}
+
 type Verdict = Result<Credentials | undefined, { code: 'Unauthenticated' | 'Overloaded'; message: string }>;
 
 const refuse = (message: string): Verdict => err({ code: 'Unauthenticated', message });
@@ -53,37 +61,37 @@ export class CallServer {
     ended: (end: DeliveryEnd) => void,
     unreadBytes?: () => number,
   ): (() => void) => {
-    const { host, inputs, checkTokens } = this.options;
-    const { client, sender, view, message } = delivery;
-    const connection = --this.lastConnection;
-    let isWanted = true;
-    function* handle(login: Verdict): Generator<Step, void> {
-      if (!isWanted) return;
-      const steps = host().receiveCall(connection, {
-        client,
-        view,
-        login,
-        message,
-        unreadBytes,
-        replied: (messages) => isWanted && ended({ type: 'replied', messages }),
-      });
-      for (const step of steps) {
-        if (typeof step === 'number') yield step;
-        else yield* checkTokens(step, { address: sender.address });
-      }
-    }
+    const { host, inputs } = this.options;
+    const served: Served = { connection: --this.lastConnection, delivery, ended, unreadBytes };
     const schedule = (login: Verdict): void => {
       const caller = login.ok ? login.value?.caller : undefined;
-      inputs.add(inputAccountOf(caller, sender.address, unreadBytes === undefined), handle(login));
+      inputs.add(inputAccountOf(caller, delivery.sender.address, unreadBytes === undefined), this.handle(served, login));
     };
     const login = this.login(delivery);
     if (login instanceof Promise) void login.then(schedule);
     else schedule(login);
     return () => {
-      isWanted = false;
-      host().clientClosed(connection);
+      served.ended = null;
+      host().clientClosed(served.connection);
     };
   };
+
+  private *handle(served: Served, login: Verdict): Generator<Step, void> {
+    if (served.ended === null) return;
+    const { client, sender, view, message } = served.delivery;
+    const steps = this.options.host().receiveCall(served.connection, {
+      client,
+      view,
+      login,
+      message,
+      unreadBytes: served.unreadBytes,
+      replied: (messages) => served.ended?.({ type: 'replied', messages }),
+    });
+    for (const step of steps) {
+      if (typeof step === 'number') yield step;
+      else yield* this.options.checkTokens(step, { address: sender.address });
+    }
+  }
 
   /** A call is sent again through a failover, so it can arrive long after its own node has checked the token. */
   private login({ sender, message }: Delivery): Verdict | Promise<Verdict> {

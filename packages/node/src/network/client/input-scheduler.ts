@@ -56,6 +56,15 @@ interface Job {
 /** One caller's inputs, in order. It exists while it has any, or rests. */
 type Inputs = Lane<{ first: Job | null; last: Job | null }, InputAccount>;
 
+// Keep generators out of closures. V8 gives each new generator function its own prototype, which slows every call of `next`.
+function* settle<T>(steps: Steps<T>, resolve: (value: T) => void, reject: (error: unknown) => void): Steps {
+  try {
+    resolve(yield* steps);
+  } catch (error) {
+    reject(error);
+  }
+}
+
 /**
  * Shares the time for decoding, validating and admitting inputs: round-robin between tenants, and between a tenant's
  * callers. It bounds that time per event-loop iteration, so that heartbeats and commits go on.
@@ -99,16 +108,7 @@ export class InputScheduler {
 
   /** Resolves with what the steps return, and rejects if one throws. */
   run<T>(account: InputAccount, steps: Steps<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      function* settle(): Steps {
-        try {
-          resolve(yield* steps);
-        } catch (error) {
-          reject(error);
-        }
-      }
-      this.add(account, settle());
-    });
+    return new Promise((resolve, reject) => this.add(account, settle(steps, resolve, reject)));
   }
 
   private work(): void {
