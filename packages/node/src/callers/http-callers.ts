@@ -1,6 +1,6 @@
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { type Credentials, notPublicMessage, revokedMessage } from '@kimberlite/host';
-import type { Authenticator, Login } from '../security/authenticator.ts';
+import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
 import { type Answer, refusal } from './answers.ts';
 import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
@@ -13,6 +13,8 @@ export interface HttpCallersOptions extends SubjectQuotasOptions {
 export interface Identity extends Credentials {
   readonly lapsed?: Login['lapsed'];
 }
+
+type Identified = Result<Identity | undefined, Answer>;
 
 /** The function or route that a request is for. */
 export interface Reached {
@@ -31,10 +33,14 @@ export class HttpCallers {
   }
 
   /** Undefined stands for an unrestricted caller. A bad token is refused, and never counts as a visitor. */
-  async identify(token: string | undefined, address: string): Promise<Result<Identity | undefined, Answer>> {
+  identify(token: string | undefined, address: string): Identified | Promise<Identified> {
     const visitor = token === undefined ? this.options.visitors.credentialsOf(address) : undefined;
     if (visitor !== undefined) return ok(visitor);
-    const login = await this.options.authenticator.login(token, address);
+    const login = this.options.authenticator.login(token, address);
+    return login instanceof Promise ? login.then((checked) => this.identityOf(checked)) : this.identityOf(login);
+  }
+
+  private identityOf(login: LoginResult): Identified {
     if (!login.ok) {
       const { code, message } = login.error;
       return err(

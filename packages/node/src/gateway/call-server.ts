@@ -65,7 +65,10 @@ export class CallServer {
     const served: Served = { connection: --this.lastConnection, delivery, ended, unreadBytes };
     const schedule = (login: Verdict): void => {
       const caller = login.ok ? login.value?.caller : undefined;
-      inputs.add(inputAccountOf(caller, delivery.sender.address, unreadBytes === undefined), this.handle(served, login));
+      inputs.add(
+        inputAccountOf(caller, delivery.sender.address, unreadBytes === undefined),
+        this.handle(served, login),
+      );
     };
     const login = this.login(delivery);
     if (login instanceof Promise) void login.then(schedule);

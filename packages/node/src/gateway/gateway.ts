@@ -139,17 +139,22 @@ export class Gateway {
     return idempotencyId === undefined ? sent : sent.then(retryableWithKey);
   }
 
-  private async send(
+  private send(
     { sender, tenantId, deadlineMs }: Addressed,
     purpose: Purpose,
     directly: (settle: Call['settle']) => void,
     byClient: (driver: Driver, timeoutMs: number, token?: string) => Promise<CallResult>,
   ): Promise<CallResult> {
-    if (this.isDirect && this.options.fleet.movedError(tenantId) === undefined) {
-      const result = await new Promise(directly);
-      if (tenantId === 0 || !hasCode(result, 'TenantMoved')) return result;
-    }
-    const timeoutMs = Math.max(0, deadlineMs - performance.now());
-    return this.clients.use(sender, tenantId, purpose, (driver, token) => byClient(driver, timeoutMs, token));
+    const useClient = (): Promise<CallResult> => {
+      const timeoutMs = Math.max(0, deadlineMs - performance.now());
+      return this.clients.use(sender, tenantId, purpose, (driver, token) => byClient(driver, timeoutMs, token));
+    };
+    if (!this.isDirect || this.options.fleet.movedError(tenantId) !== undefined) return useClient();
+    // A flight settles inside the host's flush, so a client is used only after that.
+    return new Promise((resolve) =>
+      directly((result) =>
+        resolve(tenantId !== 0 && hasCode(result, 'TenantMoved') ? Promise.resolve().then(useClient) : result),
+      ),
+    );
   }
 }

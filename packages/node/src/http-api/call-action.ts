@@ -41,7 +41,9 @@ export async function callAction(
   options: CallActionOptions,
 ): Promise<Answer | null> {
   const { budget, resize, timeoutMs, schedule } = options;
-  const invoke: CallOptions['invoke'] = (input, key) => awaitAction(admitted, input, key, timeoutMs);
+  const invoke: CallOptions['invoke'] = async (input, key) => ({
+    result: await awaitAction(admitted, input, key, timeoutMs),
+  });
   try {
     const problem = bodyProblem(request);
     if (problem !== null) return problem;

@@ -26,7 +26,7 @@ export interface CallTarget {
 
 export interface CallOptions {
   /** Calls the function with the encoded input and the idempotency key. */
-  readonly invoke: (input: string, key: string | undefined) => Promise<CallResult>;
+  readonly invoke: (input: string, key: string | undefined) => Promise<{ readonly result: CallResult }>;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -86,7 +86,7 @@ export function* call(body: Buffer, header: string | undefined, options: CallOpt
   // The result of a mutation that has committed is never dropped, so the budget must be checked first.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
   try {
-    return answer(invoke(encodeInput(input.value), key.value), options);
+    return invoke(encodeInput(input.value), key.value).then(({ result }) => answerOf(result, options), failed);
   } catch (error) {
     return failed(error);
   }
@@ -101,9 +101,8 @@ function failed(thrown: unknown): Answer {
 }
 
 /** A mutation or an action has had its effects, so only the result of a query can be dropped. */
-async function answer(ending: Promise<CallResult>, { budget, resize }: CallOptions): Promise<Answer> {
+function answerOf(ended: CallResult, { budget, resize }: CallOptions): Answer {
   try {
-    const ended = await ending;
     const body = Buffer.from(`${successText(ended)}\n`);
     if (ended.type === 'answer' && !budget.admits(body.length)) return errorAnswer(tooManyResponses);
     resize(body.length);

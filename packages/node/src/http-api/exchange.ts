@@ -8,9 +8,8 @@ export class Exchange {
   readonly budget: ResponseBudget;
   /** Sets the size with which the response is counted. */
   readonly resize: (bytes: number) => void;
-  readonly ended: Promise<void>;
   hasEnded = false;
-  private resolve: (() => void) | undefined;
+  private readonly listeners: (() => void)[] = [];
   private controller: AbortController | undefined;
 
   constructor(request: IncomingMessage, response: ServerResponse, budget: ResponseBudget) {
@@ -18,7 +17,16 @@ export class Exchange {
     this.response = response;
     this.budget = budget;
     this.resize = budget.open();
-    this.ended = new Promise((resolve) => (this.resolve = resolve));
+  }
+
+  /** Calls the listener at the end, or at once if that has passed. */
+  onEnd(listener: () => void): void {
+    if (this.hasEnded) listener();
+    else this.listeners.push(listener);
+  }
+
+  get ended(): Promise<void> {
+    return new Promise((resolve) => this.onEnd(resolve));
   }
 
   /** Aborted at the end. It is costly to make, and only a request for another cluster needs it. */
@@ -27,8 +35,9 @@ export class Exchange {
   }
 
   end(): void {
+    if (this.hasEnded) return;
     this.hasEnded = true;
     this.controller?.abort('ended');
-    this.resolve?.();
+    for (const listener of this.listeners) listener();
   }
 }

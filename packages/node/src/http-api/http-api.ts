@@ -133,9 +133,10 @@ export class HttpApi {
   private readonly forwarder: RequestForwarder;
   /** What ends each open exchange of a connection. There are several only if the caller pipelines. */
   private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
-  /** The admitted requests. Each resolves when its calls have settled and its exchange has ended. */
-  private readonly running = new Set<Promise<unknown>>();
   private readonly failures = new LogThrottle();
+  /** The number of admitted requests. */
+  private running = 0;
+  private drained: () => void = () => {};
   private bodyBytes = 0;
   private isStopping = false;
 
@@ -177,7 +178,8 @@ export class HttpApi {
   /** Gives running requests a moment to finish, on the next primary if this node was it, and fails the rest. */
   async stop(): Promise<void> {
     this.refuseNew();
-    await Promise.race([Promise.allSettled(this.running), expire(closeGraceMs)]);
+    if (this.running > 0)
+      await Promise.race([new Promise<void>((resolve) => (this.drained = resolve)), expire(closeGraceMs)]);
     this.forwarder.close();
     await this.options.gateway.close();
   }
@@ -224,6 +226,7 @@ export class HttpApi {
     const { visitors, isPublic } = this.options;
     // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
     const address = token === undefined ? visitors.addressOf(request) : String(socket.remoteAddress);
+    // The `await` also lets the parser deliver a body that came with the headers.
     const login = await this.callers.identify(token, address);
     if (!login.ok) return refuse(login.error);
     const holder = login.value?.caller;
@@ -287,26 +290,9 @@ export class HttpApi {
     });
   }
 
+  /** A request counts until its calls have settled and its exchange has ended. */
   private async serveAdmitted(exchange: Exchange, admitted: Admitted): Promise<void> {
-    const { share } = admitted;
-    this.options.budget.established(exchange.request.socket);
-    const done = this.run(exchange, admitted).then((answer) => this.send(exchange, answer));
-    const finished = Promise.all([done, exchange.ended]).finally(() => {
-      this.running.delete(finished);
-      share.end();
-    });
-    this.running.add(finished);
-    await finished;
-  }
-
-  private loadProblem(): Answer | null {
-    if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
-    if (this.running.size < requestsMax) return null;
-    return refusal(503, 'Overloaded', `this node is running ${requestsMax} HTTP requests; try again shortly`);
-  }
-
-  private async run(exchange: Exchange, admitted: Admitted): Promise<Answer | null> {
-    const { work, share } = admitted;
+    const { work, share, account } = admitted;
     let reserved = 0;
     const reserve = (bytes: number): Answer | null => {
       if (this.bodyBytes + bytes > bodyBytesTotalMax)
@@ -315,33 +301,42 @@ export class HttpApi {
       reserved += bytes;
       return share.reserve(bytes);
     };
+    this.options.budget.established(exchange.request.socket);
+    this.running += 1;
     try {
-      const body = await readBody(exchange.request, reserve);
-      if (!body.ok) return body.error;
-      if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
-      const known = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
-      const answer = known === undefined ? await this.runHere(exchange, admitted, body.value) : null;
-      const moved = known ?? answer?.error;
-      if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return answer;
-      return await this.forwarder.forward({
-        moved,
-        body: body.value,
-        timeoutMs: work.timeoutMs,
-        ...exchange,
-        signal: exchange.signal,
-      });
+      const reading = readBody(exchange.request, reserve);
+      const body = reading instanceof Promise ? await reading : reading;
+      if (!body.ok) return this.send(exchange, body.error);
+      if (this.isStopping) return this.send(exchange, refusal(503, 'Unavailable', stoppingMessage));
+      let moved = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
+      if (moved === undefined) {
+        const answer = await this.options.inputs.run(account, this.perform(exchange, admitted, body.value));
+        this.nameOtherCluster(exchange, admitted);
+        moved = answer.error;
+        if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return this.send(exchange, answer);
+      }
+      const forwarded = { moved, body: body.value, timeoutMs: work.timeoutMs, ...exchange, signal: exchange.signal };
+      this.send(exchange, await this.forwarder.forward(forwarded));
     } finally {
       this.bodyBytes -= reserved;
+      exchange.onEnd(() => {
+        share.end();
+        if (--this.running === 0) this.drained();
+      });
     }
   }
 
-  private async runHere(exchange: Exchange, admitted: Admitted, body: Buffer): Promise<Answer> {
-    const { caller, account, tenants } = admitted;
-    const answer = await this.options.inputs.run(account, this.perform(exchange, admitted, body));
+  private loadProblem(): Answer | null {
+    if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
+    if (this.running < requestsMax) return null;
+    return refusal(503, 'Overloaded', `this node is running ${requestsMax} HTTP requests; try again shortly`);
+  }
+
+  private nameOtherCluster({ response }: Exchange, { caller, tenants }: Admitted): void {
+    if (tenants.size !== 1) return;
     const [tenantId] = tenants;
     const isCovered = caller === undefined || caller.tenantId === 'all' || caller.tenantId === tenantId;
-    if (tenants.size === 1 && isCovered) nameEndpoints(exchange.response, this.options.fleet.movedError(tenantId));
-    return answer;
+    if (isCovered) nameEndpoints(response, this.options.fleet.movedError(tenantId));
   }
 
   /** Notes a tenant of a request. The first decides whether the request counts as one for another cluster. */
@@ -359,9 +354,8 @@ export class HttpApi {
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call') {
       const { tenantId, name, level, retryRejected } = work.target;
-      const invoke: CallOptions['invoke'] = async (input, idempotencyKey) =>
-        (await gateway.call({ sender, tenantId, deadlineMs }, { name, input, idempotencyKey, retryRejected, level }))
-          .result;
+      const invoke: CallOptions['invoke'] = (input, idempotencyKey) =>
+        gateway.call({ sender, tenantId, deadlineMs }, { name, input, idempotencyKey, retryRejected, level });
       return call(body, key, { invoke, budget, resize });
     }
     const [role, version] = [admitted.caller?.role, versionInForce()];
@@ -392,7 +386,8 @@ export class HttpApi {
   }
 
   /** Null means that a handler or another cluster has responded. */
-  private send({ request, response, hasEnded, ended, resize }: Exchange, answer: Answer | null): void {
+  private send(exchange: Exchange, answer: Answer | null): void {
+    const { request, response, hasEnded, resize } = exchange;
     if (answer === null || hasEnded) return resize(0);
     const length = lengthOf(answer);
     this.options.metrics.countResponse(answer.status);
@@ -409,7 +404,7 @@ export class HttpApi {
     resize(length);
     const late =
       response.writableLength === 0 ? undefined : setTimeout(() => request.socket.destroy(), transferTimeoutMs).unref();
-    void ended.then(() => {
+    exchange.onEnd(() => {
       resize(0);
       clearTimeout(late);
     });

@@ -28,10 +28,8 @@ export const tooLarge = (bytesMax = bodyBytesMax): Answer =>
  */
 export function bodyProblem({ headers }: IncomingMessage): Answer | null {
   const unsupported = (message: string): Answer => refusal(415, 'WrongUsage', message);
-  const [type = '', ...parameters] = (headers['content-type'] ?? '')
-    .toLowerCase()
-    .split(';')
-    .map((part) => part.trim());
+  const given = headers['content-type']?.toLowerCase() ?? '';
+  const [type = '', ...parameters] = given.includes(';') ? given.split(';').map((part) => part.trim()) : [given];
   if (!jsonTypes.includes(type)) {
     return unsupported(`the content type is "${type}"; send Content-Type: application/json (with curl, use --json)`);
   }
@@ -47,25 +45,29 @@ const silent = (): Answer => ({
   headers: { connection: 'close' },
 });
 
+type Chunk = Result<Buffer | undefined, Answer>;
+
+/** Null if more is to come. */
+function arrivedChunk(request: IncomingMessage): Chunk | null {
+  if (request.socket.destroyed) return malformed('the connection closed before the end of the body');
+  const chunk = request.read() as Buffer | null;
+  return chunk !== null || request.complete ? ok(chunk ?? undefined) : null;
+}
+
 /** Resolves with what has arrived of the body, or with undefined at its end. Only silence times out, so a slow caller can finish. */
-export function readChunk(request: IncomingMessage): Promise<Result<Buffer | undefined, Answer>> {
+export function readChunk(request: IncomingMessage): Promise<Chunk> {
   const { socket } = request;
-  const arrived = (): Result<Buffer | undefined, Answer> | null => {
-    if (socket.destroyed) return malformed('the connection closed before the end of the body');
-    const chunk = request.read() as Buffer | null;
-    return chunk !== null || request.complete ? ok(chunk ?? undefined) : null;
-  };
   return new Promise((resolve) => {
-    const first = arrived();
+    const first = arrivedChunk(request);
     if (first !== null) return resolve(first);
-    const finish = (result: ReturnType<typeof arrived>): void => {
+    const finish = (result: Chunk | null): void => {
       if (result === null) return;
       clearTimeout(timer);
       request.off('readable', check);
       socket.off('close', check);
       resolve(result);
     };
-    const check = (): void => finish(arrived());
+    const check = (): void => finish(arrivedChunk(request));
     const timer = setTimeout(() => finish(err(silent())), transferTimeoutMs);
     request.on('readable', check);
     // The request has no event for this once its response has ended.
@@ -73,34 +75,42 @@ export function readChunk(request: IncomingMessage): Promise<Result<Buffer | und
   });
 }
 
-/** `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded. */
-export async function readBody(
+type Body = Result<Buffer, Answer>;
+
+/**
+ * `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded.
+ * Returns a promise only if it has to wait.
+ */
+export function readBody(
   request: IncomingMessage,
   reserve: (bytes: number) => Answer | null,
   bytesMax = bodyBytesMax,
-): Promise<Result<Buffer, Answer>> {
+): Body | Promise<Body> {
   const stated = Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY);
   // One buffer, because a list of chunks would take far more memory than their bytes if each is tiny.
   let body = noBytes;
   let length = 0;
-  try {
-    while (length < stated) {
-      const chunk = await readChunk(request);
-      if (!chunk.ok) return chunk;
-      if (chunk.value === undefined) break;
-      const needed = length + chunk.value.length;
-      if (needed > bytesMax) return err(tooLarge(bytesMax));
-      const capacity =
-        needed > body.length ? Math.min(bytesMax, stated, Math.max(needed, 2 * body.length)) : body.length;
-      const refused = reserve(capacity - body.length);
-      if (refused !== null) return err(refused);
-      if (capacity > body.length) body = Buffer.concat([body], capacity);
-      length += chunk.value.copy(body, length);
-    }
-    return ok(body.subarray(0, length));
-  } finally {
+  const take = (chunk: Chunk | null): Body | null => {
+    if (chunk === null || !chunk.ok) return chunk;
+    if (chunk.value === undefined) return ok(body.subarray(0, length));
+    const needed = length + chunk.value.length;
+    if (needed > bytesMax) return err(tooLarge(bytesMax));
+    const capacity = needed > body.length ? Math.min(bytesMax, stated, Math.max(needed, 2 * body.length)) : body.length;
+    const refused = reserve(capacity - body.length);
+    if (refused !== null) return err(refused);
+    if (capacity > body.length) body = Buffer.concat([body], capacity);
+    length += chunk.value.copy(body, length);
+    return length < stated ? null : ok(body);
+  };
+  const takeRest = async (): Promise<Body> => {
+    let result: Body | null = null;
+    while (result === null) result = take(await readChunk(request));
     discardBody(request);
-  }
+    return result;
+  };
+  const first = take(arrivedChunk(request));
+  if (first !== null && !request.complete) discardBody(request);
+  return first ?? takeRest();
 }
 
 /** Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped listening. */

@@ -41,10 +41,10 @@ export class RouteTransfer implements RouteCaller {
 
   /** Resolves with the node's own answer, or with null once the handler has responded. */
   async run(): Promise<Answer | null> {
-    const { request, response, ended } = this.exchange;
+    const { request, response } = this.exchange;
     const { socket } = request;
     const handle = (this.handle = this.call.run(this.input, undefined, this));
-    void ended.then(() => {
+    this.exchange.onEnd(() => {
       clearTimeout(this.unread);
       if (!response.writableEnded) handle.left();
     });
@@ -53,7 +53,7 @@ export class RouteTransfer implements RouteCaller {
     if (this.input.streamedBytes > 0) this.dropUpload();
     if (response.writableEnded || end.type === 'ok') {
       // The last part counts for its caller until it is read.
-      if (response.writableLength > 0) await ended;
+      if (response.writableLength > 0) await this.exchange.ended;
       return null;
     }
     if (!response.headersSent) return this.refusal ?? errorAnswer(reportOf(this.call.failureOf(end)));
