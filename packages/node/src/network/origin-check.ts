@@ -89,8 +89,7 @@ export class OriginCheck {
     if (header !== this.lastHost.header) this.lastHost = { header, host: hostOf(header) };
     const { host } = this.lastHost;
     if (host === undefined) return false;
-    const local = localAddress?.replace(/^::ffff:/, '');
-    return isLoopback(host) || this.hosts.has(host) || host === local;
+    return this.hosts.has(host) || isLoopback(host) || host === localAddress?.replace(/^::ffff:/, '');
   }
 
   /** A request without an origin is allowed: it does not come from a web page. */

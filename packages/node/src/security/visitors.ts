@@ -39,6 +39,8 @@ export class Visitors {
   private config: VisitorConfig;
   private tenants: ReadonlySet<number | 'all'>;
   private proxies: BlockList;
+  /** Of each connection's latest request, because checking an address against the proxies is slow. */
+  private lastAddresses = new WeakMap<Socket, { readonly header: unknown; readonly address: string }>();
   private readonly sockets = new Set<Duplex>();
   private readonly countByAddress = new Map<string, number>();
   private partialBytes = 0;
@@ -55,6 +57,7 @@ export class Visitors {
     this.config = config;
     this.tenants = new Set(config.publicTenants);
     this.proxies = proxyList(config.trustedProxies ?? []);
+    this.lastAddresses = new WeakMap();
     // This ends the live queries of a tenant that is no longer public. The other visitors reconnect.
     if (![...before].every((tenant) => this.admits(tenant))) for (const socket of this.sockets) socket.destroy();
   }
@@ -79,7 +82,13 @@ export class Visitors {
   }
 
   addressOf(request: IncomingMessage): string {
-    return this.options.forwardedAddress?.(request) ?? addressOf(request, this.proxies);
+    const forwarded = this.options.forwardedAddress?.(request);
+    if (forwarded !== undefined) return forwarded;
+    const header = request.headers['x-forwarded-for'];
+    let last = this.lastAddresses.get(request.socket);
+    if (last === undefined || last.header !== header)
+      this.lastAddresses.set(request.socket, (last = { header, address: addressOf(request, this.proxies) }));
+    return last.address;
   }
 
   /** The address of a connection before any header is known. Each connection of a trusted proxy counts as one. */
