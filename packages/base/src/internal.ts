@@ -2,3 +2,4 @@
 export { type Account, accountOf, subjectKey } from './fairness/account.ts';
 export { FairQueue, type Lane } from './fairness/fair-queue.ts';
 export * from './fairness/share.ts';
+export { longText } from './long-text.ts';

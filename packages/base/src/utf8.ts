@@ -1,3 +1,5 @@
+import { longText } from './long-text.ts';
+
 /** The UTF-8 length of well-formed text (see `isWellFormed`). Pure packages cannot use TextEncoder. */
 export function utf8Length(text: string): number {
   let length = 0;
@@ -78,6 +80,7 @@ const units = /* @__PURE__ */ Array.from({ length: unitsMax }, () => 0);
  * in blocks, because appending single characters builds a rope as long as the text.
  */
 export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.length): string | undefined {
+  if (end - start >= longText.bytesMin) return longText.decode(bytes, start, end);
   let text = asciiText(bytes, start, end);
   const isPieces = text.length > asciiBlock;
   let count = 0;
@@ -114,6 +117,9 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
   return isPieces && text.charCodeAt(0) !== bytes[start] ? undefined : text;
 }
 
+const orOfFour = (b: Uint8Array, at: number): number =>
+  (b[at] as number) | (b[at + 1] as number) | (b[at + 2] as number) | (b[at + 3] as number);
+
 /** Whether `decodeUtf8` accepts these bytes, without building the text. */
 export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
   let at = from;
@@ -121,6 +127,7 @@ export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
     const first = bytes[at] as number;
     if (first < 0x80) {
       at++;
+      while (at + 8 <= to && (orOfFour(bytes, at) | orOfFour(bytes, at + 4)) < 0x80) at += 8;
       continue;
     }
     const extra = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;

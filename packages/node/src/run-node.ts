@@ -6,6 +6,7 @@ import type { RereadConfig } from './config/live-settings.ts';
 import type { Pages } from './admin/admin-http.ts';
 import { containApplication } from './containment/contain-application.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
+import { decodeNatively } from './platform/checksums.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
 import { StartError } from './platform/start-error.ts';
@@ -46,6 +47,7 @@ const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, rereadConfig, pages, say, complain } = options;
   tuneV8();
+  decodeNatively();
   const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));
   // A closed output stream must not crash the node.

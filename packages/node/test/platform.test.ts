@@ -3,10 +3,11 @@ import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, statSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
+import { longText } from '@kimberlite/base/internal';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
-import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
+import { decodeNatively, nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
 import { threadCpuMs } from '../src/containment/thread-time.ts';
 import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/platform/truncate-utf8.ts';
@@ -57,6 +58,15 @@ describe('native text decoding', () => {
         expect(nodeDecodeText(bytes, 0, 60 + (at === 60 ? 20 : 0)) === undefined).toBe(true);
       }
     }
+  });
+  it('takes over the long texts of a process', () => {
+    const before = { ...longText };
+    onTestFinished(() => void Object.assign(longText, before));
+    decodeNatively();
+    const native = vi.spyOn(longText, 'decode');
+    for (const text of texts) expect(decodeUtf8(encodeUtf8(`<${text}`), 1)).toBe(text);
+    expect(decodeUtf8(Uint8Array.from({ length: 200 }, (_, i) => (i === 150 ? 0xff : 0x61)))).toBe(undefined);
+    expect(native).toHaveBeenCalledTimes(3);
   });
   it('equals the portable decoder on random bytes', () => {
     let seed = 7;

@@ -5,7 +5,7 @@ import { answerText } from '../calls/named-calls.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import { encodeInput, returnedValue } from './results.ts';
-import { decodeValue } from './values.ts';
+import { decodeValue, hasTags } from './values.ts';
 
 // Calls for the HTTP API and the CLI, whose callers have only JSON. Nodes convert the input where its schema asks for more.
 
@@ -50,9 +50,9 @@ const converted = (text: string): string => JSON.stringify(plain(decodeValue(tex
 
 /** Converts the text of `encodeValue` to plain JSON. It parses only what is tagged. */
 export function plainText(text: string): string {
-  if (!text.includes('"$":')) return text || 'null';
+  if (!hasTags(text)) return text || 'null';
   const replaced = text.replace(taggedLeaf, converted);
-  return replaced.includes('"$":') ? converted(text) : replaced;
+  return hasTags(replaced) ? converted(text) : replaced;
 }
 
 /** The JSON text of a successful `JsonCallReport`. Throws a `KimberliteError` for any other end. */

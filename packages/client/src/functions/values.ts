@@ -92,8 +92,11 @@ function revive(_name: string, value: unknown): unknown {
   throw new SyntaxError('a tagged value is malformed');
 }
 
+/** Searching for one rare character is much faster than for a pattern that starts with a quote. */
+export const hasTags = (text: string): boolean => text.includes('$') && text.includes('"$":');
+
 /** The inverse of `encodeValue`. Throws if the text is malformed. */
 export function decodeValue(text: string): unknown {
   if (text === '') return undefined;
-  return text.includes('"$":') ? JSON.parse(text, revive) : JSON.parse(text);
+  return hasTags(text) ? JSON.parse(text, revive) : JSON.parse(text);
 }

@@ -8,6 +8,7 @@ import {
   decodeUtf8,
   type Hasher,
 } from '@kimberlite/base';
+import { longText } from '@kimberlite/base/internal';
 
 // Native checksums and text decoding. They give the same results as the portable ones in base (a test compares them),
 // and are many times faster. Measured on Node 20 with 100 bytes: crypto.hash 0.5 µs, createHash 1.1 µs.
@@ -42,3 +43,9 @@ export const nodeDecodeText: DecodeText = (bytes, start, end) => {
     return undefined;
   }
 };
+
+/** Makes this process read the long texts of rows with `nodeDecodeText`. */
+export function decodeNatively(): void {
+  longText.decode = nodeDecodeText;
+  longText.bytesMin = 2 * decodedAtOnceMin;
+}
