@@ -1,7 +1,7 @@
 // This build beside a release, on three nodes each, in alternating rounds. Linux only.
 //
 //   npm run bench -- [--workloads NAME,NAME] [--against COMMIT|DIR|none] [--peers] [--rounds 16] [--seconds 1] [--warm-up 20]
-//     [--small] [--directory DIR] [--json]
+//     [--secure] [--to-backup] [--small] [--directory DIR] [--json]
 //
 //   wholesale              The transactions of TPC-C as functions, from 32 callers
 //   transfers-many         Two increments in a transaction, from 1,000 callers on ten connections
@@ -16,6 +16,8 @@
 // --peers      Adds PostgreSQL and Valkey. Needs `postgres`, `initdb`, `pg_basebackup` and `valkey-server` on PATH, and pg and
 //              iovalkey in the working directory's node_modules or on NODE_PATH.
 // --warm-up    Seconds of load before the rounds. The HTTP workloads share a cluster, so all but the first get half.
+// --secure     The HTTP workloads use TLS and a token, except on PostgreSQL.
+// --to-backup  The HTTP workloads send their requests to a backup instead of the primary.
 // --small      Uses few rows and callers, to try the command. Its figures mean nothing.
 //
 // Figures are medians over the rounds. `ratio` divides this build's rate by the row's, round by round. Columns that end in `Us`
@@ -49,6 +51,8 @@ const options = readArguments({
   rounds: 16,
   seconds: 1,
   warmUp: 20,
+  secure: false,
+  toBackup: false,
   small: false,
   directory: tmpdir(),
   json: false,
@@ -83,7 +87,13 @@ const suites = [
   transfers('transfers-one', 1, 1, ['postgres']),
   {
     script: 'web-run.mjs',
-    settings: { system: 'kimberlite', authors: sized(2000), callers: sized(64) },
+    settings: {
+      system: 'kimberlite',
+      authors: sized(2000),
+      callers: sized(64),
+      secure: options.secure,
+      toBackup: options.toBackup,
+    },
     peers: ['postgres'],
     // The lists come first, so that every system reads the same rows.
     loads: {

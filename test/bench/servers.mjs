@@ -48,11 +48,18 @@ export function copyModule(directory, name) {
 }
 
 /** Uses the nodes and the SDK of a built checkout. `functions` names a module in this folder. */
-export async function startKimberlite({ checkout, directory, functions, nodes = 3, settings: given = {} }) {
+export async function startKimberlite({
+  checkout,
+  directory,
+  functions,
+  nodes = 3,
+  secure = false,
+  settings: given = {},
+}) {
   const { connect } = await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href);
   const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
   const settings = functions === undefined ? given : { ...given, functions: copyModule(directory, functions) };
-  const cluster = await ProcessCluster.create({ bin, nodes, directory, settings });
+  const cluster = await ProcessCluster.create({ bin, nodes, directory, settings, secure });
   process.on('exit', () => cluster.close());
   cluster.startAll();
   await cluster.converged(patient.timeoutMs);
@@ -61,7 +68,7 @@ export async function startKimberlite({ checkout, directory, functions, nodes = 
   };
   return {
     cluster,
-    connect: () => connect({ endpoints: cluster.endpoints }),
+    connect: () => connect({ endpoints: cluster.endpoints, ...cluster.access }),
     // Idle nodes audit their memory and finish checkpoints, which would slow the system that is being measured.
     pause: () => signalAll('SIGSTOP'),
     async resume() {

@@ -1,9 +1,10 @@
-// The client of one system in the HTTP workloads of compare.mjs. Requests go to the primary from one address, as a backend's
+// The client of one system in the HTTP workloads of compare.mjs. Requests come from one address, as a backend's
 // would. It answers each message of its parent: a load to measure, or 'check'.
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { on, once } from 'node:events';
 import { createConnection } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { closedLoop } from './closed-loop.mjs';
 import { clusterProcesses } from './cpu-time.mjs';
 import { host, range, servedProcesses, startKimberlite, startPostgres, untilNewestProtocol } from './servers.mjs';
@@ -12,6 +13,7 @@ import { host, range, servedProcesses, startKimberlite, startPostgres, untilNewe
  * @typedef {{ request: 'list' | 'add', prefix: string, warmUp: number, seconds: number }} Load
  * @typedef {object} System
  * @property {(load: Load) => Promise<URL>} url
+ * @property {{ token: string, ca: string }} [access] For a secure cluster.
  * @property {() => Promise<number>} count The number of posts.
  * @property {() => Promise<import('./cpu-time.mjs').Processes>} processes
  */
@@ -45,8 +47,11 @@ async function kimberlite() {
   const table = db.tenant(1).table('posts');
   for (let i = 0; i < postsPerAuthor; i++) await table.insertMany(range(authors).map((author) => ({ author, body })));
   return {
-    url: async ({ prefix, request }) =>
-      new URL(`http://${host}:${cluster.member(await cluster.primary()).client}${prefix}/${request}?tenantId=1`),
+    async url({ prefix, request }) {
+      const replica = ((await cluster.primary()) + Number(options.toBackup)) % cluster.members.length;
+      return new URL(`http://${host}:${cluster.member(replica).client}${prefix}/${request}?tenantId=1`);
+    },
+    access: options.secure ? { token: cluster.access.token(), ca: cluster.access.tls.ca() } : undefined,
     count: async () => Number((await table.query({ aggregates: { posts: { count: 'id' } } })).rows[0].posts),
     processes: () => clusterProcesses(cluster),
   };
@@ -75,15 +80,13 @@ async function measure(load) {
   const url = await system.url(load);
   const isAdd = load.request === 'add';
   const input = () => JSON.stringify({ author: Math.floor(Math.random() * authors), body: isAdd ? body : undefined });
-  const headers = { 'content-type': 'application/json', connection: 'close' };
-  const sample = await (await fetch(url, { method: 'POST', headers, body: input() })).json();
-  const answer = sample.result ?? sample;
-  assert.ok(isAdd ? answer.id > 0 : answer.length === 20, `wrong answer: ${JSON.stringify(sample)}`);
+  const connections = range(callers).map(() => openConnection(url, system.access));
+  const sample = await connections[0].post(input());
+  assert.equal(sample.match(/"id":[1-9]/g)?.length, isAdd ? 1 : 20, `wrong answer: ${sample}`);
   if (isAdd) posts++;
 
-  const connections = range(callers).map(() => openConnection(url));
   async function call(lane) {
-    const status = await connections[lane].post(input());
+    const [, status] = (await connections[lane].post(input())).split(' ', 2);
     if (status !== '200') failures[`HTTP ${status}`] = (failures[`HTTP ${status}`] ?? 0) + 1;
     else if (isAdd) posts++;
     return status === '200';
@@ -94,13 +97,17 @@ async function measure(load) {
 }
 
 /**
- * Posts JSON, one request at a time, and resolves with the status. It reads only enough HTTP to find the end of a JSON response,
+ * Posts JSON, one request at a time, and resolves with the response. It reads only enough HTTP to find the end of a JSON response,
  * because Node's client would take much of the CPU time that it shares with the servers. A lost connection ends the process.
- * @type {(url: URL) => { post: (json: string) => Promise<string>, close: () => void }}
+ * @type {(url: URL, access: System['access']) => { post: (json: string) => Promise<string>, close: () => void }}
  */
-function openConnection(url) {
-  const head = `POST ${url.pathname}${url.search} HTTP/1.1\r\nhost: ${url.host}\r\ncontent-type: application/json\r\n`;
-  const socket = createConnection({ host, port: Number(url.port), noDelay: true });
+function openConnection(url, access) {
+  const bearer = access === undefined ? '' : `authorization: Bearer ${access.token}\r\n`;
+  const head = `POST ${url.pathname}${url.search} HTTP/1.1\r\nhost: ${url.host}\r\ncontent-type: application/json\r\n${bearer}`;
+  const target = { host, port: Number(url.port) };
+  const socket = (
+    access === undefined ? createConnection(target) : connectTls({ ...target, ca: access.ca })
+  ).setNoDelay();
   let received = '';
   let answer;
   socket.on('end', () => assert.fail(`the server closed a connection after: ${received}`));
@@ -111,7 +118,7 @@ function openConnection(url) {
     const length = /^content-length: (\d+)/im.exec(received.slice(0, headEnd));
     const isComplete =
       length === null ? received.endsWith('\r\n0\r\n\r\n') : received.length >= headEnd + 4 + Number(length[1]);
-    if (isComplete) answer(received.split(' ', 2)[1]);
+    if (isComplete) answer(received);
   });
   return {
     post: (json) =>
