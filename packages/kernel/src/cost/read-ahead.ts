@@ -63,9 +63,11 @@ function announceRows(
 }
 
 function announceChanges(state: KernelState, tenantId: number, { memory, from, to }: MutationChanges): void {
+  const tables: (TableState | undefined)[] = [];
   for (const entry = new MutationReader(memory, from, to); entry.next(); ) {
-    const table = entry.kind === entryKinds.counter ? undefined : state.tables.get(namedKey(tenantId, entry.table));
-    if (table === undefined) continue;
+    if (entry.tableIndex === tables.length) tables.push(state.tables.get(namedKey(tenantId, entry.table)));
+    const table = tables[entry.tableIndex];
+    if (table === undefined || entry.kind === entryKinds.counter) continue;
     table.rows.readAhead(entry.key);
     // The cells of an updated row follow from the old one, which may not be cached.
     if (entry.kind !== entryKinds.put || entry.head + entry.tail > 0 || table.indexes.length === 0) continue;

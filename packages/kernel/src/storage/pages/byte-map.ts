@@ -136,7 +136,7 @@ export class ByteMap<V> extends RecordMap<V> {
   /** Announces the first segment that a lookup of the key would read. */
   readAhead(key: string): void {
     const { base } = this;
-    if (base?.root && !this.isCached(key)) base.cache.readKeyAhead(base.root, key);
+    if (base?.root && this.hasGaps && !this.isCached(key)) base.cache.readKeyAhead(base.root, key);
   }
 
   /** The first page of the newest version that is in memory and ends above `from`. It is not marked as used. */
