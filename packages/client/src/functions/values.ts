@@ -24,7 +24,8 @@ export const bytesOfBase64 = (text: string): Uint8Array => Uint8Array.from(atob(
 
 function tagObject(value: object, depth: number): unknown {
   if (depth > depthMax) throw new TypeError(`it is nested more than ${depthMax} levels deep, or contains itself`);
-  if (Array.isArray(value)) return Array.from(value, (item) => tag(item, depth));
+  // Spreading turns holes into `undefined`. A node traps `Array.from`, which makes it slow.
+  if (Array.isArray(value)) return [...value].map((item) => tag(item, depth));
   if (isRecord(value)) {
     if (Object.hasOwn(value, '$'))
       return tagged(
