@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
+import { crc32, decodeUtf8, encodeUtf8, isUtf8, sha256Hasher } from '@kimberlite/base';
 import { longText } from '@kimberlite/base/internal';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
@@ -57,6 +57,12 @@ describe('native text decoding', () => {
         expect(nodeDecodeText(bytes, 0, end)).toBe(undefined);
         expect(nodeDecodeText(bytes, 0, 60 + (at === 60 ? 20 : 0)) === undefined).toBe(true);
       }
+    }
+  });
+  it('agrees with `isUtf8` on a stray byte at any place of ASCII text', () => {
+    for (let at = 0; at < 40; at++) {
+      const bytes = Uint8Array.from({ length: 40 }, (_, i) => (i === at ? 0x80 : 0x61));
+      expect([isUtf8(bytes, 0, 40), isUtf8(bytes, 0, at), isUtf8(bytes, at + 1, 40)]).toEqual([false, true, true]);
     }
   });
   it('takes over the long texts of a process', () => {

@@ -41,6 +41,16 @@ test('any header gives an address that is safe to put into another header', () =
   fc.assert(fc.property(fc.array(part, { maxLength: 3 }), isSafe), { numRuns: 2000 });
 });
 
+test("a proxy's connection has the address of each request, until the proxy is no longer trusted", () => {
+  const visitors = visitorsOf({ trustedProxies: ['10.0.0.1'] });
+  const socket = { remoteAddress: '10.0.0.1', remotePort: 5 };
+  const forwarding = (header) => visitors.addressOf({ socket, headers: { 'x-forwarded-for': header } });
+  const headers = ['192.0.2.1', '192.0.2.1', undefined, '192.0.2.2'];
+  expect(headers.map(forwarding)).toEqual(['192.0.2.1', '192.0.2.1', '10.0.0.1#5', '192.0.2.2']);
+  visitors.configure(config);
+  expect(forwarding('192.0.2.2')).toBe('10.0.0.1');
+});
+
 test('there are visitors only where tokens are required and a tenant is public', () => {
   expect(visitorsOf().credentialsOf('a').caller.isVisitor).toBe(true);
   expect(visitorsOf({ publicTenants: undefined }).credentialsOf('a')).toBeUndefined();
