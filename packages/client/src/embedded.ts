@@ -1,9 +1,8 @@
 // `@kimberlite/client/embedded`: the parts of the SDK that a node uses, and what the CLI shares with that. It is not public.
 import type { Duplex } from 'node:stream';
-import { assert, err, features, isInForce, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
+import { assert, err, features, isInForce, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome, Query } from '@kimberlite/language';
 import {
-  batchOverheadBytes,
   encodeCommand,
   encodeQuery,
   encodeShapedCommand,
@@ -31,9 +30,10 @@ export { awaitTimestamp } from './calls/await-timestamp.ts';
 export { answerOf } from './calls/read-results.ts';
 export { retryableWithKey } from './calls/retryable.ts';
 export { failedReport, successText } from './functions/json-call.ts';
-export { mayRepeat } from './session/crowded-out.ts';
 export { closedFailure } from './session/failure.ts';
-export { diskFullText } from './session/refusals.ts';
+export type { Deliver, Delivery, DeliveryEnd, Sender } from './session/flights/delivery.ts';
+export type { Call } from './session/flights/flight.ts';
+export { Flights } from './session/flights/flights.ts';
 export { statusWith } from './status/status.ts';
 export { type Driver, failure, type JsonCallReport };
 
@@ -140,12 +140,4 @@ export function encodeJsonQuery(
   const valid = validateQuery(query);
   if (!valid.ok) throw new KimberliteError(rejection(valid.error));
   return { packed: encodeQuery(valid.value), at: valid.value.at };
-}
-
-/** Null if the command or query fits a request. */
-export function sizeFailure({ length }: Uint8Array): CallFailure | null {
-  const bytesMax = requestBodyBytesMax - batchOverheadBytes;
-  if (length <= bytesMax) return null;
-  const text = `The command or query has ${length} bytes, but the limit is ${bytesMax}. Split it into smaller ones.`;
-  return failure('RequestTooLarge', 'not-applied', text);
 }

@@ -1,4 +1,5 @@
 import { ok, randomChance, randomFloat, seedRandom, visitorAt } from '@kimberlite/base';
+import { Flights } from '@kimberlite/client/embedded';
 import { encodeCommand, encodeQuery } from '@kimberlite/wire/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -6,7 +7,6 @@ import { Hosts } from '../../host/test/hosts.ts';
 import { hasher } from '../../log/test/harness.ts';
 import { RunCalls, runCaller } from '../src/actions/run-calls.ts';
 import { readLinkMessage } from '../src/gateway/call-links.ts';
-import { Flights } from '../src/gateway/flights.ts';
 
 const table = { tenantId: 1, table: 't' };
 const insert = (call) => ({ type: 'Insert', ...table, row: { call }, returning: true });

@@ -1,10 +1,9 @@
 import { type Caller, err, ok, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import { failure } from '@kimberlite/client/embedded';
+import { failure, type Sender } from '@kimberlite/client/embedded';
 import type { SignTokenOptions } from '@kimberlite/functions';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
-import type { Sender } from '../gateway/delivery.ts';
 import { type Gateway, linearizable } from '../gateway/gateway.ts';
 import type { RunRequest } from './action-runs.ts';
 import type { CallReply, Question, Reply } from './protocol/messages.ts';

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { type ClientId, replicaId } from '@kimberlite/base';
+import { Flights } from '@kimberlite/client/embedded';
 import { membersOf, trustedState } from '@kimberlite/vsr';
 import { CallTokenChecker } from '../client-port/call-token-checker.ts';
 import { CallLinks } from '../gateway/call-links.ts';
 import { CallServer } from '../gateway/call-server.ts';
-import { Flights } from '../gateway/flights.ts';
 import { Gateway } from '../gateway/gateway.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import type { NodeAssembly } from './node-assembly.ts';

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { type ClientId, features, type ReplicaId, type Result, roles } from '@kimberlite/base';
+import type { Deliver, Delivery, DeliveryEnd } from '@kimberlite/client/embedded';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import { z } from 'zod';
@@ -7,7 +8,6 @@ import { cork } from '../network/cork-socket.ts';
 import { clientSilentTicksMax, livenessTickMs, serverSocketOptions } from '../network/socket-limits.ts';
 import type { Upgrade } from '../network/websocket-upgrade.ts';
 import type { CallServer } from './call-server.ts';
-import type { Deliver, Delivery, DeliveryEnd } from './delivery.ts';
 
 // A link carries all of a node's deliveries to one other node. Each WebSocket message is a line of JSON and then a frame of the client
 // protocol: `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and `[id]` with the reply.

@@ -1,9 +1,9 @@
 import { type Caller, err, ok, type Result, withoutToken } from '@kimberlite/base';
+import type { Delivery, DeliveryEnd, Sender } from '@kimberlite/client/embedded';
 import type { Credentials, Host, TokenCheck } from '@kimberlite/host';
 import { inputAccountOf, type InputScheduler, type Step } from '../network/client/input-scheduler.ts';
 import type { Source } from '../network/client/source.ts';
 import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';
-import type { Delivery, DeliveryEnd, Sender } from './delivery.ts';
 
 export interface CallServerOptions {
   readonly host: () => Pick<Host<unknown>, 'receiveCall' | 'clientClosed'>;

@@ -1,11 +1,15 @@
 import { isInForce } from '@kimberlite/base';
-import { type Driver, type EncodedCommand, retryableWithKey } from '@kimberlite/client/embedded';
+import {
+  type Call,
+  type Driver,
+  type EncodedCommand,
+  type Flights,
+  retryableWithKey,
+  type Sender,
+} from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { ClientQuery } from '@kimberlite/vsr';
 import { encodeQueryCall, pack } from '@kimberlite/wire/client';
-import type { Sender } from './delivery.ts';
-import type { Call } from './flight.ts';
-import type { Flights } from './flights.ts';
 import { type Purpose, SdkClients, type SdkClientsOptions } from './sdk-clients.ts';
 
 type Level = ClientQuery['level'];

@@ -1,11 +1,17 @@
 import { crc32, encodeUtf8, isInForce } from '@kimberlite/base';
 import type { ClusterStatus } from '@kimberlite/client';
-import { closedFailure, type Driver, embeddedDriver, failure, statusWith } from '@kimberlite/client/embedded';
+import {
+  closedFailure,
+  type Driver,
+  embeddedDriver,
+  failure,
+  type Sender,
+  statusWith,
+} from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Fleet } from '../fleet/fleet.ts';
 import { ownRelayKey, vouchFor } from '../fleet/relay.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
-import type { Sender } from './delivery.ts';
 
 export interface SdkClientsOptions {
   readonly openStream: OpenLocal;

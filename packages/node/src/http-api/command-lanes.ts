@@ -1,9 +1,8 @@
 import { assert, err, isInForce, ok } from '@kimberlite/base';
-import type { EncodedCommand } from '@kimberlite/client/embedded';
+import type { EncodedCommand, Sender } from '@kimberlite/client/embedded';
 import type { ErrorReport } from '../callers/answers.ts';
 import { largeBatchesMax } from '../callers/http-limits.ts';
 import type { Fleet } from '../fleet/fleet.ts';
-import type { Sender } from '../gateway/delivery.ts';
 import type { Gateway } from '../gateway/gateway.ts';
 import { Slots } from '../platform/slots.ts';
 import { CommandQueue, type Job, timedOut } from './command-queue.ts';

@@ -2,6 +2,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
+import type { Sender } from '@kimberlite/client/embedded';
 import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -19,7 +20,6 @@ import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import type { Sender } from '../gateway/delivery.ts';
 import {
   type Answer,
   endpointsHeader,

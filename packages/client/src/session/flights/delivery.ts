@@ -1,5 +1,5 @@
 import type { Caller, ClientId } from '@kimberlite/base';
-import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
+import type { ClientMessage, ServerMessage } from '@kimberlite/wire/client';
 
 /** For whom a node makes a call. Without a `token` and a `caller`, it is unrestricted where the serving node allows that. */
 export interface Sender {

@@ -5,17 +5,18 @@ import {
   type ClientId,
   type Hasher,
   type ReplicaId,
+  requestBodyBytesMax,
   unreachable,
 } from '@kimberlite/base';
-import { type CallFailure, defaultTiming } from '@kimberlite/client';
-import { closedFailure, diskFullText, failure, sizeFailure } from '@kimberlite/client/embedded';
-import type { ClientQuery, ClientReply, Refusal } from '@kimberlite/vsr';
-import type { ServerMessage } from '@kimberlite/wire';
+import { batchOverheadBytes, type ServerMessage } from '@kimberlite/wire/client';
+import { type CallFailure, closedFailure, failure } from '../failure.ts';
+import { defaultTiming } from '../limits.ts';
+import { diskFullText, type Refusal, type Reply } from '../refusals.ts';
+import type { Level } from '../session-types.ts';
 import type { Deliver, DeliveryEnd, Sender } from './delivery.ts';
 import { type Call, Flight, type Session } from './flight.ts';
 
 type View = Pick<Refusal, 'view' | 'primary'>;
-type Level = ClientQuery['level'];
 
 export interface FlightsOptions {
   readonly self: ReplicaId;
@@ -44,6 +45,14 @@ const resendMs = 10_000;
 
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
+
+/** Null if the command or query fits a request. */
+function sizeFailure({ length }: Uint8Array): CallFailure | null {
+  const bytesMax = requestBodyBytesMax - batchOverheadBytes;
+  if (length <= bytesMax) return null;
+  const text = `The command or query has ${length} bytes, but the limit is ${bytesMax}. Split it into smaller ones.`;
+  return failure('RequestTooLarge', 'not-applied', text);
+}
 
 function timeoutOf(obstacle: Flight['obstacle']): CallFailure {
   if (typeof obstacle === 'string' || obstacle === null)
@@ -204,7 +213,7 @@ export class Flights {
     return null;
   }
 
-  private takeReply(flight: Flight, reply: ClientReply): Flight['obstacle'] {
+  private takeReply(flight: Flight, reply: Reply): Flight['obstacle'] {
     if ('op' in reply) this.seenOp = Math.max(this.seenOp, reply.op);
     switch (reply.type) {
       case 'refused':

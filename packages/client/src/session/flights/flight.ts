@@ -7,10 +7,6 @@ import {
   requestNumber,
   sessionNumber,
 } from '@kimberlite/base';
-import type { CallFailure } from '@kimberlite/client';
-import { failure, mayRepeat } from '@kimberlite/client/embedded';
-import { type CallResult, rejection } from '@kimberlite/client/internal';
-import type { ClientQuery, ClientReply, Refusal } from '@kimberlite/vsr';
 import {
   batchOverheadBytes,
   chainCommand,
@@ -19,6 +15,11 @@ import {
   decodeQueryAnswer,
   joinCommands,
 } from '@kimberlite/wire/client';
+import { mayRepeat } from '../crowded-out.ts';
+import { type CallFailure, failure } from '../failure.ts';
+import type { Refusal, Reply } from '../refusals.ts';
+import { rejection } from '../rejection.ts';
+import type { CallResult, Level } from '../session-types.ts';
 import type { Delivery, Sender } from './delivery.ts';
 
 export interface Call {
@@ -60,7 +61,7 @@ function verdictOf({ reason, message = reason, heap, ...named }: Refusal): [Call
 export class Flight {
   readonly sender: Sender;
   /** Null for commands. */
-  readonly level: ClientQuery['level'] | null;
+  readonly level: Level | null;
   /** A query's is never registered. */
   session: Session;
   calls: Call[] = [];
@@ -149,7 +150,7 @@ export class Flight {
     return true;
   }
 
-  answered({ body, op, staleForUs = null }: Extract<ClientReply, { type: 'answer' }>): void {
+  answered({ body, op, staleForUs = null }: Extract<Reply, { type: 'answer' }>): void {
     const answer = decodeQueryAnswer(body);
     if (!answer.ok)
       this.fail(
