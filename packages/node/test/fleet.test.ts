@@ -9,7 +9,7 @@ import { createProof } from '../src/fleet/node-proof.ts';
 import { RequestForwarder } from '../src/fleet/request-forwarder.ts';
 import { formatSource, forwardedSource, relaySource, sourceHeader } from '../src/network/client/source.ts';
 import { CallTokenChecker } from '../src/client-port/call-token-checker.ts';
-import { runCaller } from '../src/actions/run-calls.ts';
+import { runCaller } from '@kimberlite/functions/runtime';
 import { ownRelayKey, vouchFor } from '../src/fleet/relay.ts';
 
 const internalToken = (tenantId, caller, holder) =>

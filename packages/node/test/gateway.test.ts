@@ -1,11 +1,12 @@
 import { ok, randomChance, randomFloat, seedRandom, visitorAt } from '@kimberlite/base';
 import { Flights } from '@kimberlite/client/embedded';
+import { runCaller } from '@kimberlite/functions/runtime';
 import { encodeCommand, encodeQuery } from '@kimberlite/wire/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Hosts } from '../../host/test/hosts.ts';
 import { hasher } from '../../log/test/harness.ts';
-import { RunCalls, runCaller } from '../src/actions/run-calls.ts';
+import { RunCalls } from '../src/actions/run-calls.ts';
 import { readLinkMessage } from '../src/gateway/call-links.ts';
 
 const table = { tenantId: 1, table: 't' };

@@ -2,10 +2,12 @@
 export { problemOfFunctions } from '../define-functions.ts';
 export { type Functions, isRejection } from '../definition.ts';
 export { Router } from '../route-pattern.ts';
+export { CallKeys } from './call-keys.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export * from './limits.ts';
 export { parseInput } from './parse-input.ts';
 export type * from './ports.ts';
+export { runCaller } from './run-caller.ts';
 export { encodeReturned, FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
 export { vmSandbox } from './vm-sandbox.ts';
 export { withFunctions } from './with-functions.ts';

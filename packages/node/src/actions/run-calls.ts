@@ -1,7 +1,8 @@
-import { type Caller, err, ok, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
+import { err, ok, tokenLengthMax, visitorAt } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import { failure, type Sender } from '@kimberlite/client/embedded';
 import type { SignTokenOptions } from '@kimberlite/functions';
+import { runCaller } from '@kimberlite/functions/runtime';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
 import { type Gateway, linearizable } from '../gateway/gateway.ts';
@@ -29,35 +30,6 @@ interface Stage {
   readonly results: Promise<unknown>[];
   /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
   begins: Promise<unknown> | null;
-}
-
-/**
- * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an unrestricted caller.
- * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
- */
-export function runCaller({ job, holder }: Pick<RunRequest, 'job' | 'holder'>): Caller {
-  const { id, role, issuer } = job.caller;
-  const lacksSubject = holder === undefined ? id === 'anonymous' : holder.subject === null;
-  const token = holder?.isPerCall === true ? holder : undefined;
-  const { tokenId, issuedAtMs, expiresAtMs } = token ?? withoutToken;
-  const caller: { -readonly [Name in keyof Caller]: Caller[Name] } = {
-    role: 'admin',
-    tables: null,
-    // Any tenant's revocation ends a token for all tenants.
-    tenantId: token?.tenantId === 'all' ? 'all' : job.tenantId,
-    issuer,
-    subject: id,
-    internalRole: role,
-    tokenId,
-    // Revoking the subject "anonymous" must not reach a token that only has that id.
-    issuedAtMs: token?.subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
-    expiresAtMs,
-  };
-  if (lacksSubject) caller.lacksSubject = true;
-  if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
-  if (token !== undefined) caller.isPerCall = true;
-  if (token?.tables) caller.internalTables = token.tables;
-  return caller;
 }
 
 function senderOf(run: RunRequest, token: string | undefined): Sender {

@@ -2,9 +2,9 @@ import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
 import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
+import { CallKeys } from '@kimberlite/functions/runtime';
 import { callsPerRunMax } from '../protocol/limits.ts';
 import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } from '../protocol/messages.ts';
-import { CallKeys } from './call-keys.ts';
 
 const callOptions = ['idempotencyKey', 'retryRejected', 'token'];
 

@@ -1,5 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { Job } from '../protocol/messages.ts';
+
+interface Job {
+  readonly runId: string;
+  /** Whether another run may have the same `runId`. */
+  readonly mayRepeat: boolean;
+}
 
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 
@@ -8,12 +13,12 @@ const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON
  * the order of different calls, which may change between attempts.
  */
 export class CallKeys {
-  private readonly job: Pick<Job, 'runId' | 'mayRepeat'>;
+  private readonly job: Job;
   /** For each name and input, a number below which all are taken. */
   private readonly lowest = new Map<string, number>();
   private readonly taken = new Map<string, readonly [call: string, number: number]>();
 
-  constructor(job: Pick<Job, 'runId' | 'mayRepeat'>) {
+  constructor(job: Job) {
     this.job = job;
   }
 

@@ -1,0 +1,36 @@
+import { type Caller, withoutToken } from '@kimberlite/base';
+import type { CallerOrVisitor } from '../context.ts';
+
+interface Run {
+  readonly job: { readonly tenantId: number; readonly caller: CallerOrVisitor; readonly address?: string };
+  readonly holder?: Caller | undefined;
+}
+
+/**
+ * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an unrestricted caller.
+ * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
+ */
+export function runCaller({ job, holder }: Run): Caller {
+  const { id, role, issuer } = job.caller;
+  const lacksSubject = holder === undefined ? id === 'anonymous' : holder.subject === null;
+  const token = holder?.isPerCall === true ? holder : undefined;
+  const { tokenId, issuedAtMs, expiresAtMs } = token ?? withoutToken;
+  const caller: { -readonly [Name in keyof Caller]: Caller[Name] } = {
+    role: 'admin',
+    tables: null,
+    // Any tenant's revocation ends a token for all tenants.
+    tenantId: token?.tenantId === 'all' ? 'all' : job.tenantId,
+    issuer,
+    subject: id,
+    internalRole: role,
+    tokenId,
+    // Revoking the subject "anonymous" must not reach a token that only has that id.
+    issuedAtMs: token?.subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
+    expiresAtMs,
+  };
+  if (lacksSubject) caller.lacksSubject = true;
+  if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
+  if (token !== undefined) caller.isPerCall = true;
+  if (token?.tables) caller.internalTables = token.tables;
+  return caller;
+}
