@@ -87,14 +87,14 @@ export class Host<State> {
     this.access = new AccessGuard(options, replica);
     const { access, segments } = this;
     this.clients = new ClientIntake({ access, segments, statusRow: () => this.statusRow(), ...context });
-    const onView = (): void => this.clients.broadcastView();
+    const onView = (): void => this.clients.responses.broadcastView();
     this.monitors = new Monitors({ segments, onView, ...context });
     this.spareSpace = this.monitors.spareSpace;
     this.sync = this.monitors.sync;
     this.effects = new EffectRunner({
       scrub: this.monitors.scrub,
       sync: this.sync,
-      reply: (client, reply) => this.clients.reply(client, reply),
+      reply: (client, reply) => this.clients.responses.reply(client, reply),
       applied: ({ type, op, timestamp, primary, replay, effects }) => {
         const isOld = replay || op <= this.headAtBoot;
         this.clients.applied({ type, op, timestamp, primary, replay, effects, isOld });
@@ -199,8 +199,8 @@ export class Host<State> {
   }
 
   /** @internal */
-  currentView(): ReturnType<ClientIntake<State>['currentView']> {
-    return this.clients.currentView();
+  currentView(): ReturnType<ClientIntake<State>['responses']['currentView']> {
+    return this.clients.responses.currentView();
   }
 
   /** Counts time that a subject's inputs took, so that the handlers of other callers go first. */
@@ -432,7 +432,7 @@ export class Host<State> {
       this.effects.executeStep(effects);
       if (replica.head > head && this.segments.expectsLongOp(replica, head)) this.ports.network.flush?.();
       divergence.check(replica);
-      if (divergence.isQuarantined) this.clients.withholdAnswers();
+      if (divergence.isQuarantined) this.clients.responses.withholdAnswers();
       if (this.phase === 'failed' || this.phase === 'stopped') break;
     }
     this.queue.length = 0;
@@ -447,7 +447,7 @@ export class Host<State> {
     const requests = this.monitors.memory.filter(replica, event.requests, ({ client, session, number }, refusal) => {
       if (refusal.reason === 'disk-full') this.ports.metrics.count('disk_refusals_total', 1);
       if (refusal.reason === 'heap-full') this.ports.metrics.count('heap_refusals_total', 1);
-      this.clients.reply(client, { type: 'refused', session, number, refusal });
+      this.clients.responses.reply(client, { type: 'refused', session, number, refusal });
     });
     return { type: 'client-requests', requests };
   }

@@ -86,7 +86,7 @@ test('a reply that cannot be encoded disconnects only its client', () => {
   expect([1, 2, 3].map(sentTypes)).toEqual([['welcome'], ['error'], ['welcome']]);
   expect(closed).toEqual([2]);
   expect(lines).toEqual(['error cannot encode a message for a client']);
-  intake.broadcastView();
+  intake.responses.broadcastView();
   intake.flush();
   expect(sentTypes(2)).toHaveLength(1);
 });
@@ -98,10 +98,10 @@ test('a quarantine refuses queued answers, drops queued outcomes and sends other
   const body = new Uint8Array(0);
   const session = sessionNumber(7);
   const result = { op: op(9), timestamp: timestamp(1), body };
-  intake.reply(clientOf(1), { type: 'answer', query: 5, ...result });
-  intake.reply(clientOf(1), { type: 'outcome', session, number: requestNumber(1), ...result });
-  intake.reply(clientOf(1), { type: 'evicted', session });
-  intake.withholdAnswers();
+  intake.responses.reply(clientOf(1), { type: 'answer', query: 5, ...result });
+  intake.responses.reply(clientOf(1), { type: 'outcome', session, number: requestNumber(1), ...result });
+  intake.responses.reply(clientOf(1), { type: 'evicted', session });
+  intake.responses.withholdAnswers();
   intake.flush();
   expect(sent.get(1)).toMatchObject([
     { reply: { type: 'query-refused', query: 5, refusal: { reason: 'quarantined' } } },
@@ -109,12 +109,12 @@ test('a quarantine refuses queued answers, drops queued outcomes and sends other
   ]);
   sent.clear();
   const outcome = { type: 'outcome', session, number: requestNumber(2), ...result } as const;
-  intake.reply(clientOf(1), outcome);
-  intake.withholdAnswers();
+  intake.responses.reply(clientOf(1), outcome);
+  intake.responses.withholdAnswers();
   intake.flush();
   expect(sent.get(1)).toBeUndefined();
   // After the quarantine, a resent request gets its outcome.
-  intake.reply(clientOf(1), outcome);
+  intake.responses.reply(clientOf(1), outcome);
   intake.flush();
   expect(sent.get(1)).toMatchObject([{ reply: { type: 'outcome' } }]);
 });

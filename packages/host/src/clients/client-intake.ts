@@ -1,32 +1,13 @@
-import {
-  type Caller,
-  type ClientId,
-  commonVersion,
-  describeVersions,
-  isInForce,
-  type ReplicaId,
-  unreachable,
-  view,
-  type View,
-} from '@kimberlite/base';
+import { type Caller, type ClientId, commonVersion, describeVersions, isInForce, unreachable } from '@kimberlite/base';
 import {
   branchState,
   type ClientQuery,
-  type ClientReply,
   type ClientRequest,
   isLeading,
   type Replica,
-  settledView,
   trustedState,
 } from '@kimberlite/vsr';
-import type {
-  ClientMessage,
-  ConnectionErrorCode,
-  Hello,
-  ServerMessage,
-  StatusRow,
-  WireErrorCode,
-} from '@kimberlite/wire';
+import type { ClientMessage, ConnectionErrorCode, Hello, StatusRow, WireErrorCode } from '@kimberlite/wire';
 import { type AccessGuard, revokedMessage } from './access-guard.ts';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
 import { covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
@@ -34,11 +15,11 @@ import { Connections } from './connections.ts';
 import type { HostContext } from '../context/host-context.ts';
 import type { HostOptions } from '../context/host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
-import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
 import { LongQueries } from './long-queries.ts';
-import { MessageChecks, type RefusalCause } from './message-checks.ts';
-import { endOf, type SingleCall, whyNotHere, withoutWaiting } from './single-calls.ts';
+import { MessageChecks } from './message-checks.ts';
+import { Responses } from './responses.ts';
+import { type SingleCall, whyNotHere, withoutWaiting } from './single-calls.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
 
 const requestOf = (
@@ -83,13 +64,11 @@ export interface ClientIntakeOptions<State> extends HostContext<State> {
   readonly statusRow: () => StatusRow;
 }
 
-/**
- * Receives client messages and sends the responses. It batches per event-loop iteration: the requests become one event,
- * and each connection's messages one frame.
- */
+/** Receives and admits client messages. The requests of one event-loop iteration become one event, and so do its queries. */
 export class ClientIntake<State> {
   readonly watches: Watches<State>;
   readonly checks: MessageChecks<State>;
+  readonly responses: Responses<State>;
   private readonly intake: ClientIntakeOptions<State>;
   private readonly options: HostOptions<State>;
   private readonly access: AccessGuard<State>;
@@ -100,31 +79,28 @@ export class ClientIntake<State> {
     // Every release of the client accepts a repeated view, and counts it as a reply.
     keepAlive: (client) => {
       const connection = this.connections.connectionOf(client);
-      if (connection !== undefined) this.send(connection, { type: 'view', ...this.currentView() });
+      if (connection !== undefined) this.responses.send(connection, { type: 'view', ...this.responses.currentView() });
       return connection !== undefined;
     },
     post: (event) => this.intake.post(event),
   });
-  private readonly requestTimer: RequestTimer | undefined;
-  private readonly singleCalls = new Map<ConnectionId, SingleCall>();
-  private isFlushScheduled = false;
   private arrived: Arrival[] = [];
   private queries: ClientQuery[] = [];
 
   constructor(options: ClientIntakeOptions<State>) {
-    const { host, replica } = options;
+    const { host, replica, access } = options;
     this.intake = options;
     this.options = host;
-    this.access = options.access;
+    this.access = access;
     this.ports = host.ports;
     const liveCountOf = (caller: Caller): number => this.watches.liveCountOf(caller);
     const hasSpareMemory = (): boolean => this.watches.hasSpareMemory;
     const arriving = (): number => this.arrived.length + this.queries.length;
-    this.checks = new MessageChecks({ host, replica, liveCountOf, hasSpareMemory, arriving, access: options.access });
+    this.checks = new MessageChecks({ host, replica, liveCountOf, hasSpareMemory, arriving, access });
     this.connections = new Connections(host.answerBytesMax);
-    const { clock, metrics } = host.ports;
-    this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);
-    metrics.watchGauge?.('client_queue_bytes', () => this.unreadBytes());
+    const { connections, checks } = this;
+    const [close, flush] = [(connection: ConnectionId) => this.close(connection), () => this.flush()];
+    this.responses = new Responses({ host, replica, access, connections, checks, close, flush });
     this.watches = new Watches({
       hasher: host.hasher,
       ports: host.ports,
@@ -142,14 +118,14 @@ export class ClientIntake<State> {
       keepsUp: trackCatchUpProgress(replica),
       versionOf: (connection) => this.connections.versionOf(connection),
       send: (connection, message) => this.connections.send(connection, message),
-      schedule: () => this.scheduleFlush(),
+      schedule: () => this.responses.scheduleFlush(),
     });
     this.effects = {
       messages: host.stateMachine.messages,
       clients: () => this.connections.clients(),
       sessionOf: (client) => replica()?.clientTable.sessions.get(client)?.session,
       mayReceive: (connection, tenantId) => this.access.mayReceiveNotice(connection, tenantId),
-      send: (connection, message) => this.send(connection, message),
+      send: (connection, message) => this.responses.send(connection, message),
       topicsChanged: (topics) => this.watches.topicsChanged(topics),
       shell: host.ports.applied,
     };
@@ -157,17 +133,11 @@ export class ClientIntake<State> {
 
   applied(applied: AppliedOp): void {
     runAppliedEffects(applied, this.effects);
-    if (this.access.hasUncheckedRevocations) this.scheduleFlush();
+    if (this.access.hasUncheckedRevocations) this.responses.scheduleFlush();
   }
 
   private get replica(): Replica<State> | undefined {
     return this.intake.replica();
-  }
-
-  private unreadBytes(): number {
-    let bytes = 0;
-    for (const [, connection] of this.connections.clients()) bytes += this.ports.clients.waitingBytes(connection);
-    return bytes;
   }
 
   callerOf(client: ClientId): Caller | undefined {
@@ -184,18 +154,18 @@ export class ClientIntake<State> {
   }
 
   close(connection: ConnectionId): void {
-    const isLasting = !this.singleCalls.delete(connection);
+    const isLasting = !this.responses.singleCalls.delete(connection);
     const client = isLasting && this.access.callerOf(connection) && this.connections.clientOf(connection);
     this.connections.close(connection);
     if (isLasting) this.watches.connectionClosed(connection);
-    this.requestTimer?.close(connection);
+    this.responses.requestTimer?.close(connection);
     this.access.close(connection);
     if (client) this.intake.post({ type: 'client-left', client });
   }
 
   /** Only a query that waits for a position would keep its place for long. A running one ends for lack of a connection. */
   leave(connection: ConnectionId): void {
-    const { client, message } = this.singleCalls.get(connection) ?? {};
+    const { client, message } = this.responses.singleCalls.get(connection) ?? {};
     if (client && message?.type === 'query' && message.query.level.type === 'at-least')
       this.onAdmitted(connection, client, { type: 'cancel-query', query: message.query.query });
     this.close(connection);
@@ -204,8 +174,7 @@ export class ClientIntake<State> {
   /** Sends the last replies. The nodes take their unanswered calls elsewhere. */
   stop(): void {
     this.flush();
-    for (const [connection, call] of [...this.singleCalls])
-      this.endCall(connection, call, [{ type: 'view', ...this.currentView() }]);
+    this.responses.endSingleCalls();
   }
 
   receive(connection: ConnectionId, frame: Uint8Array): void {
@@ -217,7 +186,7 @@ export class ClientIntake<State> {
     const messages = this.options.codec.decodeClientFrame(frame);
     if (!messages.ok) {
       this.ports.metrics.count('client_frames_bad_total', 1);
-      this.disconnect(connection, errorCodeOf(messages.error.code), messages.error.message);
+      this.responses.disconnect(connection, errorCodeOf(messages.error.code), messages.error.message);
       return;
     }
     yield* this.receiveMessages(connection, messages.value);
@@ -225,7 +194,7 @@ export class ClientIntake<State> {
 
   receiveCall(connection: ConnectionId, call: SingleCall): Iterable<number | TokenCheck> {
     const { client, login, message } = call;
-    this.singleCalls.set(connection, call);
+    this.responses.singleCalls.set(connection, call);
     this.connections.open(connection);
     this.connections.identify(connection, client, this.options.codec.versions.newest);
     const credentials = login.ok ? login.value : undefined;
@@ -234,7 +203,7 @@ export class ClientIntake<State> {
     if (credentials?.isVerified === true && this.access.isRevoked(credentials.caller))
       refusal = { reason: 'denied', retryAfterMs: 0, code: 'Unauthenticated', message: revokedMessage };
     if (refusal !== null) {
-      this.refuse(connection, message, refusal);
+      this.responses.refuse(connection, message, refusal);
       return [];
     }
     if (credentials !== undefined) this.access.setCaller(connection, credentials);
@@ -276,7 +245,7 @@ export class ClientIntake<State> {
       }
       const callers = this.checks.callersOf(connection, message, calls, check);
       if (callers.ok) this.onAdmitted(connection, client, message, callers.value);
-      else this.refuse(connection, message, callers.error);
+      else this.responses.refuse(connection, message, callers.error);
     }
   }
 
@@ -284,13 +253,13 @@ export class ClientIntake<State> {
   private admit(connection: ConnectionId, message: Exclude<ClientMessage, Hello>): ClientId | null {
     const client = this.connections.clientOf(connection);
     if (client === null) {
-      this.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
+      this.responses.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
       return null;
     }
     const refusal = this.checks.refusal(connection, message);
     if (refusal === null) return client;
-    const caller = this.singleCalls.has(connection) ? this.access.callerOf(connection) : undefined;
-    this.refuse(connection, message, withoutWaiting(refusal, caller));
+    const caller = this.responses.singleCalls.has(connection) ? this.access.callerOf(connection) : undefined;
+    this.responses.refuse(connection, message, withoutWaiting(refusal, caller));
     return null;
   }
 
@@ -302,21 +271,21 @@ export class ClientIntake<State> {
   ): void {
     switch (message.type) {
       case 'request': {
-        this.requestTimer?.arrived(connection, 'write', message.request.number);
+        this.responses.requestTimer?.arrived(connection, 'write', message.request.number);
         const request = requestOf(client, message.request, this.access.holderOf(connection), callers);
         this.access.expectReply(connection, request);
         this.arrived.push({ connection, request, caller: this.access.callerOf(connection) });
-        return this.scheduleFlush();
+        return this.responses.scheduleFlush();
       }
       case 'query':
-        this.requestTimer?.arrived(connection, 'read', message.query.query);
+        this.responses.requestTimer?.arrived(connection, 'read', message.query.query);
         this.checks.countBatch(connection, message.query.body, callers?.get(0));
         this.queries.push(queryOf(client, message.query, callers?.get(0) ?? this.access.holderOf(connection)));
-        return this.scheduleFlush();
+        return this.responses.scheduleFlush();
       case 'cancel-query':
-        this.requestTimer?.forget(connection, 'read', message.query);
+        this.responses.requestTimer?.forget(connection, 'read', message.query);
         this.longQueries.noteCancelled(client, message.query);
-        return this.scheduleFlush();
+        return this.responses.scheduleFlush();
       case 'watch':
         this.checks.countBatch(connection, message.body);
         return this.watches.open(connection, message, this.access.holderOf(connection));
@@ -338,7 +307,7 @@ export class ClientIntake<State> {
     const row = this.access.visibleStatus(connection, this.intake.statusRow());
     const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));
     const leads = isUnderstood && replica !== undefined && isLeading(replica, this.ports.clock.read().monotonicUs);
-    this.send(connection, { type: 'status', row, ...(leads && { isLeading: true }) });
+    this.responses.send(connection, { type: 'status', row, ...(leads && { isLeading: true }) });
   }
 
   private onHello(connection: ConnectionId, hello: Hello): void {
@@ -350,52 +319,30 @@ export class ClientIntake<State> {
       const found = `this node supports protocol ${describeVersions(versions)}, the client ${describeVersions(their)}`;
       const isOld = their.newest < versions.oldest;
       const fix = isOld ? 'use a newer release of the client' : 'use an older client, or upgrade the cluster first';
-      return this.disconnect(connection, 'wrong-version', `${found}: ${fix}`);
+      return this.responses.disconnect(connection, 'wrong-version', `${found}: ${fix}`);
     }
     if (hello.cluster !== null && hello.cluster !== cluster) {
       const message = `this node belongs to cluster ${cluster}, not ${hello.cluster}; check the endpoints`;
-      return this.disconnect(connection, 'wrong-cluster', message);
+      return this.responses.disconnect(connection, 'wrong-cluster', message);
     }
     const caller = this.access.callerOf(connection);
     // Otherwise one connection could open sessions until it evicts those of other tenants.
     if (caller && this.connections.clientOf(connection) !== null) {
-      return this.disconnect(connection, 'bad-frame', 'a second hello; open a new connection instead');
+      return this.responses.disconnect(connection, 'bad-frame', 'a second hello; open a new connection instead');
     }
-    if (caller && this.access.isRevoked(caller)) return this.disconnect(connection, 'unauthenticated', revokedMessage);
+    if (caller && this.access.isRevoked(caller))
+      return this.responses.disconnect(connection, 'unauthenticated', revokedMessage);
     this.connections.identify(connection, this.access.ownClientId(connection, hello.client), version);
     const versionInForce = this.intake.replica()?.versions.inForce ?? 0;
-    this.send(connection, {
+    this.responses.send(connection, {
       type: 'welcome',
       protocolVersion: version,
       cluster,
       replica,
-      ...this.currentView(),
+      ...this.responses.currentView(),
       members: members(),
       ...(isInForce('definitions', Math.min(version, versionInForce)) && { versionInForce }),
     });
-  }
-
-  private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
-    const { reason, retryAfterMs, command, code, ...details } = cause;
-    const coded = code !== undefined && isInForce('callers', this.connections.versionOf(connection)) && { code };
-    const hasIndex = command !== undefined && isInForce('coded-refusals', this.connections.versionOf(connection));
-    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details, ...coded, ...(hasIndex && { command }) };
-    const { message: text = reason } = details;
-    if (message.type === 'request') {
-      const { session, number } = message.request;
-      this.send(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
-    } else if (message.type === 'query') {
-      this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
-    } else if (message.type === 'watch') {
-      this.send(connection, {
-        type: 'watch-ended',
-        watch: message.watch,
-        reason: reason === 'denied' ? 'denied' : 'invalid',
-        oldest: null,
-        message: text,
-        ...coded,
-      });
-    } else this.disconnect(connection, 'bad-frame', text);
   }
 
   /** A revocation can commit, or this replica can become the primary, between a request's arrival and the flush. */
@@ -404,83 +351,13 @@ export class ClientIntake<State> {
     if (!this.connections.isOpen(connection)) return false;
     if (!this.access.mayMissRevocations) return !this.access.isRevoked(caller);
     const { client, session, number } = request;
-    const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.currentView() } as const;
-    this.reply(client, { type: 'refused', session, number, refusal });
+    const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.responses.currentView() } as const;
+    this.responses.reply(client, { type: 'refused', session, number, refusal });
     return false;
   }
 
-  /** The view and primary as far as this replica knows. Before it has booted, it names itself. */
-  currentView(): { readonly view: View; readonly primary: ReplicaId } {
-    if (this.replica === undefined) return { view: view(0), primary: this.options.replica };
-    return settledView(this.replica);
-  }
-
-  private send(connection: ConnectionId, message: ServerMessage): void {
-    if (message.type === 'reply') this.requestTimer?.replied(connection, message.reply);
-    this.connections.send(connection, message);
-    this.scheduleFlush();
-  }
-
-  /** Sends the current view and primary to every connected client. */
-  broadcastView(): void {
-    this.connections.broadcast({ type: 'view', ...this.currentView() });
-    this.scheduleFlush();
-  }
-
-  /** Refuses a query as overloaded if its client has too many unread results, so that they cannot fill the memory. */
-  reply(client: ClientId, reply: ClientReply): void {
-    const connection = this.connections.connectionOf(client);
-    if (connection === undefined) return;
-    if (reply.type === 'outcome' && !this.connections.admitOutcome(connection, reply.session, reply.number)) return;
-    if (reply.type === 'outcome') this.checks.replied(connection, reply.body);
-    const tooMuch =
-      reply.type === 'answer' &&
-      !this.connections.admitAnswer(
-        connection,
-        reply.body.length,
-        this.singleCalls.get(connection)?.unreadBytes?.() ?? this.ports.clients.waitingBytes(connection),
-      );
-    if (!tooMuch) return this.send(connection, { type: 'reply', reply: this.access.visibleReply(connection, reply) });
-    const refusal = { reason: 'overloaded', retryAfterMs: 100, ...this.currentView() } as const;
-    this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: reply.query, refusal } });
-  }
-
-  /**
-   * Drops the queued replies, because they come from a quarantined state. Queries are refused. An outcome must not be
-   * refused, because its command has committed: the client resends it, and another replica answers.
-   */
-  withholdAnswers(): void {
-    const refusal = { reason: 'quarantined', retryAfterMs: 50, ...this.currentView() } as const;
-    this.connections.revise((message) => {
-      if (message.type !== 'reply') return message;
-      if (message.reply.type === 'outcome') return null;
-      if (message.reply.type !== 'answer') return message;
-      return { type: 'reply', reply: { type: 'query-refused', query: message.reply.query, refusal } };
-    });
-  }
-
-  private disconnect(connection: ConnectionId, code: ConnectionErrorCode, message: string): void {
-    const call = this.singleCalls.get(connection);
-    if (call !== undefined) return this.endCall(connection, call, [{ type: 'error', code, message }]);
-    this.ports.clients.send(connection, this.options.codec.encodeServerFrame([{ type: 'error', code, message }]));
-    this.close(connection);
-    this.ports.clients.close(connection, message);
-  }
-
-  private endCall(connection: ConnectionId, call: SingleCall, messages: readonly ServerMessage[]): void {
-    if (messages.length === 0) return;
-    this.close(connection);
-    call.replied(messages);
-  }
-
-  private scheduleFlush(): void {
-    if (this.isFlushScheduled) return;
-    this.isFlushScheduled = true;
-    this.ports.timers.defer(() => this.flush());
-  }
-
   flush(): void {
-    this.isFlushScheduled = false;
+    this.responses.isFlushScheduled = false;
     if (this.arrived.length > 0) {
       const requests = this.arrived.filter((arrival) => this.isStillAuthorized(arrival)).map(({ request }) => request);
       this.arrived = [];
@@ -493,34 +370,9 @@ export class ClientIntake<State> {
     }
     this.longQueries.postCancelled();
     // Before anything is sent, so that a token never sees data that committed after its revocation.
-    for (const connection of this.access.newlyRevoked()) this.disconnect(connection, 'unauthenticated', revokedMessage);
+    for (const connection of this.access.newlyRevoked())
+      this.responses.disconnect(connection, 'unauthenticated', revokedMessage);
     this.watches.runSlice();
-    const failed: ConnectionId[] = [];
-    const ended: Parameters<typeof this.endCall>[] = [];
-    this.connections.flush((connection, messages, version) => {
-      const call = this.singleCalls.get(connection);
-      if (call !== undefined) return void ended.push([connection, call, endOf(call, messages)]);
-      const frames = this.encode(messages, version);
-      if (frames === null) failed.push(connection);
-      else for (const frame of frames) this.ports.clients.send(connection, frame);
-    });
-    this.requestTimer?.flushed();
-    for (const each of ended) this.endCall(...each);
-    for (const connection of failed)
-      this.disconnect(connection, 'too-large', 'the node cannot encode its reply; see its log');
-  }
-
-  /**
-   * Returns null if a bug makes the messages unencodable. Only that client is disconnected: if the process crashed
-   * instead, the client would retry on the next node and crash it too.
-   */
-  private encode(messages: readonly ServerMessage[], version: number): readonly Uint8Array[] | null {
-    try {
-      return this.options.codec.encodeServerFrames(messages, version);
-    } catch (error) {
-      const types = [...new Set(messages.map(({ type }) => type))].join();
-      this.ports.journal.write('error', 'cannot encode a message for a client', { types, error: String(error) });
-      return null;
-    }
+    this.responses.flush();
   }
 }
