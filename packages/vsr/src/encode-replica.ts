@@ -59,6 +59,7 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
     },
     reading: {
       ...r.reading,
+      waitingIndex: null,
       answering: [...answering.waiting.values()].map((own) => [...own.values()].map(({ at, ...due }) => [due, at.op])),
       paused: answering.paused.map(({ at, ...due }) => [due, at.op]),
       running: answering.running.all().map(({ due: { at, ...due } }) => [due, at.op]),

@@ -25,7 +25,7 @@ import { isFenced } from './membership/state.ts';
 import type { Effect } from './protocol/effect.ts';
 import type { ClockReading, Event, TimerName } from './protocol/event.ts';
 import type { Message } from './protocol/message.ts';
-import { cancelQueries } from './reads/answers.ts';
+import { cancelQueries } from './reads/cancellation.ts';
 import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
 import { onStart } from './recovery/handlers.ts';
 import {

@@ -119,6 +119,27 @@ test('cancelling stops the named queries of that client, or all of them', () => 
   expect([answers(), node.replica.armed.has('answer')]).toEqual([[], false]);
 });
 
+test('cancelling a query that waits looks at few others, and spares one that reuses its number later', () => {
+  const { node } = replicaWithLongQueries();
+  let looks = 0;
+  const clientAt = (i: number) => String(i).padStart(32, '0') as never;
+  const ask = (i: number) => {
+    const query = { session: 0, query: 1, after: 0, level: { type: 'at-least', position: 1e9 }, body: bytesOf('') };
+    Object.defineProperty(query, 'client', { get: () => (looks++, clientAt(i)) });
+    node.send({ type: 'client-queries', queries: [query as never] });
+  };
+  const count = 500;
+  for (let i = 0; i < 2 * count; i++) ask(i % count);
+  for (let i = 0; i < count; i++) {
+    node.send({ type: 'queries-cancelled', client: clientAt(i), ...(i % 2 === 0 && { queries: [1] }) });
+    ask(i);
+  }
+  expect(looks).toBeLessThan(50 * count);
+  expect([...node.replica.reading.positionQueries.keys()]).toEqual(
+    Array.from({ length: count }, (_, i) => 2 * count + i),
+  );
+});
+
 test('running queries are refused when the state may have diverged, and a clone of the replica restarts them', () => {
   const { node, ask, steps } = replicaWithLongQueries();
   ask(1);

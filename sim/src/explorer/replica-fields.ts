@@ -196,6 +196,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'reading.queriesAfter': state,
   'reading.queriesBehind': state,
   'reading.positionQueries': state,
+  'reading.waitingIndex': same('no query is cancelled'),
   'reading.answering': same('no query is expensive enough to be deferred'),
   'detector.heartbeatNumber': state,
   'detector.heardUs': reset(

@@ -262,24 +262,6 @@ function sendAnswer<S>(r: Replica<S>, { query, at, newestUs }: DueAnswer<S>, bod
   notify(r, query.client, { ...base, staleForUs: newestUs === null ? null : r.now - newestUs });
 }
 
-/** Drops a client's unanswered queries without a reply: those with the given numbers, or all. */
-export function cancelQueries<S>(r: Replica<S>, client: ClientId, numbers: readonly number[] | undefined): void {
-  const { answering, queries, positionQueries } = r.reading;
-  const listed = numbers && new Set(numbers);
-  const isCancelled = (query: ClientQuery): boolean => query.client === client && (listed?.has(query.query) ?? true);
-  for (const running of answering.running.of(client)?.values() ?? []) {
-    if (!isCancelled(running.due.query)) continue;
-    running.run.cancelled?.();
-    answering.running.remove(running);
-  }
-  answering.paused = answering.paused.filter(({ query }) => !isCancelled(query));
-  for (const due of answering.waiting.get(client)?.values() ?? [])
-    if (isCancelled(due.query)) removeDeferred(answering, due);
-  for (const waiting of [queries, positionQueries]) {
-    for (const [key, { query }] of waiting) if (isCancelled(query)) waiting.delete(key);
-  }
-}
-
 /** The clients whose queries have been started and need more slices. */
 export const clientsWithRunningQueries = <S>(r: Replica<S>): Iterable<ClientId> =>
   r.reading.answering.running.clients();

@@ -58,6 +58,15 @@ export interface PositionQuery {
   readonly deadlineUs: number;
 }
 
+/** Finds a client's entries in `queries` and `positionQueries`. It may also name ended ones. */
+export interface WaitingIndex {
+  /** The `querySequence` when it was created, and when it was last extended. */
+  readonly start: number;
+  end: number;
+  /** By client, then by query number. A resent query has several keys. */
+  readonly keys: Map<ClientId, Map<number, number[]>>;
+}
+
 export interface ReadState<S> {
   nextRound: number;
   startedRound: number;
@@ -75,6 +84,8 @@ export interface ReadState<S> {
   /** Queries whose request is applied but whose needed op is not. */
   queriesBehind: Set<number>;
   positionQueries: Map<number, PositionQuery>;
+  /** Null until a query is cancelled. */
+  waitingIndex: WaitingIndex | null;
   answering: Answering<S>;
 }
 
@@ -100,6 +111,7 @@ export const createReadState = <S>(): ReadState<S> => ({
   queriesAfter: new Map(),
   queriesBehind: new Set(),
   positionQueries: new Map(),
+  waitingIndex: null,
   answering: createAnswering(),
 });
 
@@ -119,6 +131,7 @@ export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
   queriesAfter: new Map([...reading.queriesAfter].map(([key, numbers]) => [key, [...numbers]])),
   queriesBehind: new Set(reading.queriesBehind),
   positionQueries: new Map(reading.positionQueries),
+  waitingIndex: null,
   answering: cloneAnswering(reading.answering),
 });
 
