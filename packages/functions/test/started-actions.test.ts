@@ -13,6 +13,7 @@ import {
 import { systemClient } from '@kimberlite/vsr';
 import { describe, expect, test } from 'vitest';
 import { Dispatcher } from '../../host/src/actions/dispatcher.ts';
+import { overdueUs } from '../../host/src/actions/host-actions.ts';
 import { mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
 import { moveDigest } from '../../kernel/src/move/move-digest.ts';
@@ -397,6 +398,22 @@ describe('limits', () => {
     node.startMany(200, 'mail');
     node.pass(ms);
     expect((node.attempts.length - 1) / count).toBeCloseTo(1, 1);
+  });
+
+  test.each([{ concurrency: 1 }, { perSecond: 2 }])('a backlog is overdue only while %o does not hold it', (bulk) => {
+    const node = Object.assign(new Node(), { limits: { bulk }, takesMs: 500 });
+    const overdueMs = () => overdueUs(node.kernel.actions, node.state, node.timestamp, node.dispatcher) / 1000;
+    node.startMany(20, 'bulk');
+    node.pass(2250);
+    expect(overdueMs()).toBe(0);
+    node.slots = 0;
+    node.pass(2000);
+    expect(overdueMs()).toBeGreaterThan(1500);
+    // A backup leaves such an action to the primary.
+    node.dispatcher.reset();
+    expect(overdueMs()).toBe(0);
+    node.limits = {};
+    expect(overdueMs()).toBeGreaterThan(4000);
   });
 
   test('a frozen tenant gives up its turn, and a reload changes the limit', () => {

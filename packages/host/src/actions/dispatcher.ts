@@ -28,6 +28,7 @@ export class Dispatcher<State> {
   private readonly leases = new Leases();
   private readonly rotation: Rotation<State>;
   private inFlight: { readonly proposal: Proposal; sentUs: number } | null = null;
+  private isActive = false;
   private pollAtUs = 0;
   private restUntilUs = 0;
   private readonly pauses = new Set<object>();
@@ -52,6 +53,12 @@ export class Dispatcher<State> {
     return this.rotation.dueUs;
   }
 
+  /** The time from which the ready runs of an action count as overdue. Only the primary knows what an action's limits allow. */
+  allowedUs(name: string): number {
+    if (this.options.port.limits?.(name) === undefined) return -Infinity;
+    return this.isActive ? this.rotation.allowedUs(name) : Infinity;
+  }
+
   /** Takes no new lease until the returned function is called. Running attempts go on, and their ends are recorded. */
   pause(): () => void {
     const pause = {};
@@ -61,6 +68,7 @@ export class Dispatcher<State> {
 
   /** Finds the ready actions of a state whose effects `applied` may not have seen. */
   resume(state: State): void {
+    this.isActive = true;
     for (const tenantId of this.options.queue.tenants(state)) this.rotation.wake(tenantId);
     if (this.isBusy) this.options.tickWithin(0);
   }
@@ -81,6 +89,7 @@ export class Dispatcher<State> {
   reset(): void {
     for (const lease of this.leases.all) this.leases.drop(lease);
     this.rotation.clear();
+    this.isActive = false;
     this.inFlight = null;
     this.pollAtUs = this.restUntilUs = 0;
   }

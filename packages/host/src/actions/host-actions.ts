@@ -5,6 +5,21 @@ import type { Ports } from '../context/ports.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { unlessLost } from './unless-lost.ts';
 
+/** The longest that a ready action has been waiting, other than for its `concurrency` or `perSecond`. */
+export function overdueUs<State>(
+  queue: ActionQueue<State>,
+  state: State,
+  nowUs: number,
+  dispatcher: Dispatcher<State> | undefined,
+): number {
+  let oldestUs = nowUs;
+  for (const tenantId of queue.tenants(state)) {
+    for (const [name, dueUs] of queue.readyActions(state, tenantId))
+      oldestUs = Math.min(oldestUs, Math.max(dueUs, dispatcher?.allowedUs(name) ?? dueUs));
+  }
+  return nowUs - oldestUs;
+}
+
 /** Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any replica. */
 export class HostActions<State> {
   private readonly ports: Ports;
@@ -110,13 +125,7 @@ export class HostActions<State> {
     };
     const pending = reading(({ state }) => queue.count(state).pending);
     const failed = reading(({ state }) => queue.count(state).failed);
-    const overdue = reading((replica) => {
-      const nowUs = logTimeUs(replica);
-      let oldestUs = nowUs;
-      for (const tenantId of queue.tenants(replica.state))
-        oldestUs = Math.min(oldestUs, ...queue.readyActions(replica.state, tenantId).values());
-      return (nowUs - oldestUs) / 1_000_000;
-    });
+    const overdue = reading((replica) => overdueUs(queue, replica.state, logTimeUs(replica), this.dispatcher) / 1e6);
     metrics.watchGauge?.('actions_pending', pending);
     metrics.watchGauge?.('actions_failed', failed);
     metrics.watchGauge?.('actions_overdue_seconds', overdue);

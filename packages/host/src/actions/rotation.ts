@@ -57,6 +57,11 @@ export class Rotation<State> {
     return Math.min(...[...this.throttles.values()].map(({ dueUs }) => dueUs));
   }
 
+  /** When its limits allow the next attempt of an action. */
+  allowedUs(name: string): number {
+    return this.throttles.get(name)?.allowedUs ?? -Infinity;
+  }
+
   wake(tenant: number | Throttle): void {
     this.backlogs.resume(this.backlogs.open({ tenant, caller: null }));
   }

@@ -22,11 +22,15 @@ export class Throttle {
     this.leases = leases;
   }
 
-  /** When the next attempt may begin. Infinite if none waits, or if another must end first. */
-  get dueUs(): number {
+  /** When the limits allow the next attempt. Infinite if another must end first. */
+  get allowedUs(): number {
     const { concurrency = Infinity, perSecond = Infinity } = this.port.limits?.(this.name) ?? {};
-    if (this.tenants.size === 0 || this.leases.countOf(this.name) >= concurrency) return Infinity;
-    return Math.max(this.sinceUs, this.lastUs + Math.ceil(1_000_000 / perSecond));
+    return this.leases.countOf(this.name) >= concurrency ? Infinity : this.lastUs + Math.ceil(1_000_000 / perSecond);
+  }
+
+  /** When the next attempt may begin. Infinite too if none waits. */
+  get dueUs(): number {
+    return this.tenants.size === 0 ? Infinity : Math.max(this.sinceUs, this.allowedUs);
   }
 
   /** A tenant that already waits keeps its place. */
