@@ -35,7 +35,7 @@ function start(isPrimary = false) {
   ]);
   hosts.run(100);
   const self = isPrimary ? hosts.primary : hosts.backups[0];
-  const link = { fault: () => null, delayMs: () => 1, targets: [] };
+  const link = { fault: () => null, delayMs: () => 1, targets: [], connections: [] };
   let count = 0;
   const deliverTo = (to) => (delivery, ended) => {
     const { client, sender, view, message } = delivery;
@@ -45,6 +45,7 @@ function start(isPrimary = false) {
     const replied = (messages) => fault === null && end({ type: 'replied', messages });
     const login = ok(sender.caller && { caller: sender.caller, isVerified: true });
     link.targets.push(to);
+    link.connections.push(connection);
     if (fault === 'lost' || fault === 'unsent') end({ type: fault, why: 'the link has closed' });
     if (fault === 'lost' || fault === null)
       hosts.after(delayMs, () => [
@@ -85,7 +86,7 @@ function start(isPrimary = false) {
     flights.query({}, { type }, call);
     return wait(call).answer.rows;
   };
-  return { hosts, self, link, write, wait, read };
+  return { hosts, self, link, flights, callOf, write, wait, read };
 }
 
 test('through lost deliveries and failovers, a command commits once, and its caller learns the truth', () => {
@@ -164,6 +165,20 @@ test('a weak read includes what the node has acknowledged, and needs no primary'
   expect(read('local')).toHaveLength(1);
   link.fault = (to) => (to === self ? null : 'stuck');
   expect(read('local')).toEqual([]);
+});
+
+test('a query that was sent again survives the late close of its first link', () => {
+  const { hosts, link, flights, callOf, write, wait } = start();
+  const position = wait(write(insert(1))).outcome.position + 1;
+  const faults = ['lost', 'unsent'];
+  link.fault = () => faults.shift() ?? null;
+  const call = callOf(encodeQuery(table), 5_000);
+  flights.query({}, { type: 'at-least', position }, call);
+  hosts.run(100);
+  expect([link.targets.at(-3), link.targets.at(-1)]).toEqual([hosts.primary, hosts.primary]);
+  hosts.host().clientClosed(link.connections.at(-3));
+  write(insert(2));
+  expect(wait(call).type).toBe('answer');
 });
 
 test("a run's calls keep their order, and those of one kind go together", async () => {

@@ -147,7 +147,7 @@ export class Flights {
   /** Replaces any current transmission, or ends a flight that has no calls left. */
   private send(flight: Flight): void {
     const { self, hasher, deliverTo } = this.options;
-    if (flight.sent !== null) flight.lost();
+    if (flight.sent !== null) this.lost(flight);
     flight.sent?.cancel();
     flight.sent = null;
     const { level, session, sender } = flight;
@@ -165,6 +165,12 @@ export class Flights {
     else if (level.type !== 'linearizable' && to !== self && flight.misses === 0)
       this.wait(flight, defaultTiming.silenceMs);
     else flight.dueMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** A replica sends replies and cancels queries by client. A query takes a new one, which the lost transmission cannot affect. */
+  private lost(flight: Flight): void {
+    flight.lost();
+    if (flight.level !== null) flight.session = this.newSession();
   }
 
   /** Every second attempt goes to another member, whose refusal names the primary if this node's view is outdated. */
@@ -187,7 +193,7 @@ export class Flights {
 
   private ended(flight: Flight, end: DeliveryEnd): void {
     flight.sent = null;
-    if (end.type === 'lost') flight.lost();
+    if (end.type === 'lost') this.lost(flight);
     else if (end.type === 'unsent') flight.notAdmitted();
     let obstacle: Flight['obstacle'] = end.type === 'replied' ? null : end.why;
     if (end.type === 'replied') for (const message of end.messages) obstacle = this.take(flight, message);
