@@ -8,6 +8,7 @@ import { data } from './data.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
 import { inFunctions } from './functions.ts';
+import { gateway } from './gateway.ts';
 import { liveQueries } from './live-queries.ts';
 import { liveness } from './liveness.ts';
 import { lostHeads } from './lost-head.ts';
@@ -37,6 +38,7 @@ export const canaries: readonly Canary[] = [
   ...calls,
   ...actions,
   ...moves,
+  ...gateway,
   ...liveQueries,
   ...tickets,
   ...availability,

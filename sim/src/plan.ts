@@ -152,8 +152,11 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   // Only in those runs, so that a seed that is pinned without actions stays the same.
   const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
   const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
+  // A gateway reaches another cluster with SDK clients, which are not simulated.
+  const requests = 'actionRate' in actions && options.moves !== true ? { requestsPerSecond: 30 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions, ...searches, ...tickets };
+  const withActions = { ...actions, ...searches, ...tickets, ...requests };
+  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...withActions };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

@@ -36,6 +36,8 @@ function runPhases(harness: Harness, options: RunOptions): void {
   if (!startCluster(harness)) return reportStall(harness, 'a healthy cluster did not start');
   for (const watcher of harness.watchers) watcher.start(simTenant);
   for (const client of harness.liveClients) client.start();
+  const { requestsPerSecond } = harness.plan.workload;
+  if (requestsPerSecond !== undefined) harness.gatewayCalls.start(requestsPerSecond, workload);
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
   fleet?.start();
   if (harness.plan.diskBytes !== undefined) runFullDiskPhase(harness, harness.plan.diskBytes);
@@ -44,6 +46,7 @@ function runPhases(harness: Harness, options: RunOptions): void {
   if (cluster.failure !== null) return;
   if (options.endsWhenCalm === true) return cluster.notifyEnded({ history: workload.history, replicas: [] });
   nemesis.stop();
+  cluster.gateways.isCalm = true;
   scenario?.stage.excuse();
   fleet?.bringBack();
   if (cluster.failure === null) runLivenessPhase(harness);

@@ -1,7 +1,9 @@
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
+import type { ActionAttempt } from '@kimberlite/host';
 import { actionLeaseMs, type KernelState, returnedBy } from '@kimberlite/kernel';
 import { attemptBegan, attemptEnded, attemptWaits, waitUs } from '../environment/action-port.ts';
 import { actionsIn, actionTenants, type Started } from '../workloads/actions.ts';
+import { describeCaller } from '../workloads/gateway-functions.ts';
 import type { Checker, Fail, LogLine, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -38,7 +40,8 @@ export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'o
       const { tenantId = 0 }: { readonly tenantId?: number } = commands[i] ?? {};
       if (!outcome.ok || !actionTenants.includes(tenantId)) continue;
       for (const { json } of returnedBy(outcome.result ?? null)) {
-        for (const started of decodeValue(String(json)) as Started[]) {
+        const result = decodeValue(String(json));
+        for (const started of Array.isArray(result) ? (result as Started[]) : []) {
           if (committed.has(started.runId)) fail('actions', `two actions have the id ${started.runId}`);
           committed.set(started.runId, { tenantId, ...started });
         }
@@ -46,8 +49,10 @@ export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'o
     }
   });
 
-  const checkAttempt = (replica: number, { runId, tenantId, name, input }: LogLine['fields']): void => {
+  const checkAttempt = (replica: number, { runId, tenantId, name, input, caller }: LogLine['fields']): void => {
     const started = committed.get(runId);
+    const seen = describeCaller(caller as ActionAttempt['caller']);
+    if ((started?.by ?? seen) !== seen) fail('callers', `${started?.by} has started ${runId}, which runs as ${seen}`);
     if (
       started !== undefined &&
       started.tenantId === tenantId &&

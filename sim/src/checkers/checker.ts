@@ -18,6 +18,7 @@ import type { Call, History } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { GatewayCall } from '../workloads/gateway-calls.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
@@ -77,6 +78,7 @@ const checkerNames = [
   'actions',
   'tickets',
   'moves',
+  'callers',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -220,6 +222,7 @@ export interface Checker {
   readonly stockAnswered?: (call: StockCall) => void;
   /** A call to a function, or a transaction that reads, has ended. */
   readonly programEnded?: (call: ProgramCall) => void;
+  readonly gatewayCallEnded?: (call: GatewayCall) => void;
   /** A client has received the answer to a call about the related tables. */
   readonly projectAnswered?: (call: ProjectCall) => void;
   /** A client has received the answer to a query of the documents. */

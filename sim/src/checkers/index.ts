@@ -12,6 +12,7 @@ import { epochs } from './epochs.ts';
 import { timers, topics } from './deliveries.ts';
 import { erasure } from './erasure.ts';
 import { expiry } from './expiry.ts';
+import { gateway } from './gateway.ts';
 import { Groups } from './groups.ts';
 import { idempotency } from './idempotency.ts';
 import { jobs } from './jobs.ts';
@@ -118,6 +119,7 @@ export function createCheckers(
       topics(ledger, fail),
       timers(ledger, fail),
       actions(world, ledger, fail),
+      gateway(ledger, fail),
       ...tickets(world, ledger, fail, reference.readable),
     ]),
     ...(acrossMoves?.(ledger, reference) ?? []),

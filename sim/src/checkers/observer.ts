@@ -1,12 +1,13 @@
-import type { Checksum } from '@kimberlite/base';
+import { type Checksum, type ClientId, protocolVersion } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import type { ReplicaMark, SegmentedStates, StateMachine } from '@kimberlite/vsr';
-import type { Codec, ServerMessage } from '@kimberlite/wire';
+import type { ClientMessage, Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { GatewayCall } from '../workloads/gateway-calls.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
@@ -52,6 +53,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     callSettled: of('callSettled'),
     stockAnswered: of('stockAnswered'),
     programEnded: of('programEnded'),
+    gatewayCallEnded: of('gatewayCallEnded'),
     projectAnswered: of('projectAnswered'),
     marked: of('marked'),
     documentsRead: of('documentsRead'),
@@ -276,6 +278,21 @@ export class Observer {
     const messages = this.encodedForClient;
     this.encodedForClient = [];
     for (const listener of this.listeners.muted) listener(replica, messages);
+  }
+
+  /** Reports a gateway's delivery as a connection with a hello and one message. */
+  callReceived(replica: number, connection: number, client: ClientId, message: ClientMessage): void {
+    const hello = { type: 'hello', protocolVersion, client, cluster: null } as const;
+    for (const listener of this.listeners.asked) listener(replica, connection, [hello, message]);
+  }
+
+  callReplied(replica: number, connection: number, messages: readonly ServerMessage[], isMuted: boolean): void {
+    if (isMuted) for (const listener of this.listeners.muted) listener(replica, messages);
+    else for (const listener of this.listeners.told) listener(replica, connection, messages);
+  }
+
+  gatewayCallEnded(call: GatewayCall): void {
+    for (const listener of this.listeners.gatewayCallEnded) listener(call);
   }
 
   journaled(replica: number, line: LogLine): void {

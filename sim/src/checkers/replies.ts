@@ -1,7 +1,7 @@
-import { bytesEqual, protocolVersion } from '@kimberlite/base';
+import { bytesEqual, protocolVersion, visitorAt } from '@kimberlite/base';
 import type { Command, Outcome } from '@kimberlite/kernel';
 import { type ClientReply, firstVersion } from '@kimberlite/vsr';
-import { decodeOutcomes } from '@kimberlite/wire';
+import { decodeOutcomes, visibleOutcomes } from '@kimberlite/wire';
 import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
@@ -35,6 +35,13 @@ export function isErased({ outcomes }: Pick<LedgerEntry, 'outcomes'>, body: Uint
   const lasting = (each: Outcome): unknown =>
     each.ok || 'tenantId' in each.error ? each : [each.position, each.error.code];
   return sent.ok && textOf(sent.value.map(lasting)) === textOf(outcomes.map(lasting));
+}
+
+/** The entry as a caller with the role `call` may see it, without the rows that its rejections quote. */
+function redacted(entry: LedgerEntry): LedgerEntry {
+  const reply = visibleOutcomes(visitorAt(''), entry.reply);
+  const outcomes = decodeOutcomes(reply);
+  return { ...entry, reply, outcomes: outcomes.ok ? outcomes.value : [] };
 }
 
 const dropsTenant = (command: Command | null): boolean =>
@@ -75,7 +82,7 @@ export function replies(
     if (view === logView && groups.primaryOf(view) === replica) hasBeenPrimary.add(replica);
   };
 
-  const onOutcome = (replica: number, client: string, reply: OutcomeReply): void => {
+  const onOutcome = (replica: number, client: string, reply: OutcomeReply, hasCaller: boolean): void => {
     const { session, number, op } = reply;
     const what = (): string =>
       `replica ${replica} sends the outcome of request ${number} of session ${session}, op ${op}`;
@@ -83,7 +90,8 @@ export function replies(
     if (entry === undefined)
       return fail('replies', `${what()}, to client ${client}, but no replica executed it for that client`);
     const same = entry.request.op === op && entry.request.timestamp === reply.timestamp;
-    if (!same || !isSameReply(entry, reply.body)) fail('replies', `${what()}; it differs from the executed outcome`);
+    const isVisible = isSameReply(entry, reply.body) || (hasCaller && isSameReply(redacted(entry), reply.body));
+    if (!same || !isVisible) fail('replies', `${what()}; it differs from the executed outcome`);
     if (!ledger.reached(replica, entry.index)) fail('replies', `${what()}, and has not executed it`);
     if (!hasBeenPrimary.has(replica)) fail('effects', `${what()}, and has not been primary since it booted`);
   };
@@ -92,7 +100,8 @@ export function replies(
     const client = received.clientOf(connection) ?? 'unknown';
     switch (reply.type) {
       case 'outcome':
-        return onOutcome(replica, client, reply);
+        // The connections of a gateway's deliveries are negative.
+        return onOutcome(replica, client, reply, connection < 0);
       case 'registered': {
         const known = requests.sessionOf(client);
         if (known === undefined || known.session === reply.session) return;

@@ -1,4 +1,11 @@
-import { bytesEqual, prepareHeaderBytes, sessionsMax, sessionWindowMax } from '@kimberlite/base';
+import {
+  bytesEqual,
+  type ClientId,
+  isVisitorClient,
+  prepareHeaderBytes,
+  sessionsMax,
+  sessionWindowMax,
+} from '@kimberlite/base';
 import { type ClientRequest, decodeBatch, decodeSystemOp, systemClient } from '@kimberlite/vsr';
 import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail } from './checker.ts';
@@ -49,10 +56,14 @@ class SessionModel {
     this.sessions.set(client, { client, session: op, floor: 1, last: 0, lastOp: op });
   }
 
-  /** Evicts the least recently used session. A simulated run never reaches the byte limit on stored outcomes. */
+  /**
+   * Evicts the least recently used session, of a visitor if there is one. A simulated run never reaches the byte limit on stored
+   * outcomes, or the limit on the sessions of visitors.
+   */
   private evict(): void {
     let victim: LoggedSession | null = null;
-    for (const candidate of this.sessions.values()) {
+    const visitors = this.live().filter(({ client }) => isVisitorClient(client as ClientId));
+    for (const candidate of visitors.length > 0 ? visitors : this.sessions.values()) {
       const older = victim === null || candidate.lastOp < victim.lastOp;
       const same = victim !== null && candidate.lastOp === victim.lastOp && candidate.client < victim.client;
       if (older || same) victim = candidate;

@@ -1,5 +1,5 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
-import type { ActionEnd, ActionPort, Logger } from '@kimberlite/host';
+import type { ActionAttempt, ActionEnd, ActionPort, Logger } from '@kimberlite/host';
 import { actionNames } from '../workloads/actions.ts';
 import type { Machine } from './machine.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -23,12 +23,21 @@ const long = { rate: 0.01, us: 3_500_000 } as const;
 /** In some boots the module lacks an action at first, as during a rollout. */
 const rollout = { rate: 0.3, usMax: 2_000_000 } as const;
 
+/** Makes the calls of an attempt while it runs, and reports whether all have succeeded. */
+export type AttemptCalls = (
+  machine: Machine,
+  attempt: ActionAttempt,
+  isRunning: () => boolean,
+  done: (isOk: boolean) => void,
+) => void;
+
 /** Stands in for the child process of one boot. */
 export function simulatedActions(
   machine: Machine,
   scheduler: Scheduler,
   random: RandomState,
   logger: Logger,
+  calls: AttemptCalls = (_machine, _attempt, _isRunning, done) => done(true),
 ): ActionPort {
   const { incarnation } = machine;
   const completeAtUs = randomChance(random, rollout.rate) ? scheduler.nowUs + randomInt(random, 1, rollout.usMax) : 0;
@@ -41,10 +50,11 @@ export function simulatedActions(
     run: (attempt, done) => {
       running.add(attempt);
       logger.write('debug', attemptBegan, { ...attempt });
-      const end = randomPick(random, ends);
+      let end = randomPick(random, ends);
       let awaitedOp: number | undefined;
+      const isRunning = (): boolean => machine.incarnation === incarnation && running.has(attempt);
       const finish = (): void => {
-        if (machine.incarnation !== incarnation || !running.has(attempt)) return;
+        if (!isRunning()) return;
         // A charge ends like a handler that calls a mutation. On a primary that is cut off, it thus outlives its lease.
         const { head = 0, commit = 0 } = machine.host?.inspect() ?? {};
         if (attempt.name === 'charge' && commit < (awaitedOp ??= head)) {
@@ -56,7 +66,10 @@ export function simulatedActions(
         done(end);
       };
       const takesUs = randomChance(random, long.rate) ? long.us : randomInt(random, 0, usualUsMax);
-      scheduler.after(takesUs, () => machine.input(finish));
+      calls(machine, attempt, isRunning, (isOk) => {
+        if (!isOk) end = { type: 'failed', message: 'a call has failed' };
+        scheduler.after(takesUs, () => machine.input(finish));
+      });
       return () => void running.delete(attempt);
     },
   };

@@ -16,6 +16,7 @@ import {
   type Credentials,
   type Heap,
   Host,
+  type HostOptions,
   scrubSecondsDefault,
   upgradeWaitMessage,
   upgradeWaitUs,
@@ -41,12 +42,13 @@ import {
 import type { Awaited, Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
 import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';
-import { simulatedActions } from './action-port.ts';
+import { type AttemptCalls, simulatedActions } from './action-port.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { DownReports } from './down-reports.ts';
 import { Flips } from '../nemesis/memory-flips.ts';
 import { secondCluster, simCluster } from './format-machines.ts';
+import { Gateways } from './gateways.ts';
 import type { Call } from '../clients/history.ts';
 import { Machine, type MachineOutlets } from './machine.ts';
 import { SimNetwork } from './network.ts';
@@ -60,6 +62,7 @@ import { SegmentArchive } from './segment-archive.ts';
 import { StoredPacks } from './stored-packs.ts';
 import type { DocumentRead } from '../workloads/documents.ts';
 import { endpointOf } from '../clients/session-links.ts';
+import type { GatewayCall } from '../workloads/gateway-calls.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
@@ -70,7 +73,8 @@ import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 
 export type SimulatedStateMachine = StateMachine<KernelState> &
-  Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'>;
+  Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'> &
+  Pick<HostOptions<KernelState>, 'isPublic'>;
 
 /** A host runs its guards only if it has a heap. */
 const endlessHeap: Heap = { limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} };
@@ -92,6 +96,7 @@ export interface ClusterSetup {
   readonly createStateMachine?: ((reads: () => SegmentReads) => SimulatedStateMachine) | undefined;
   /** Whether the nodes have a port for the workload's actions. */
   readonly runsActions?: boolean;
+  readonly attemptCalls?: AttemptCalls | undefined;
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
   /** Makes this the second cluster of a run. It shares the first one's time and trace, and reports its failures there. */
@@ -109,6 +114,7 @@ export class Cluster {
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly links: ClientLinks;
+  readonly gateways: Gateways;
   readonly downReports: DownReports;
   readonly machines: Machine[] = [];
   /** The codec of clients and observers. It reads the frames of every release. */
@@ -192,6 +198,7 @@ export class Cluster {
       },
     });
     this.links = new ClientLinks({ scheduler, trace, observer: runObserver, nodeEnd: this.nodeEnd() });
+    this.gateways = new Gateways(this, this.observer);
     this.downReports = new DownReports(this);
     for (let index = 0; index < setup.nodes; index++) this.addMachine();
   }
@@ -304,7 +311,7 @@ export class Cluster {
       index,
       alive,
     );
-    const { admit, watch, routing, messages } = machineOf;
+    const { admit, watch, routing, messages, isPublic }: SimulatedStateMachine = machineOf;
     const stateMachine = { ...this.observer.watchMachine(observed, index, alive), admit, watch, routing, messages };
     machine.storage.forgetDamage();
     this.observer.booted(index);
@@ -332,6 +339,7 @@ export class Cluster {
                 this.scheduler,
                 this.scheduler.random(`actions ${nonce}`),
                 ports.journal,
+                this.setup.attemptCalls,
               ),
             }),
             network: { versionTo: (to) => this.releases.versionBetween(index, to), ...ports.network },
@@ -345,6 +353,7 @@ export class Cluster {
             pid: index,
             version: 'sim',
           }),
+          ...(isPublic && { isPublic }),
           ...(cachesBytes && { cacheBytes: randomPick(this.cacheRandom, cachesBytes) }),
           ...(timing === undefined ? {} : { timing }),
         })),
@@ -388,6 +397,10 @@ export class Cluster {
 
   notifyProgramEnded(call: ProgramCall): void {
     this.observer.programEnded(call);
+  }
+
+  notifyGatewayCallEnded(call: GatewayCall): void {
+    this.observer.gatewayCallEnded(call);
   }
 
   notifyProjectAnswered(call: ProjectCall): void {
@@ -498,6 +511,7 @@ export class Cluster {
         this.note('down', `replica ${from}`);
         this.network.reset(from);
         this.links.nodeDown(from, randomInt(this.random, 0, 3) === 0);
+        this.gateways.nodeDown(from);
         this.observer.down(from);
       },
       turned: (from) => this.turned(from),

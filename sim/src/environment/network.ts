@@ -206,6 +206,11 @@ export class SimNetwork {
     return this.links[from]?.[to]?.cut ?? false;
   }
 
+  /** Whether a frame in this direction would be dropped or held. */
+  isBlocked(from: number, to: number): boolean {
+    return this.isCut(from, to) || this.links[from]?.[to]?.clogged === true;
+  }
+
   /** Holds back the frames of one direction. Unclogging sends them all at once. */
   clog(from: number, to: number, clogged: boolean): void {
     const link = this.links[from]?.[to];

@@ -19,6 +19,7 @@ import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
 import { withSmallDisks } from '../small-disks-plan.ts';
 import { withStorage } from '../storage-plan.ts';
+import { GatewayCalls } from '../workloads/gateway-calls.ts';
 import { machineWithPrograms } from '../workloads/program-functions.ts';
 import { liveProjects } from '../workloads/project-calls.ts';
 import { Deployments } from '../workloads/ticket-functions.ts';
@@ -45,6 +46,7 @@ export class Harness {
   readonly watchers: readonly Watcher[];
   readonly liveClients: readonly LiveClient[];
   readonly workload: Workload;
+  readonly gatewayCalls: GatewayCalls;
   readonly nemesis: Nemesis;
   /** Null unless tenants move. */
   readonly fleet: Fleet | null;
@@ -68,7 +70,7 @@ export class Harness {
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
-    const { programRate, projectRate, actionRate, ticketRate } = plan.workload;
+    const { programRate, projectRate, actionRate, ticketRate, requestsPerSecond } = plan.workload;
     const hasFunctions = (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate) !== undefined;
     const deployments = new Deployments();
     const createStateMachine = (reads: () => SegmentReads) => {
@@ -90,6 +92,7 @@ export class Harness {
       createCheckers: checkers?.create ?? createCheckers,
       createStateMachine: hasFunctions ? createStateMachine : undefined,
       runsActions: plan.workload.actionRate !== undefined,
+      attemptCalls: requestsPerSecond === undefined ? undefined : (...given) => this.gatewayCalls.attempt(...given),
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
@@ -141,6 +144,7 @@ export class Harness {
       },
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
+    this.gatewayCalls = new GatewayCalls(cluster);
     this.nemesis = new Nemesis({
       cluster: this.cluster,
       workload: this.workload,

@@ -69,6 +69,9 @@ function recover(harness: Harness, health: ClusterHealth): void {
   workload.running = false;
   const ended = (): boolean => harness.clients.every((client) => client.inFlight === 0);
   if (!harness.within(patienceSeconds, ended)) return reportStall(harness, `${workload.open} calls never complete`);
+  for (const machine of cluster.machines) if (health.broken.has(machine.replica)) cluster.gateways.close(machine);
+  if (!harness.within(patienceSeconds, () => harness.gatewayCalls.open === 0))
+    return reportStall(harness, `${harness.gatewayCalls.open} calls through gateways never complete`);
   expectAnswers(harness, health, settledUs);
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));

@@ -65,6 +65,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   programRate: optional(number),
   projectRate: optional(number),
   actionRate: optional(number),
+  requestsPerSecond: optional(number),
   ticketRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),

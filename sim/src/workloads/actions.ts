@@ -6,6 +6,7 @@ import type { Fail } from '../checkers/checker.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 import type { SimSandbox } from '../environment/sandbox.ts';
 import { submitMutation } from './function-calls.ts';
+import { createCounter } from './gateway-functions.ts';
 import { Setup } from './setup.ts';
 
 export const actionTenants: readonly number[] = [100_005, 100_006];
@@ -13,9 +14,11 @@ export const actionNames = ['mail', 'charge'] as const;
 
 const start = z.object({ name: z.enum(actionNames), id: z.number(), attempts: z.number(), afterMs: z.number() });
 const endings = ['commit', 'commit', 'commit', 'reject', 'throw', 'bad-write'] as const;
+/** `by` describes the caller of a call through a gateway. */
+const beginning = z.object({ starts: z.array(start), ending: z.enum(endings), by: z.string().optional() });
 
 /** What the mutation returns for each action that it has started. */
-export type Started = z.infer<typeof start> & { readonly runId: string };
+export type Started = z.infer<typeof start> & { readonly runId: string; readonly by?: string };
 
 /** The simulated port stands in for the actions' handlers. */
 export function actionFunctions(sandbox: SimSandbox): Functions {
@@ -23,22 +26,36 @@ export function actionFunctions(sandbox: SimSandbox): Functions {
   return defineFunctions({
     mail: stoodIn,
     charge: stoodIn,
-    begin: mutation(z.object({ starts: z.array(start), ending: z.enum(endings) }), ({ tx }, { starts, ending }) => {
-      const started = starts.map((each): Started => {
-        const { name, id, attempts, afterMs } = each;
-        return { ...each, ...tx.start(name, id, { attempts, afterMs, backoffMs: 20 }) };
-      });
-      sandbox.mayTerminate();
-      if (ending === 'throw') throw new Error('the mutation fails after its starts');
-      if (ending === 'bad-write') tx.table('missing').insert({ id: 1 });
-      return ending === 'reject' ? reject('Refused') : started;
-    }),
+    begin: mutation(
+      beginning,
+      ({ tx }, { starts, ending, by }) => {
+        const started = starts.map((each): Started => {
+          const { name, id, attempts, afterMs } = each;
+          return { ...each, ...(by && { by }), ...tx.start(name, id, { attempts, afterMs, backoffMs: 20 }) };
+        });
+        sandbox.mayTerminate();
+        if (ending === 'throw') throw new Error('the mutation fails after its starts');
+        if (ending === 'bad-write') tx.table('missing').insert({ id: 1 });
+        return ending === 'reject' ? reject('Refused') : started;
+      },
+      { public: true },
+    ),
   });
 }
 
 export function actionsIn(state: KernelState, tenantId: number): readonly Row[] {
   const answer = query(state, { tenantId, table: '$actions' });
   return answer.ok ? answer.value.rows : [];
+}
+
+export function drawStarts(random: RandomState, nextId: () => number): z.infer<typeof beginning> {
+  const starts = Array.from({ length: randomInt(random, 1, 2) }, () => ({
+    name: randomPick(random, actionNames),
+    id: nextId(),
+    attempts: randomInt(random, 1, 3),
+    afterMs: randomChance(random, 0.2) ? randomInt(random, 1, 200) : 0,
+  }));
+  return { starts, ending: randomPick(random, endings) };
 }
 
 /** Calls a mutation that starts actions and then commits or fails, for the `actions` checker. */
@@ -49,12 +66,13 @@ export class ActionCalls {
   private readonly answered: () => void;
   private serial = 0;
 
-  constructor(random: RandomState, fail: Fail, answered: () => void) {
+  constructor(random: RandomState, fail: Fail, answered: () => void, hasGateways: boolean) {
     this.random = random;
     this.fail = fail;
     this.answered = answered;
     const commands = actionTenants.flatMap((tenantId) => [
       { type: 'CreateTenant', tenantId, name: `actions${tenantId}` } as const,
+      ...(hasGateways ? [createCounter(tenantId)] : []),
       // It is rejected until the protocol version in force has actions.
       { type: 'CancelAction', tenantId, runId: 'none' } as const,
     ]);
@@ -64,13 +82,7 @@ export class ActionCalls {
   step(client: ClusterClient, done: () => void): void {
     if (!this.setup.isDone) return this.setup.step(client, done);
     const { random } = this;
-    const starts = Array.from({ length: randomInt(random, 1, 2) }, () => ({
-      name: randomPick(random, actionNames),
-      id: ++this.serial,
-      attempts: randomInt(random, 1, 3),
-      afterMs: randomChance(random, 0.2) ? randomInt(random, 1, 200) : 0,
-    }));
-    const input = encodeValue({ starts, ending: randomPick(random, endings) });
+    const input = encodeValue(drawStarts(random, () => ++this.serial));
     const command = { type: 'Invoke', tenantId: randomPick(random, actionTenants), name: 'begin', input } as const;
     submitMutation(client, command, this.fail, (end) => {
       if (end.type === 'outcome') this.answered();

@@ -10,7 +10,8 @@ import {
   z,
 } from '@kimberlite/functions';
 import { FunctionRunner, type SegmentReads, withFunctions } from '@kimberlite/functions/runtime';
-import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
+import { createKernelStateMachine } from '@kimberlite/wire';
+import type { SimulatedStateMachine } from '../environment/cluster.ts';
 import { SimSandbox } from '../environment/sandbox.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 import {
@@ -31,6 +32,7 @@ import {
   type WriteStep,
 } from './programs.ts';
 import { actionFunctions } from './actions.ts';
+import { gatewayFunctions } from './gateway-functions.ts';
 import { projectFunctions } from './project-functions.ts';
 import { type Deployments, ticketFunctions, ticketTable } from './ticket-functions.ts';
 import { ticketTenant } from './tickets.ts';
@@ -151,7 +153,7 @@ const lastingTables = ({ tables }: KernelState): number =>
   tables.size - Number(tables.has(namedKey(ticketTenant, ticketTable)));
 
 /** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
-export function machineWithPrograms(options: ProgramMachineOptions): KernelStateMachine {
+export function machineWithPrograms(options: ProgramMachineOptions): SimulatedStateMachine {
   const { random, hasher, reads, isCalm, deployments } = options;
   const sandbox = new SimSandbox(random, {
     slowRate: randomPick(random, [0, 0.03, 0.15]),
@@ -164,17 +166,23 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
     reads,
     ...(randomChance(random, 0.5) && { inlineWorkMax: oneQueryWork }),
   });
-  const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox), ...actionFunctions(sandbox) };
+  const functions = {
+    ...functionsOf(random, sandbox),
+    ...projectFunctions(sandbox),
+    ...actionFunctions(sandbox),
+    ...gatewayFunctions,
+  };
   const load = (): void => runner.load({ ...functions, ...ticketFunctions(sandbox, deployments.current) });
   load();
   deployments.onDeploy(load);
   planBadRelease(runner, load, options);
   const kernel = createKernelStateMachine();
-  if (randomChance(random, 0.5)) return withFunctions(kernel, runner);
+  const isPublic = (_tenantId: number, name: string | null): boolean => name === null || runner.isPublic(name);
+  if (randomChance(random, 0.5)) return { isPublic, ...withFunctions(kernel, runner) };
   // Guards and checked reads then meet conflicts equally often.
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
-  if (weigh === undefined || expand === undefined) return machine;
+  if (weigh === undefined || expand === undefined) return { isPublic, ...machine };
   // The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost only a retry.
   let previous: KernelState | undefined;
   const mayLag = (state: KernelState, { requests }: ProposedOp): KernelState => {
@@ -187,6 +195,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
       : state;
   };
   return {
+    isPublic,
     ...machine,
     expand: (state, op) => expand(mayLag(state, op), op),
     weigh: (state, request) => {

@@ -52,6 +52,8 @@ export interface WorkloadOptions {
   readonly projectRate?: number;
   /** The share of a writing client's steps that start actions. If set, the nodes have functions. */
   readonly actionRate?: number;
+  /** With `actionRate`: the HTTP requests in a second, to random nodes. If set, attempts call functions too. */
+  readonly requestsPerSecond?: number;
   /** The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have functions. */
   readonly ticketRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
@@ -125,6 +127,7 @@ export class Workload {
   readonly programs: ProgramCalls | null;
   readonly projects: ProjectCalls | null;
   readonly tickets: Tickets;
+  readonly actions: ActionCalls;
   private readonly scheduler: Scheduler;
   private readonly clients: readonly ClusterClient[];
   private readonly options: WorkloadOptions;
@@ -133,7 +136,6 @@ export class Workload {
   private readonly returned: (call: Call) => void;
   private readonly epochs: number[];
   private readonly transfers: Transfers;
-  private readonly actions: ActionCalls;
   private readonly jobs: Jobs;
   private readonly deliveries: Deliveries;
   private readonly orders: Orders;
@@ -173,7 +175,12 @@ export class Workload {
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
     const { deploy = () => {} } = options;
     const answered = (): void => this.history.countAnswer('command');
-    this.actions = new ActionCalls(scheduler.random('actions'), fail, answered);
+    this.actions = new ActionCalls(
+      scheduler.random('actions'),
+      fail,
+      answered,
+      this.options.requestsPerSecond !== undefined,
+    );
     this.tickets = new Tickets({ random: scheduler.random('tickets'), answered, deploy, fail });
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
