@@ -124,6 +124,8 @@ export const features = {
   'backoff-jitter': 5,
   /** The idempotency key of a call or a transaction may remember only a commit. */
   'retry-rejected': 5,
+  /** Background builds advance in slices of one size, and tenants take turns. */
+  'build-turns': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

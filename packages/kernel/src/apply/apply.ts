@@ -1,23 +1,13 @@
 import { assert } from '@kimberlite/base';
 import type { Effect, KernelError, LoggedCommand, Outcome, Parsed, ParsedCommand } from '@kimberlite/language';
-import { isCrowdedOut, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '@kimberlite/language';
+import { isCrowdedOut, outcomeReserveBytes } from '@kimberlite/language';
 import { addsData, partsOf, restoreOutcome, storeOutcome, takesIdempotencyId } from '@kimberlite/language/commands';
-import { intOfKey, utf8Key } from '@kimberlite/language/packed';
+import { utf8Key } from '@kimberlite/language/packed';
 import { duplicateIdempotencyId, foreignIdempotencyId } from '@kimberlite/language/rejections';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { returnAgain } from '../commands/rows/returning.ts';
-import { continueAlteration } from '../commands/schema/alteration.ts';
-import { continueIndex } from '../commands/schema/apply-index.ts';
-import { continueProjection } from '../commands/schema/apply-projection.ts';
 import { isSkipped } from '../commands/schema/skip-schema.ts';
-import { commandWeight } from '../commands/tenants/command-weight.ts';
-import {
-  alertOfBudget,
-  alertOfUse,
-  alertOfWork,
-  isBudgetNearlyUsed,
-  noteUse,
-} from '../commands/tenants/quota-alerts.ts';
+import { alertOfBudget, alertOfUse, isBudgetNearlyUsed, noteUse } from '../commands/tenants/quota-alerts.ts';
 import { countCommand, rateProblem } from '../commands/tenants/rate-quota.ts';
 import { reclaim } from '../commands/tenants/reclaim.ts';
 import { Draft } from '../draft/draft.ts';
@@ -29,6 +19,7 @@ import { tenantFrozen } from '../rejections/reject-move.ts';
 import { movedProblem } from '../state/gates.ts';
 import { mayReplay, type OutcomeOwner } from '../state/outcome-owner.ts';
 import type { KernelState } from '../state/state.ts';
+import { continueWork } from './continue-work.ts';
 import { execute } from './execute.ts';
 import { emitTimer } from './timers.ts';
 
@@ -187,28 +178,11 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   const { command } = entry;
   if (draft.rules.hasFairShares && 'tenantId' in command) beginTenant(draft, command.tenantId);
   const outcome = run(draft, entry);
-  if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
+  if (draft.work.size > 0) continueWork(draft, command, outcome, entry.rowsMax !== undefined);
   if (draft.accounting > 1) reclaim(draft);
   // Checked last, because the remembered outcome and the background build also use the budget.
   if (!wasNearlyFull && isBudgetNearlyUsed(draft)) alertOfBudget(draft);
   return outcome;
-}
-
-/** The rows of background work to do after a command: more than it wrote, so that a build ends under any write load. */
-function workRows(command: LoggedCommand, outcome: Outcome): number {
-  if (command.type === 'ContinueWork') return workRowsMax;
-  return workRowsPerCommand * commandWeight(command, outcome.ok && !outcome.isReplay ? outcome.result : undefined);
-}
-
-/** Advances the oldest background build. Every command does so, even a rejected one. */
-function continueWork(draft: Draft, rowsMax: number): void {
-  const { kind, key } = draft.work.ascend().value;
-  // Every key starts with its tenant's.
-  alertOfWork(draft, intOfKey(key), () => {
-    if (kind === 'index') continueIndex(draft, draft.indexOf(key), rowsMax);
-    else if (kind === 'projection') continueProjection(draft, draft.projectionOf(key), rowsMax);
-    else continueAlteration(draft, key, rowsMax);
-  });
 }
 
 /** Applies commands in order without modifying `state`. The result equals applying them one by one, but records are copied less often. */

@@ -78,6 +78,7 @@ export class Draft {
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   work: OrderedMap<Unfinished>;
+  buildTurns: KernelState['buildTurns'];
   digest: Digest;
   applied: number;
   rejected: number;
@@ -120,6 +121,7 @@ export class Draft {
     this.changes = state.changes;
     this.changeBytes = state.changeBytes;
     this.work = state.work;
+    this.buildTurns = state.buildTurns;
     this.digest = state.digest.copy();
     this.applied = state.metrics.applied;
     this.rejected = state.metrics.rejected;
@@ -203,6 +205,7 @@ export class Draft {
       changes: this.changes,
       changeBytes: this.changeBytes,
       work: this.work,
+      buildTurns: this.buildTurns,
       digest: this.digest,
       metrics,
       spent: {

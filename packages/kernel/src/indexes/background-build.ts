@@ -1,9 +1,10 @@
 import { assert } from '@kimberlite/base';
 import { type KernelError, type StoredRow, workRowsMax, workRowsPerOp } from '@kimberlite/language';
-import { Digest, intKey, type RowView } from '@kimberlite/language/packed';
+import { Digest, intKey, intOfKey, type RowView, tenantKey } from '@kimberlite/language/packed';
 import type { Draft } from '../draft/draft.ts';
 import { buildProblem } from '../rejections/build-problem.ts';
-import { type Derived, isUnfinished } from '../state/derived.ts';
+import { type Derived, isUnfinished, noBuildTurns, type Unfinished } from '../state/derived.ts';
+import type { Alteration } from '../state/schema-records.ts';
 import type { TableState } from '../state/state.ts';
 
 // Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
@@ -41,22 +42,42 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   return rows;
 }
 
-/** Builds run in order of creation. One command can create several. */
-const workKey = ({ created, key }: Derived): string => intKey(created) + key;
+/** A batch or a decoder. */
+type Listing = Pick<Draft, 'work' | 'buildTurns' | 'edit'>;
+type Build = Unfinished & Pick<Derived, 'created'>;
 
-/** Lists a build in `draft.work` while it is unfinished, and removes it afterwards. */
-export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Derived): void {
-  const { kind, key } = derived;
-  const at = workKey(derived);
-  draft.work = isUnfinished(derived)
-    ? draft.work.set(at, { kind, key }, draft.edit)
-    : draft.work.delete(at, draft.edit);
+export const alterationBuild = ({ key }: TableState, { created }: Alteration): Build => ({
+  kind: 'alteration',
+  key,
+  created,
+});
+
+/** Builds are in order of creation. One command can create several, and its alteration follows the indexes that it needs. */
+const workKey = ({ kind, key, created }: Build): string => intKey(created) + (kind === 'alteration' ? '\u00ff' : key);
+
+/** Every key of a build starts with its tenant's. */
+const queueKey = (build: Build): string => tenantKey(intOfKey(build.key)) + workKey(build);
+
+export function listBuild(into: Listing, build: Build): void {
+  const { work, buildTurns, edit } = into;
+  if (work.has(workKey(build))) return;
+  const listed = { kind: build.kind, key: build.key };
+  into.work = work.set(workKey(build), listed, edit);
+  into.buildTurns = { ...buildTurns, queue: buildTurns.queue.set(queueKey(build), listed, edit) };
 }
 
-/** Removes the build of an index or projection that is being dropped. */
-export function forgetWork(draft: Draft, derived: Derived): void {
-  if (isUnfinished(derived)) draft.work = draft.work.delete(workKey(derived), draft.edit);
+/** Removes a build that has ended or is being dropped, if it is listed. */
+export function unlistBuild(into: Listing, build: Build): void {
+  const { work, buildTurns, edit } = into;
+  if (!work.has(workKey(build))) return;
+  into.work = work.delete(workKey(build), edit);
+  const queue = buildTurns.queue.delete(queueKey(build), edit);
+  into.buildTurns = queue.size === 0 ? noBuildTurns() : { ...buildTurns, queue };
 }
+
+/** Lists a build while it is unfinished, and removes it afterwards. */
+export const noteProgress = (into: Listing, derived: Derived): void =>
+  isUnfinished(derived) ? listBuild(into, derived) : unlistBuild(into, derived);
 
 /** The steps of a build that differ between indexes and projections. */
 export interface BuildSteps {

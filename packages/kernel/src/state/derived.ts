@@ -4,7 +4,7 @@ import { isRecord, type StoredFolding } from '@kimberlite/language/values';
 import type { Grouping } from '../aggregates/aggregate.ts';
 import type { GroupRows } from '../aggregates/group-rows.ts';
 import type { Predicate } from '../conditions/predicate.ts';
-import type { Edit } from '../storage/collections/ordered-map.ts';
+import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { TableState } from './state.ts';
 
 export interface Derived {
@@ -47,6 +47,18 @@ export interface Unfinished {
   readonly kind: Derived['kind'] | 'alteration';
   readonly key: string;
 }
+
+/** Decides when the next slice of a build is due, and whose it is. From protocol version 5. */
+export interface BuildTurns {
+  /** Derived: the builds by tenant, and then in build order. */
+  readonly queue: OrderedMap<Unfinished>;
+  /** The tenant that had the last slice, or 0. */
+  readonly tenantId: number;
+  /** The rows that commands have earned since. */
+  readonly dueRows: number;
+}
+
+export const noBuildTurns = (): BuildTurns => ({ queue: OrderedMap.empty(), tenantId: 0, dueRows: 0 });
 
 /** A projection's definition, as given in its command. */
 export interface ProjectionParts extends StoredFolding {

@@ -1,11 +1,14 @@
 import type { Plain, PlainRecord } from '@kimberlite/language/packed';
 import { columnsPlain } from '../rows/entry-hash.ts';
-import { progressPlain, type ProjectionState } from './derived.ts';
+import { type BuildTurns, progressPlain, type ProjectionState } from './derived.ts';
 import { lineagePlain } from './lineage.ts';
 import { restoredPlain } from './position-gaps.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, RememberedOutcome } from './state.ts';
 
 // Defines the entries of the state. The same (part, key, value) is encoded, hashed and counted.
+
+const turnPlain = ({ tenantId, dueRows }: BuildTurns): PlainRecord | false =>
+  (tenantId > 0 || dueRows > 0) && { buildTurn: [tenantId, dueRows] };
 
 export const headerPlain = (state: KernelState): Plain => ({
   position: state.position,
@@ -14,6 +17,7 @@ export const headerPlain = (state: KernelState): Plain => ({
   budgetBytes: state.budgetBytes,
   ...(state.accounting > 1 && { accounting: state.accounting }),
   ...(state.restored !== null && { restored: restoredPlain(state.restored) }),
+  ...turnPlain(state.buildTurns),
 });
 
 const ratePlain = ({ commandsPerSecond, second, commands, alertedSecond }: Rate): Plain => [

@@ -10,7 +10,7 @@ import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { SortedMap } from '../storage/collections/sorted-map.ts';
 import type { EntryMap } from '../storage/pages/entry-map.ts';
 import { rulesIn } from '../versions/rules.ts';
-import type { Derived, ProjectionState, Unfinished } from './derived.ts';
+import { type BuildTurns, type Derived, noBuildTurns, type ProjectionState, type Unfinished } from './derived.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Lineage } from './lineage.ts';
 import type { Restored } from './position-gaps.ts';
@@ -220,7 +220,8 @@ export interface KernelState {
   readonly changeBytes: number;
   /** Derived: the indexes, projections and alterations that are still building, in build order. */
   readonly work: OrderedMap<Unfinished>;
-  /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores). */
+  readonly buildTurns: BuildTurns;
+  /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores, build turns). */
   readonly digest: Digest;
   readonly metrics: Metrics;
   /** The work done in the current op. Not encoded or hashed, because checkpoints fall between ops. */
@@ -303,6 +304,7 @@ export function initialState(): KernelState {
     changes: OrderedMap.empty(),
     changeBytes: 0,
     work: OrderedMap.empty(),
+    buildTurns: noBuildTurns(),
     digest: new Digest(),
     metrics: { applied: 0, rejected: 0, replayed: 0 },
     spent: { op: 0, ...nothingSpent },

@@ -34,6 +34,7 @@ function rulesOf(version: number) {
     revokesPerTenant: since('tenant-revocations'),
     acceptsLooseTimestamps: since('loose-timestamps'),
     hasBackoffJitter: since('backoff-jitter'),
+    buildsInTurns: since('build-turns'),
   });
 }
 

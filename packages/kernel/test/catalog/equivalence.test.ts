@@ -144,7 +144,8 @@ test.each([{ type: 'text' }, { nullable: true }])(
       table: 't',
       key: { id: i % 2 === 0 ? 1 + 31 * i : rowCount - i },
     }));
-    const entries = underNewest(committed(kernel.state, acceptable(writes)));
+    const list = [...writes.slice(0, 24), { type: 'ContinueWork' }, ...writes.slice(24)];
+    const entries = underNewest(committed(kernel.state, acceptable(list)));
     expect(applyAll(kernel.state, entries).state.work.size).toBe(0);
     new Comparison(kernel.state, seed).run(entries.slice(0, 8)).run(entries.slice(8));
   },

@@ -1,15 +1,14 @@
 import { assert, bytesEqual, isHex128, isNatural } from '@kimberlite/base';
-import { type Column, idempotencyIdBytesMax, type Outcome } from '@kimberlite/language';
+import { type Column, idempotencyIdBytesMax, type Outcome, workRowsMax } from '@kimberlite/language';
 import type { PackedReader, Plain } from '@kimberlite/language/packed';
 import { Digest, intOfKey, isSameHash, namedKey, pack, tags, tenantKey, utf8Key } from '@kimberlite/language/packed';
 import { checkDefinition, checkMembers, checkPrimaryKey, checkTitle, isName } from '@kimberlite/language/validation';
 import { isRecord, readFolding } from '@kimberlite/language/values';
-import { alterationWorkKey } from '../../commands/schema/alteration.ts';
 import { countWindow } from '../../draft/idempotency.ts';
 import { readMove } from '../../draft/move-record.ts';
 import { ChangeLogReader } from '../../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, historyBytes } from '../../history/change-log.ts';
-import { noteProgress } from '../../indexes/background-build.ts';
+import { alterationBuild, listBuild, noteProgress } from '../../indexes/background-build.ts';
 import { makeProjection } from '../../indexes/projection.ts';
 import { isDropped } from '../../rows/columns.ts';
 import { readColumns } from '../../rows/decode-columns.ts';
@@ -65,7 +64,7 @@ function admit(into: PartialState, which: Part, key: string, value: Plain, tenan
 }
 
 function readHeader(into: PartialState, key: string, value: Plain): boolean {
-  const given = ['accounting', 'restored'].filter((name) => isRecord(value) && Object.hasOwn(value, name));
+  const given = ['accounting', 'restored', 'buildTurn'].filter((name) => isRecord(value) && Object.hasOwn(value, name));
   const header = members(value, ['position', 'op', 'timestamp', 'budgetBytes', ...given]);
   if (header === undefined || key !== '') return false;
   const { position, op, timestamp, budgetBytes } = header;
@@ -75,7 +74,14 @@ function readHeader(into: PartialState, key: string, value: Plain): boolean {
   const restored = Object.hasOwn(header, 'restored') ? readRestored(header['restored'], position) : null;
   if (restored === undefined) return false;
   Object.assign(into, { position, op, timestamp, budgetBytes, accounting, restored });
-  return true;
+  return !given.includes('buildTurn') || readBuildTurn(into, header['buildTurn']);
+}
+
+function readBuildTurn(into: PartialState, value: Plain | undefined): boolean {
+  const [tenantId, dueRows] = isList(value) && value.length === 2 ? value : [];
+  if (!isWhole(tenantId) || !isWhole(dueRows) || dueRows > workRowsMax) return false;
+  into.buildTurns = { queue: into.buildTurns.queue, tenantId, dueRows };
+  return tenantId > 0 || dueRows > 0;
 }
 
 function readRate(value: Plain | undefined): Rate | undefined {
@@ -173,9 +179,7 @@ function readTableConstraints(into: PartialState, key: string, value: Plain): bo
   if (table === undefined) return false;
   into.tables = into.tables.set(table.key, table, into.edit);
   into.constrained.push(table);
-  if (table.alteration !== null) {
-    into.work = into.work.set(alterationWorkKey(table.alteration), { kind: 'alteration', key: table.key }, into.edit);
-  }
+  if (table.alteration !== null) listBuild(into, alterationBuild(table, table.alteration));
   admit(into, part.table, key, value, table.tenantId);
   return true;
 }

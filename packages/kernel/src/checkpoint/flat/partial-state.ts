@@ -47,6 +47,7 @@ export interface PartialState {
   changeBytes: number;
   projections: OrderedMap<ProjectionState>;
   work: OrderedMap<Unfinished>;
+  buildTurns: KernelState['buildTurns'];
   readonly digest: Digest;
   /** The tables that have constraints, in order. */
   readonly constrained: TableState[];
@@ -79,7 +80,7 @@ export function builtState(built: PartialState): KernelState {
   assert(built.lastPart >= 0, 'a decoded state has a header');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
   const { timers, changes, changeBytes, projections, work, digest, restored, revocations } = built;
-  const { turns, moves, accounting, spareOutcomeBytes } = built;
+  const { turns, buildTurns, moves, accounting, spareOutcomeBytes } = built;
   const { metrics, spent, branch } = initialState();
   return {
     position,
@@ -102,6 +103,7 @@ export function builtState(built: PartialState): KernelState {
     changeBytes,
     projections,
     work,
+    buildTurns,
     digest,
     metrics,
     spent,

@@ -1,9 +1,9 @@
 import { assert } from '@kimberlite/base';
 import { alterationBytesPerRow, type KernelError, schemaBytesMax } from '@kimberlite/language';
-import { Digest, intKey, namedKey, type RowView } from '@kimberlite/language/packed';
+import { Digest, namedKey, type RowView } from '@kimberlite/language/packed';
 import { canonicalJson, toJson } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
-import { fill, rowsAtOnce } from '../../indexes/background-build.ts';
+import { alterationBuild, fill, listBuild, rowsAtOnce, unlistBuild } from '../../indexes/background-build.ts';
 import { alterationProblem, type Violation } from '../../rejections/build-problem.ts';
 import { existingRowViolation } from '../../rejections/reject-constraint.ts';
 import { rowTooLarge } from '../../rejections/reject-row.ts';
@@ -60,9 +60,6 @@ function sizeProblem(draft: Draft, table: TableState, altered: TableState): Fail
   return draft.growthProblem(table.tenantId, after[0] + after[1] - before[0] - before[1]);
 }
 
-/** The key of an alteration in `draft.work`. It follows the builds of the indexes that its command created. */
-export const alterationWorkKey = ({ created }: Alteration): string => `${intKey(created)}\u00ff`;
-
 /** Puts a table in the place of its earlier version. The caller accounts for any change of its rows. */
 function replaceTable(draft: Draft, table: TableState, altered: TableState): Failure {
   for (const [each, by] of [
@@ -73,14 +70,8 @@ function replaceTable(draft: Draft, table: TableState, altered: TableState): Fai
     draft.digest[by > 0 ? 'add' : 'subtract'](entity);
     countConstraints(draft, each, by);
   }
-  if (table.alteration !== null) draft.work = draft.work.delete(alterationWorkKey(table.alteration), draft.edit);
-  if (altered.alteration !== null) {
-    draft.work = draft.work.set(
-      alterationWorkKey(altered.alteration),
-      { kind: 'alteration', key: table.key },
-      draft.edit,
-    );
-  }
+  if (table.alteration !== null) unlistBuild(draft, alterationBuild(table, table.alteration));
+  if (altered.alteration !== null) listBuild(draft, alterationBuild(table, altered.alteration));
   draft.tables = draft.tables.set(
     table.key,
     { ...altered, edit: draft.edit, digest: altered.digest.copy() },
@@ -205,5 +196,5 @@ export function continueAlteration(draft: Draft, key: string, rowsMax: number): 
 export function forgetConstraints(draft: Draft, table: TableState): void {
   countConstraints(draft, table, -1);
   draft.count(table.tenantId, -copiedBytes(table));
-  if (table.alteration !== null) draft.work = draft.work.delete(alterationWorkKey(table.alteration), draft.edit);
+  if (table.alteration !== null) unlistBuild(draft, alterationBuild(table, table.alteration));
 }

@@ -4,7 +4,7 @@ import { indexesPerTableMax, overheads, textBuild, workRowsMax, workRowsPerOp } 
 import { Digest, namedKey } from '@kimberlite/language/packed';
 import { foldingToStore } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
-import { continueBuild, fill, forgetWork, noteProgress, rowsAtOnce } from '../../indexes/background-build.ts';
+import { continueBuild, fill, noteProgress, rowsAtOnce, unlistBuild } from '../../indexes/background-build.ts';
 import { entryParts, entryProblem, fitsRowCount } from '../../indexes/index-entry.ts';
 import { textSlice } from '../../indexes/text-index.ts';
 import { noTextToFold } from '../../rejections/reject-constraint.ts';
@@ -170,7 +170,7 @@ export function removeIndex(draft: Draft, index: IndexState): void {
   draft.indexes = draft.indexes.delete(index.key, draft.edit);
   draft.digest.subtract(entity);
   draft.count(index.tenantId, -bytes);
-  forgetWork(draft, index);
+  unlistBuild(draft, index);
   noteRedefined(draft, index.tenantId, index.table);
   assert(draft.indexes.get(index.key) === undefined, 'a removed index is gone');
 }

@@ -8,7 +8,7 @@ import { foldingToStore } from '@kimberlite/language/values';
 import { GroupRows } from '../../aggregates/group-rows.ts';
 import { withPinnedPaths } from '../../conditions/json-path.ts';
 import type { Draft } from '../../draft/draft.ts';
-import { continueBuild, fill, forgetWork, noteProgress, rowsAtOnce } from '../../indexes/background-build.ts';
+import { continueBuild, fill, noteProgress, rowsAtOnce, unlistBuild } from '../../indexes/background-build.ts';
 import { changeGroup, groupGrowth, makeProjection } from '../../indexes/projection.ts';
 import { tooManyProjections } from '../../rejections/reject-quota.ts';
 import { projectionNotFound, tableAlreadyExists, tenantNotFound } from '../../rejections/reject-schema.ts';
@@ -108,7 +108,7 @@ export function removeProjection(draft: Draft, projection: ProjectionState): voi
   draft.projections = draft.projections.delete(projection.key, draft.edit);
   draft.digest.subtract(entity);
   draft.count(projection.tenantId, -bytes);
-  forgetWork(draft, projection);
+  unlistBuild(draft, projection);
   noteRedefined(draft, projection.tenantId, projection.table);
   assert(draft.projections.get(projection.key) === undefined, 'a removed projection is gone');
 }

@@ -1,0 +1,60 @@
+import { type LoggedCommand, type Outcome, textBuild, workRowsMax, workRowsPerCommand } from '@kimberlite/language';
+import { intOfKey, tenantKey } from '@kimberlite/language/packed';
+import { continueAlteration } from '../commands/schema/alteration.ts';
+import { continueIndex } from '../commands/schema/apply-index.ts';
+import { continueProjection } from '../commands/schema/apply-projection.ts';
+import { commandWeight } from '../commands/tenants/command-weight.ts';
+import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
+import type { Draft } from '../draft/draft.ts';
+import type { BuildTurns, Unfinished } from '../state/derived.ts';
+
+// Decides which background build advances after a command, and how far.
+
+/** The rows of background work that a command earns: more than it wrote, so that builds end under any write load. */
+function earnedRows(command: LoggedCommand, outcome: Outcome): number {
+  if (command.type === 'ContinueWork') return workRowsMax;
+  return workRowsPerCommand * commandWeight(command, outcome.ok && !outcome.isReplay ? outcome.result : undefined);
+}
+
+function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void {
+  // Every key starts with its tenant's.
+  alertOfWork(draft, intOfKey(key), () => {
+    if (kind === 'index') continueIndex(draft, draft.indexOf(key), rowsMax);
+    else if (kind === 'projection') continueProjection(draft, draft.projectionOf(key), rowsMax);
+    else continueAlteration(draft, key, rowsMax);
+  });
+}
+
+/** The oldest build of the next tenant that has any. A tenant's builds keep their order, because an alteration relies on it. */
+function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
+  const after = queue.ascend(`${tenantKey(tenantId)}\u00ff`);
+  return (after.key === undefined ? queue.ascend() : after).value;
+}
+
+/** A text index keeps its turn for the next op, or another tenant's could use up the limit of every op. */
+const waitsForNextOp = (draft: Draft, { kind, key }: Unfinished): boolean =>
+  kind === 'index' && draft.indexOf(key).search && draft.spentInOp.filled >= textBuild.opRowsMax;
+
+/** All slices have one size, so that no pattern of large and small commands favours a tenant. */
+function takeTurns(draft: Draft, rows: number): void {
+  let dueRows = draft.buildTurns.dueRows + rows;
+  let { tenantId } = draft.buildTurns;
+  for (; dueRows >= workRowsMax; dueRows -= workRowsMax) {
+    const build = nextBuild(draft.buildTurns.queue, tenantId);
+    if (waitsForNextOp(draft, build)) break;
+    advance(draft, build, workRowsMax);
+    if (draft.work.size === 0) return;
+    tenantId = intOfKey(build.key);
+  }
+  draft.buildTurns = { queue: draft.buildTurns.queue, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
+}
+
+/**
+ * Every command advances the builds, even a rejected one. The exception is one whose op `isLimited` for lack of disk space: a
+ * slice that is due and does not fit must not block all writes.
+ */
+export function continueWork(draft: Draft, command: LoggedCommand, outcome: Outcome, isLimited: boolean): void {
+  const rows = earnedRows(command, outcome);
+  if (!draft.rules.buildsInTurns) advance(draft, draft.work.ascend().value, rows);
+  else if (!isLimited || command.type === 'ContinueWork') takeTurns(draft, rows);
+}
