@@ -77,13 +77,17 @@ export class Cluster {
   }
 
   /** Connects with a token that has only the call role, unless another is given. */
-  user(subject, { replica = this.hosts.primary, tenantId = 1, role = 'call', version = 3, tables = null } = {}) {
+  user(
+    subject,
+    { replica = this.hosts.primary, tenantId = 1, role = 'call', version = 3, tables = null, issuer = null } = {},
+  ) {
     const connection = ++this.connections;
+    const client = String(connection).padStart(32, '0');
     const host = this.hosts.host(replica);
     const messages = [];
     const post = (...sent) => host.receiveClient(connection, codec.encodeClientFrame(sent));
     const times = { issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER };
-    const caller = { subject, role, tenantId, tables, issuer: null, tokenId: null, ...times };
+    const caller = { subject, role, tenantId, tables, issuer, tokenId: null, ...times };
     this.hosts.sent.set(connection, messages);
     host.clientOpened(connection);
     host.access.authenticated(connection, { caller, isVerified: true });
@@ -91,7 +95,7 @@ export class Cluster {
       type: 'hello',
       protocolVersion: version,
       protocolVersionOldest: 1,
-      client: String(connection).repeat(32),
+      client,
       cluster: null,
     });
     this.hosts.run(1);
@@ -122,6 +126,6 @@ export class Cluster {
         return message.type === 'live-round' ? [[...shown]] : [];
       });
     };
-    return { client: String(connection).repeat(32), connection, messages, post, follow, results, join, rounds };
+    return { client, connection, messages, post, follow, results, join, rounds };
   }
 }

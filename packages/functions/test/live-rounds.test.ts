@@ -171,7 +171,7 @@ test('a costly failure does not run at every change, and recovers without one', 
 test("one user's slow live queries delay only that user", () => {
   const cluster = new Cluster(90);
   const [slow, ann] = ['slow', 'ann'].map((name) => cluster.user(name, reader));
-  for (let watch = 0; watch < 50; watch++) slow.join(watch, 'tens');
+  for (let watch = 0; watch < 50; watch++) slow.join(watch, 'tens', watch);
   ann.join(0, 'secret', 'ann');
   for (let n = 1; n <= 10; n++) {
     cluster.write(put('ann', n));

@@ -50,7 +50,7 @@ export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.t
 export { firstRoundedNumber, fitsDouble } from './encoding/json-numbers.ts';
 export { decodeOutcomes, encodeOutcomes, isHaltedReply } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
-export { changeDetector, conditionBytes } from './state-machine/kernel-change-feed.ts';
+export { changeDetector, conditionBytes, detectsNothing } from './state-machine/kernel-change-feed.ts';
 export { ExpandedBodyWriter, guardBytesMax } from './compact/expanded-body.ts';
 export { createKernelStateMachine, isHalting, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
 export type { AccessPolicy, Denial, FunctionCall } from './access/access-policy.ts';

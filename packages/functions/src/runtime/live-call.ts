@@ -1,28 +1,51 @@
-import { err, ok } from '@kimberlite/base';
+import { type Caller, type Checksum, err, ok } from '@kimberlite/base';
 import { type KernelState, validateQuery } from '@kimberlite/kernel';
 import { type LiveCalls, readQueryCall, unpackViews } from '@kimberlite/wire';
+import { callerOf, isInternal } from './callers.ts';
+import { Audiences, Viewer, type ViewerKeys } from './live-audiences.ts';
 import { FollowedFunction } from './live-function.ts';
 import { FollowedQuery } from './live-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 
-/** Lets watchers follow queries and the runner's query functions. */
-export const liveCalls = (runner: FunctionRunner): LiveCalls<KernelState> => ({
-  openInSet: (body, caller, ranHandler) => {
-    const call = readQueryCall(body);
-    if (call !== null) return ok(new FollowedFunction(runner, call, { caller, ranHandler }, false));
-    const decoded = unpackViews(body);
-    if (!decoded.ok) return decoded;
-    const query = validateQuery(decoded.value.value);
-    if (!query.ok) return query;
-    const { table, at, cursor, explain } = query.value;
-    if (table.startsWith('$') || (at ?? cursor ?? explain) !== undefined) return err({ message: unsupported });
-    return ok(new FollowedQuery(runner, query.value, decoded.value.heapBytes, caller));
-  },
-  open: (body, caller, ranHandler) => {
-    const call = readQueryCall(body);
-    return call && new FollowedFunction(runner, call, { caller, ranHandler }, true);
-  },
-  codeVersion: () => runner.loads,
+/** A query on a table is denied by the token's list alone. Admission has checked the tenant and the role. */
+const queryKeys = (query: Checksum, caller: Caller | undefined): ViewerKeys => ({
+  rights: `${query} ${JSON.stringify(caller?.tables ?? null)}`,
+  caller: null,
 });
+
+/** These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its caller. */
+function functionKeys(call: Checksum, caller: Caller | undefined): ViewerKeys {
+  const { id, role, issuer } = callerOf(caller);
+  // A token for one call is checked for revocation when the call runs.
+  const revocable = caller?.isPerCall === true ? caller : null;
+  return {
+    rights: `${call} ${JSON.stringify([role, isInternal(caller), revocable])}`,
+    caller: JSON.stringify([id, issuer, caller?.internalTables ?? caller?.tables]),
+  };
+}
+
+/** Lets watchers follow queries and the runner's query functions. */
+export function liveCalls(runner: FunctionRunner): LiveCalls<KernelState> {
+  const audiences = new Audiences();
+  return {
+    openInSet: (body, caller, ranHandler) => {
+      const call = readQueryCall(body);
+      const viewer = (keys: typeof queryKeys): Viewer => new Viewer(audiences, keys(runner.hasher(body), caller));
+      if (call !== null) return ok(new FollowedFunction(runner, call, { caller, ranHandler }, viewer(functionKeys)));
+      const decoded = unpackViews(body);
+      if (!decoded.ok) return decoded;
+      const query = validateQuery(decoded.value.value);
+      if (!query.ok) return query;
+      const { table, at, cursor, explain } = query.value;
+      if (table.startsWith('$') || (at ?? cursor ?? explain) !== undefined) return err({ message: unsupported });
+      return ok(new FollowedQuery(runner, query.value, decoded.value.heapBytes, caller, viewer(queryKeys)));
+    },
+    open: (body, caller, ranHandler) => {
+      const call = readQueryCall(body);
+      return call && new FollowedFunction(runner, call, { caller, ranHandler }, null);
+    },
+    codeVersion: () => runner.loads,
+  };
+}

@@ -9,12 +9,13 @@ import {
   type LiveSlice,
   type WaitingCalls,
 } from '@kimberlite/wire';
+import type { Outcome, Reach, Viewer } from './live-audiences.ts';
 import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';
 import type { FunctionRunner } from './runner.ts';
 
-/** Heap bytes of a call and of its place in a set, besides its text and its filters. */
-const callBytes = 1_024;
+/** Heap bytes of a call and of its places in a set and in audiences, besides its text and its filters. */
+const callBytes = 1_536;
 
 /** How a run ended. */
 export interface Ended {
@@ -24,7 +25,14 @@ export interface Ended {
   readonly asChange?: (() => Uint8Array) | undefined;
   readonly error: KernelError | null;
   readonly sources: readonly Source[];
+  /** Applies only to a result or a rejection. Null if it is unknown, because the run began without other viewers. */
+  readonly reach: Reach | null;
+  /** From `Viewer.startRun`. */
+  readonly ticket: number;
 }
+
+/** A rejection is the handler's own answer, after reads that all succeeded. */
+const isAnswer = (error: KernelError | null): boolean => error === null || error.code === 'FunctionRejected';
 
 /** A query or a query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows. */
 export abstract class Followed implements LiveCall<KernelState> {
@@ -33,15 +41,18 @@ export abstract class Followed implements LiveCall<KernelState> {
   protected readonly runner: FunctionRunner;
   /** The time of the current run's own work. */
   protected runMs = 0;
-  /** The runner's `loads` when the last finished run began. Null for a call that runs no function. */
-  protected loads: number | null = null;
+  /** Null for a call that shares nothing. */
+  protected readonly viewer: Viewer | null;
+  /** Those of the last outcome. */
+  private loads: number | null = null;
   private readonly heapBytes: number;
   private checksum: Checksum | null = null;
   private definitions: Definitions | null = null;
 
   /** `inputBytes` are the heap bytes of its input or query. */
-  constructor(runner: FunctionRunner, tenantId: number, inputBytes: number) {
+  constructor(runner: FunctionRunner, tenantId: number, inputBytes: number, viewer: Viewer | null) {
     this.runner = runner;
+    this.viewer = viewer;
     this.tenantId = tenantId;
     this.heapBytes = callBytes + inputBytes;
     this.reader = changeDetector(tenantId, [], this.heapBytes);
@@ -50,16 +61,34 @@ export abstract class Followed implements LiveCall<KernelState> {
   /** Heap bytes of the unfinished run. */
   protected abstract get memoryBytes(): number;
 
+  /** The runner's `loads`, or null for a call that runs no function. */
+  protected abstract get currentLoads(): number | null;
+
+  get isShared(): boolean {
+    return this.viewer !== null && this.viewer.audience !== null;
+  }
+
   /** Works for one slice. Returns null if the run needs more. */
   protected abstract step(context: LiveContext<KernelState>): Ended | null;
 
-  abstract postpone(): void;
+  postpone(): void {
+    this.runMs = 0;
+    this.viewer?.stopLeading();
+  }
+
+  close(): void {
+    this.viewer?.leave();
+  }
+
+  awaitsOther(position: number, nowMs: number): boolean {
+    return this.viewer?.awaits(position, nowMs) === true;
+  }
 
   advance(context: LiveContext<KernelState>): LiveSlice<KernelState> {
     const { sandbox } = this.runner;
     const startedMs = sandbox.nowMs();
-    const ended = this.step(context);
-    const run = ended && this.finish(ended, context);
+    const taken = this.viewer?.take(context.state, this.currentLoads, this.heapBytes + context.filterBytesMax) ?? null;
+    const run = taken === null ? this.runItself(context) : this.finish(taken);
     return { run, tookMs: sandbox.nowMs() - startedMs, memoryBytes: this.memoryBytes };
   }
 
@@ -71,7 +100,7 @@ export abstract class Followed implements LiveCall<KernelState> {
   }
 
   isOutdated(state: KernelState): boolean {
-    return this.definitions?.differIn(state) === true;
+    return this.loads !== this.currentLoads || this.definitions?.differIn(state) === true;
   }
 
   /** Adds the time of `work` to the run's own. */
@@ -82,23 +111,43 @@ export abstract class Followed implements LiveCall<KernelState> {
     return result;
   }
 
-  private finish(
-    { answer, asChange, error, sources }: Ended,
-    { state, filterBytesMax }: LiveContext<KernelState>,
-  ): LiveRun<KernelState> {
-    const { tenantId, runMs: tookMs } = this;
-    this.postpone();
-    // A rejection is the handler's own answer, after reads that all succeeded.
-    const isAnswered = error === null || error.code === 'FunctionRejected';
-    const { names, filters } = isAnswered
+  private runItself(context: LiveContext<KernelState>): LiveRun<KernelState> | null {
+    const { state, nowMs = 0 } = context;
+    const ended = this.step(context);
+    if (ended === null) {
+      this.viewer?.lead(state.position, this.runMs, nowMs);
+      return null;
+    }
+    const outcome = this.outcomeOf(ended, context);
+    // The text of any other error can depend on the caller, and its cause may have passed.
+    this.viewer?.share(outcome, state, isAnswer(ended.error) ? ended.reach : 'none', ended.ticket);
+    return this.finish(outcome, ended.asChange);
+  }
+
+  private outcomeOf({ answer, error, sources }: Ended, { state, filterBytesMax }: LiveContext<KernelState>): Outcome {
+    const { tenantId, runMs: tookMs, currentLoads: loads } = this;
+    const { names, filters } = isAnswer(error)
       ? dependenciesOf(state, tenantId, sources, filterBytesMax)
       : wholeTablesOf(state, tenantId, sources);
-    this.definitions = new Definitions(state, tenantId, names);
-    const checksum = this.runner.hasher(answer);
+    return {
+      answer,
+      checksum: this.runner.hasher(answer),
+      reader: changeDetector(tenantId, filters, this.heapBytes),
+      definitions: new Definitions(state, tenantId, names),
+      loads,
+      basis: JSON.stringify([loads, names]),
+      needsRetry: !isAnswer(error) && error?.code !== 'FunctionNotFound',
+      tookMs,
+    };
+  }
+
+  private finish(outcome: Outcome, asChange?: () => Uint8Array): LiveRun<KernelState> {
+    const { answer, checksum, reader, needsRetry, tookMs, basis } = outcome;
     const body = checksum === this.checksum ? null : (asChange?.() ?? answer);
+    this.postpone();
     this.checksum = checksum;
-    const needsRetry = !isAnswered && error.code !== 'FunctionNotFound';
-    const basis = JSON.stringify([this.loads, names]);
-    return { body, reader: changeDetector(tenantId, filters, this.heapBytes), needsRetry, tookMs, basis };
+    this.definitions = outcome.definitions;
+    this.loads = outcome.loads;
+    return { body, reader, needsRetry, tookMs, basis };
   }
 }

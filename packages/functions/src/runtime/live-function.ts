@@ -3,12 +3,16 @@ import { catchUpTenant, type KernelState, queryTooSlow } from '@kimberlite/kerne
 import {
   encodeCallResult,
   encodeQueryAnswer,
+  type LiveCall,
   type LiveContext,
   type QueryCall,
   type RanHandler,
   Work,
 } from '@kimberlite/wire';
+import { callerOf } from './callers.ts';
+import type { Viewer } from './live-audiences.ts';
 import { type Ended, Followed } from './live-followed.ts';
+import { Observed, observing } from './live-observed.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
@@ -23,84 +27,119 @@ interface Follower {
   readonly ranHandler: RanHandler | undefined;
 }
 
+/** A run that has begun. */
+interface Started {
+  readonly run: StartedRun;
+  readonly position: number;
+  readonly loads: number;
+  readonly ticket: number;
+  /** Null if no other viewer could have used it. */
+  readonly observed: Observed | null;
+}
+
 /** A query function that one caller follows. */
 export class FollowedFunction extends Followed {
   private readonly call: QueryCall;
   private readonly follower: Follower;
-  /** Whether its results are sent as changes. */
-  private readonly isSingle: boolean;
-  protected override loads = 0;
   /** The current run, or one that was started ahead with that of another call. */
-  private started: { readonly run: StartedRun; readonly position: number; readonly loads: number } | null = null;
+  private started: Started | null = null;
 
-  constructor(runner: FunctionRunner, call: QueryCall, follower: Follower, isSingle: boolean) {
-    super(runner, call.tenantId, 2 * (call.input.length + (call.name?.length ?? 0)));
+  /** A call without a `viewer` has no set, and its results are sent as changes. */
+  constructor(runner: FunctionRunner, call: QueryCall, follower: Follower, viewer: Viewer | null) {
+    super(runner, call.tenantId, 2 * (call.input.length + (call.name?.length ?? 0)), viewer);
     this.call = call;
     this.follower = follower;
-    this.isSingle = isSingle;
   }
 
   protected get memoryBytes(): number {
     return this.started?.run instanceof UnfinishedRun ? this.started.run.memoryBytes : 0;
   }
 
+  protected get currentLoads(): number {
+    return this.runner.loads;
+  }
+
   protected step(context: LiveContext<KernelState>): Ended | null {
     const { state, exceededMs } = context;
-    const run = this.startedAt(state);
-    let ended: StartedRun | null = run ?? this.startWithOthers(context);
-    if (run instanceof UnfinishedRun) {
+    const before = this.startedAt(state);
+    const { run, observed, ticket } = before ?? this.startWithOthers(context);
+    let ended: StartedRun | null = run;
+    if (before !== null && run instanceof UnfinishedRun) {
       if (exceededMs !== undefined) run.abandon('QueryTooExpensive');
-      ended = exceededMs === undefined ? this.timed(() => run.advance()) : this.tooSlow(exceededMs);
+      const advance = (): QueryRun | null => this.timed(() => run.advance());
+      ended =
+        exceededMs === undefined ? observing(run.runsHandler ? [observed] : [], advance) : this.tooSlow(exceededMs);
     }
     if (ended === null || ended instanceof UnfinishedRun) return null;
-    this.loads = this.runner.loads;
     const { result, sources } = ended;
     const asChange = (): Uint8Array =>
       encodeCallResult(state.position, result.ok ? { json: result.value } : { error: JSON.stringify(result.error) });
     return {
       answer: encodeQueryAnswer(result.ok ? ok({ rows: [{ json: result.value }], position: 0, timestamp: 0 }) : result),
-      asChange: this.isSingle ? asChange : undefined,
+      asChange: this.viewer === null ? asChange : undefined,
       error: result.ok ? null : result.error,
       sources,
+      reach: observed?.reach ?? null,
+      ticket,
     };
   }
 
-  postpone(): void {
+  override postpone(): void {
+    super.postpone();
     this.started = null;
-    this.runMs = 0;
   }
 
-  override isOutdated(state: KernelState): boolean {
-    return this.loads !== this.runner.loads || super.isOutdated(state);
-  }
-
-  private startedAt({ position }: KernelState): StartedRun | null {
+  private startedAt({ position }: KernelState): Started | null {
     const { started } = this;
-    return started?.position === position && started.loads === this.runner.loads ? started.run : null;
+    return started?.position === position && started.loads === this.runner.loads ? started : null;
   }
 
-  private startWithOthers({ state, isNewest, waiting }: LiveContext<KernelState>): StartedRun {
+  private startWithOthers({ state, isNewest, waiting }: LiveContext<KernelState>): Started {
     const { runner } = this;
-    // A call that has been started on another state may be in the middle of its own round.
-    const others = waiting(aheadCountMax).filter(
-      (next): next is FollowedFunction => next instanceof FollowedFunction && next.started === null,
-    );
+    const calls = this.worthRunning(waiting(aheadCountMax), state);
     if (!isNewest) catchUpTenant(state, this.tenantId);
     this.postpone();
-    const runs = runQueries(runner, [this.asked(state), ...others.map((next) => next.asked(state))], aheadMs);
-    for (const [i, run] of runs.entries())
-      (others[i - 1] ?? this).started = { run, position: state.position, loads: runner.loads };
-    return runs[0];
+    const observed = calls.map(({ viewer }) => (viewer?.hasOthers === true ? new Observed() : null));
+    const asked = calls.map((call, i) => call.asked(state, observed[i] ?? null)) as [AskedQuery, ...AskedQuery[]];
+    const started = observing(observed, () => runQueries(runner, asked, aheadMs)).map((run, i) => {
+      const call = calls[i] as FollowedFunction;
+      const ticket = call.viewer?.startRun() ?? 0;
+      return (call.started = {
+        run,
+        position: state.position,
+        loads: runner.loads,
+        ticket,
+        observed: observed[i] ?? null,
+      });
+    });
+    return started[0] as Started;
   }
 
-  private asked(state: KernelState): AskedQuery {
+  /** This call, and the waiting ones that are unlikely to get another viewer's result. */
+  private worthRunning(waiting: readonly LiveCall<KernelState>[], state: KernelState): FollowedFunction[] {
+    const calls: FollowedFunction[] = [this];
+    const served = new Set([this.viewer?.audience]);
+    for (const next of waiting) {
+      // A call that has been started on another state may be in the middle of its own round.
+      if (!(next instanceof FollowedFunction) || next.started !== null) continue;
+      const audience = next.viewer?.audience ?? null;
+      const isServed = audience !== null && (served.has(audience) || next.viewer?.isServed(state, this.runner.loads));
+      if (isServed !== true) calls.push(next);
+      served.add(audience);
+    }
+    return calls;
+  }
+
+  private asked(state: KernelState, observed: Observed | null): AskedQuery {
     const { call, follower } = this;
+    const { caller } = follower;
     const ranHandler = (tookMs: number): void => {
       // The later runs of an unfinished call are timed with their slices.
       if (this.started === null) this.runMs += tookMs;
       follower.ranHandler?.(call.tenantId, tookMs);
     };
-    return { state, call, caller: follower.caller, ranHandler, work: new Work('live', call.tenantId, follower.caller) };
+    const work = new Work('live', call.tenantId, caller);
+    return { state, call, caller, shownCaller: observed?.caller(callerOf(caller)), ranHandler, work };
   }
 
   private tooSlow(limitMs: number): QueryRun {

@@ -9,6 +9,7 @@ import {
   queryTooSlow,
 } from '@kimberlite/kernel';
 import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial, Work } from '@kimberlite/wire';
+import type { Viewer } from './live-audiences.ts';
 import { type Ended, Followed } from './live-followed.ts';
 import type { FunctionRunner } from './runner.ts';
 
@@ -18,15 +19,20 @@ export class FollowedQuery extends Followed {
   private readonly caller: Caller | undefined;
   private running: PresentQuery | null = null;
   private work: Work | null = null;
+  private ticket = 0;
 
-  constructor(runner: FunctionRunner, query: Query, inputBytes: number, caller: Caller | undefined) {
-    super(runner, query.tenantId, inputBytes);
+  constructor(runner: FunctionRunner, query: Query, inputBytes: number, caller: Caller | undefined, viewer: Viewer) {
+    super(runner, query.tenantId, inputBytes, viewer);
     this.query = query;
     this.caller = caller;
   }
 
   protected get memoryBytes(): number {
     return this.running?.memoryBytes ?? 0;
+  }
+
+  protected get currentLoads(): null {
+    return null;
   }
 
   protected step(context: LiveContext<KernelState>): Ended | null {
@@ -44,19 +50,21 @@ export class FollowedQuery extends Followed {
     // The schema may have gained a reference since the last run.
     const message = this.running === null && caller !== undefined ? relatedQueryDenial(caller, query, state) : null;
     if (message !== null) return this.failed({ code: 'PermissionDenied', message, retryable: false, tenantId });
+    if (this.running === null) this.ticket = this.viewer?.startRun() ?? 0;
     const running = (this.running ??= new PresentQuery(state, query));
     this.timed(() => running.advance());
     const { answered, source } = running;
     if (answered === undefined) return null;
     if (!answered.ok) return this.failed(answered.error);
     const answer = this.encode(state, answered.value);
-    return answer.length > replyBytesMax ? this.tooLarge(answer.length) : { answer, error: null, sources: [source] };
+    if (answer.length > replyBytesMax) return this.tooLarge(answer.length);
+    return { answer, error: null, sources: [source], reach: 'rights', ticket: this.ticket };
   }
 
-  postpone(): void {
+  override postpone(): void {
+    super.postpone();
     this.running = null;
     this.work = null;
-    this.runMs = 0;
   }
 
   /** The client needs to know only whether there is a cursor, whose text could differ between equal results. */
@@ -74,6 +82,12 @@ export class FollowedQuery extends Followed {
   }
 
   private failed(error: KernelError): Ended {
-    return { answer: encodeQueryAnswer(err(error)), error, sources: [{ query: this.query }] };
+    return {
+      answer: encodeQueryAnswer(err(error)),
+      error,
+      sources: [{ query: this.query }],
+      reach: 'none',
+      ticket: this.ticket,
+    };
   }
 }

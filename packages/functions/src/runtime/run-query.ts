@@ -9,6 +9,7 @@ import {
   type Source,
 } from '@kimberlite/kernel';
 import type { QueryCall, Work } from '@kimberlite/wire';
+import type { CallerOrVisitor } from '../context.ts';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from './callers.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
@@ -19,6 +20,8 @@ export interface AskedQuery {
   readonly state: KernelState;
   readonly call: QueryCall;
   readonly caller: Caller | undefined;
+  /** What the handler gets in place of `callerOf(caller)`. */
+  readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
   readonly ranHandler?: ((tookMs: number) => void) | undefined;
@@ -36,13 +39,13 @@ const missesMax = 2;
 /** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
 const workFactorMax = 5;
 
-function callOf({ state, call: { tenantId, name, input }, caller, work }: AskedQuery): Call {
+function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work }: AskedQuery): Call {
   return {
     kind: 'query',
     tenantId,
     name: name ?? '',
     input,
-    caller: callerOf(caller),
+    caller: shownCaller ?? callerOf(caller),
     seesReasons: readsAllTables(caller),
     isInternal: isInternal(caller),
     isRevoked: isRevokedIn(state, caller),

@@ -156,11 +156,14 @@ export class Watches<State> {
       (caller?.isVisitor === true ? this.memory.visitorProblem(topic, heapBytes) : null) ??
       this.memory.problem(watcher, topic, heapBytes) ??
       this.live.problem(connection, request.set, topic);
-    if (problem !== null) return this.refuse(connection, number, problem);
+    if (problem !== null) {
+      call?.close?.();
+      return this.refuse(connection, number, problem);
+    }
     const watch: Watch<State> = {
       connection,
       number,
-      filter: call ?? this.options.hasher(body),
+      filter: call?.reader ?? this.options.hasher(body),
       call,
       reader: reader.value,
       status: 'joining',
@@ -300,10 +303,13 @@ export class Watches<State> {
       this.end(watch, 'invalid', null, problem);
       return false;
     }
-    this.memory.remove(topic, heapBytes);
-    this.memory.add(topic, reader.heapBytes);
+    if (addedBytes !== 0) {
+      this.memory.remove(topic, heapBytes);
+      this.memory.add(topic, reader.heapBytes);
+    }
     watcher.filterBytes += addedBytes;
     watch.reader = reader;
+    watch.filter = reader;
     return true;
   }
 

@@ -12,6 +12,10 @@ const savedMsMax = 1_000;
 const workPerMs = 1_000;
 /** Work to find out whether a set or a caller can take a step. */
 const checkWork = 0.2;
+/** Work to start a round and to list one of its members, and the most for rounds that start together. */
+const startWork = 0.5;
+const memberWork = 0.02;
+const togetherWorkMax = 4_096;
 
 type Sets<State> = Lane<Set<LiveSet<State>>, Account<number, string>>;
 
@@ -28,7 +32,9 @@ export class LiveQueue<State> {
   private readonly throttled = new Set<Sets<State>>();
   /** Sets that wait for their pause, their connection, memory or a position. */
   private readonly waiting = new Set<LiveSet<State>>();
-  /** The lowest position that one of them waits for. */
+  /** The queued sets that are likely to share a run in their next round. */
+  private readonly sharing = new Set<LiveSet<State>>();
+  /** The lowest position that a waiting set needs. */
   private neededPosition = Number.POSITIVE_INFINITY;
   private needsCheck = false;
 
@@ -57,11 +63,13 @@ export class LiveQueue<State> {
   add(set: LiveSet<State>): void {
     this.waiting.delete(set);
     this.queue.open(set.identity).work.add(set);
+    if (set.round === null && set.isSharing) this.sharing.add(set);
   }
 
   delete(set: LiveSet<State>): void {
     const lane = this.queue.get(set.identity);
     this.waiting.delete(set);
+    this.sharing.delete(set);
     if (lane?.work.delete(set) !== true || lane.work.size > 0) return;
     this.queue.close(lane);
     this.throttled.delete(lane);
@@ -132,8 +140,9 @@ export class LiveQueue<State> {
       return checkWork;
     }
     const others = (countMax: number): LiveCall<State>[] => this.upcoming(set, countMax, nowMs, position);
-    const hadRound = set.round !== null;
     const canStep = set.hasWork && this.canStep(set, nowMs, position);
+    const together = canStep && this.sharing.has(set) ? this.startTogether(state, nowMs) : 0;
+    const hadRound = set.round !== null;
     let work = checkWork;
     while (canStep && work < workMax + checkWork) {
       const beforeUs = this.ports.segments.readUs;
@@ -149,6 +158,22 @@ export class LiveQueue<State> {
     this.delete(set);
     if (set.hasWork && canStep) this.add(set);
     else if (set.hasWork) this.waiting.add(set);
+    return work + together;
+  }
+
+  /** Starts the rounds of the sharing sets on one state. Otherwise writes between their turns would give each its own. Returns the work. */
+  private startTogether(state: State, nowMs: number): number {
+    const position = this.ports.position(state);
+    let work = 0;
+    for (const set of this.sharing) {
+      this.sharing.delete(set);
+      if (set.round === null && set.hasWork && set.canStep(nowMs, position)) {
+        work += memberWork * set.roundAt(state, nowMs).size;
+        this.captured(set);
+      }
+      work += startWork;
+      if (work >= togetherWorkMax) break;
+    }
     return work;
   }
 
@@ -163,13 +188,14 @@ export class LiveQueue<State> {
     this.ports.shares()?.charge(account.tenant, account.caller, chargedMs, nowMs);
   }
 
-  /** The calls that other sets are about to run on the newest state. */
+  /** The calls that other sets are about to run on the state of this one's round. */
   private upcoming(own: LiveSet<State>, countMax: number, nowMs: number, position: number): LiveCall<State>[] {
     const sets = this.queue.ready(countMax).flatMap((lane) => (this.mayRun(lane, nowMs) ? lane.work : []));
     const calls: LiveCall<State>[] = [];
     for (const set of nextInTurns(sets, countMax)) {
       if (set === own || !set.hasWork || !set.canStep(nowMs, position)) continue;
-      for (const { call } of set.upcoming(countMax - calls.length, position)) calls.push(call);
+      for (const { call } of set.upcoming(countMax - calls.length, own.round?.position ?? position, position))
+        calls.push(call);
     }
     return calls;
   }

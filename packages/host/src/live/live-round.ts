@@ -29,6 +29,10 @@ export class LiveRound<State> {
     this.steppedMs = nowMs;
   }
 
+  get size(): number {
+    return this.members.length;
+  }
+
   get isChecked(): boolean {
     return this.checked === this.members.length;
   }
@@ -54,6 +58,10 @@ export class LiveRound<State> {
   current(): LiveMember<State> | undefined {
     while (this.due[this.finished]?.watch.status === 'closed') this.next();
     return this.due[this.finished];
+  }
+
+  awaitsOther(nowMs: number): boolean {
+    return this.due[this.finished]?.call.awaitsOther?.(this.position, nowMs) === true;
   }
 
   /** The members that run after the current one. */

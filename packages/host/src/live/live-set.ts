@@ -13,12 +13,16 @@ const retryMs = { first: 1_000, max: 30_000 } as const;
 const costlyMs = 50;
 /** That while is this multiple of the run's time. */
 const restFactor = 10;
+/** Stale members that are checked for sharing, each time that a set is queued. */
+const sharingCheckedMax = 16;
 /** The delay before a set that needs a lost segment tries again. */
 const stalledMs = 50;
 /** The time to check one member, and the least that a step and a slice of a run count for. */
 const checkMs = 0.0002;
 const stepMsMin = 0.002;
 const sliceMsMin = 0.02;
+/** The bytes of results that are sent in a millisecond. A result that another call has made costs little else. */
+const sentBytesPerMs = 512_000;
 
 /** The sets of one account share its time. */
 export interface LiveSetIdentity extends Account<number, string> {
@@ -68,6 +72,7 @@ export class LiveSet<State> {
     this.stale.delete(member);
     this.bases.delete(member);
     member.call.postpone();
+    member.call.close?.();
   }
 
   /** The client waits for a round at this position or later. */
@@ -91,12 +96,23 @@ export class LiveSet<State> {
   canStep(nowMs: number, position: number): boolean {
     if (nowMs < this.stalledUntilMs) return false;
     if (position < this.neededPosition || this.ports.isCongested(this.identity.connection)) return false;
-    return this.round !== null || this.pausedUntilMs <= nowMs || this.hasNewMember || this.wanted > this.sent;
+    if (this.round !== null) return !this.round.awaitsOther(nowMs);
+    return this.pausedUntilMs <= nowMs || this.hasNewMember || this.wanted > this.sent;
   }
 
-  /** Members that are likely to run on the newest state, which is at `position`. */
-  upcoming(countMax: number, position: number): LiveMember<State>[] {
-    return this.round === null || this.round.position === position ? nextInTurns([this.stale], countMax) : [];
+  /** Members that are likely to run at `position`, if the newest state is at `newest`. */
+  upcoming(countMax: number, position: number, newest: number): LiveMember<State>[] {
+    return (this.round?.position ?? newest) === position ? nextInTurns([this.stale], countMax) : [];
+  }
+
+  /** Whether its next round is likely to share a run with other sets. */
+  get isSharing(): boolean {
+    let checked = 0;
+    for (const { call } of this.stale) {
+      if (call.isShared === true) return true;
+      if (++checked === sharingCheckedMax) break;
+    }
+    return false;
   }
 
   /** Frees the state of an unfinished round. The next one runs the members that this one did not. */
@@ -113,8 +129,8 @@ export class LiveSet<State> {
   }
 
   /**
-   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep. `others` gives the calls of other sets that will run on
-   * the `newest` state.
+   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep or for the run of an equal call.
+   * `others` gives the calls of other sets that will run on the round's state.
    */
   step(newest: State, nowMs: number, others: (countMax: number) => LiveCall<State>[]): number | null {
     const round = this.roundAt(newest, nowMs);
@@ -126,6 +142,7 @@ export class LiveSet<State> {
       else this.ports.wake(this.identity.topic);
       return null;
     }
+    if (round.awaitsOther(nowMs)) return null;
     const member = round.current();
     try {
       const tookMs = member === undefined ? stepMsMin : this.advance(round, member, newest, nowMs, others);
@@ -140,7 +157,8 @@ export class LiveSet<State> {
     }
   }
 
-  private roundAt(newest: State, nowMs: number): LiveRound<State> {
+  /** Starts a round unless one is running. */
+  roundAt(newest: State, nowMs: number): LiveRound<State> {
     if (this.round !== null) return this.round;
     this.floor = this.ports.position(newest);
     this.hasNewMember = false;
@@ -157,7 +175,7 @@ export class LiveSet<State> {
   ): number {
     const waiting = (countMax: number): LiveCall<State>[] => {
       const own = round.following(countMax).map(({ call }) => call);
-      return round.position === this.ports.position(newest) ? [...own, ...others(countMax - own.length)] : own;
+      return [...own, ...others(countMax - own.length)];
     };
     round.runStartedMs ??= nowMs;
     const slice = member.call.advance({
@@ -165,6 +183,7 @@ export class LiveSet<State> {
       isNewest: round.state === newest,
       filterBytesMax: this.ports.filterBytesMax(member.watch),
       waiting,
+      nowMs,
       exceededMs: nowMs - round.runStartedMs > queryRunMsMax ? queryRunMsMax : undefined,
     });
     round.memoryBytes = slice.memoryBytes;
@@ -172,7 +191,7 @@ export class LiveSet<State> {
       this.finish(round, member, slice.run, nowMs);
       round.next(slice.run.tookMs);
     }
-    return Math.max(slice.tookMs, sliceMsMin);
+    return Math.max(slice.tookMs, sliceMsMin, (slice.run?.body?.length ?? 0) / sentBytesPerMs);
   }
 
   /** Sends a member's result if it is new, and starts to look for changes to what it has read. */

@@ -64,7 +64,7 @@ export interface ChangeRouting<State> {
 export interface LiveRun<State> {
   /** The result or error for the client, or null if it equals that of the previous run. */
   readonly body: Uint8Array | null;
-  /** Selects the changes that may lead to another result. Its batches are never sent. */
+  /** Selects the changes that may lead to another result. Its batches are never sent. Equal calls may have the same one. */
   readonly reader: ChangeReader<State>;
   /** Whether it failed for a reason that may pass without a change, such as a time limit. */
   readonly needsRetry: boolean;
@@ -97,6 +97,8 @@ export interface LiveContext<State> {
   readonly waiting: WaitingCalls<State>;
   /** Set to the time limit once the run has exceeded it. The run then ends with an error. */
   readonly exceededMs?: number | undefined;
+  /** The monotonic time, as for `awaitsOther`. */
+  readonly nowMs?: number;
 }
 
 /** A query or a query function that one caller follows. */
@@ -112,6 +114,12 @@ export interface LiveCall<State> {
   readonly postpone: () => void;
   /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
   readonly isOutdated: (state: State) => boolean;
+  /** Whether its next run is likely to serve equal calls too, if they are on the same state. */
+  readonly isShared?: boolean;
+  /** Whether it should not advance yet, because an equal call is in the middle of a run at this position. */
+  readonly awaitsOther?: (position: number, nowMs: number) => boolean;
+  /** Frees what it shares with equal calls. Call it once, also for a call that was refused. */
+  readonly close?: () => void;
 }
 
 /** Receives the time of each run of a handler. */

@@ -56,10 +56,16 @@ function groupByHandshake<T>(messages: readonly T[], isHandshake: (message: T) =
   return groups;
 }
 
-type Changes = Extract<ServerMessage, { type: 'changes' }>;
+const isForWatchers = ({ type }: ServerMessage): boolean =>
+  type === 'changes' || type === 'live-result' || type === 'live-round';
 
-const isSameChanges = (a: Changes, b: Changes): boolean =>
-  a.body === b.body && a.watch === b.watch && a.through === b.through;
+function isSame(a: ServerMessage, b: ServerMessage | undefined): boolean {
+  if (a.type === 'live-round') return b?.type === a.type && a.set === b.set && a.position === b.position;
+  if (a.type === 'live-result') return b?.type === a.type && a.body === b.body && a.watch === b.watch;
+  return (
+    a.type === 'changes' && b?.type === a.type && a.body === b.body && a.watch === b.watch && a.through === b.through
+  );
+}
 
 export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec {
   const { crc32: checksum = crc32, versions = ownVersions } = options;
@@ -76,17 +82,20 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
     }
     return frames;
   };
-  /** The subscribers of a topic get the same changes one after another, so these are encoded once. */
-  let shared: { changes: Changes; version: number | undefined; frames: readonly Uint8Array[] } | undefined;
+  /** The subscribers of a topic and the viewers of a query get the same messages one after another, so these are encoded once. */
+  let shared:
+    | { messages: readonly ServerMessage[]; version: number | undefined; frames: readonly Uint8Array[] }
+    | undefined;
   return {
     encodeServerFrame: serverFrame,
     encodeServerFrames: (messages, version) => {
-      const [only] = messages;
-      if (messages.length > 1 || only?.type !== 'changes') return serverFrames(messages, version);
-      if (shared === undefined || shared.version !== version || !isSameChanges(shared.changes, only)) {
-        shared = { changes: only, version, frames: serverFrames(messages, version) };
-      }
-      return shared.frames;
+      if (!messages.every(isForWatchers)) return serverFrames(messages, version);
+      const last = shared;
+      const isLast = last?.version === version && last?.messages.length === messages.length;
+      if (isLast && messages.every((message, i) => isSame(message, last.messages[i]))) return last.frames;
+      const frames = serverFrames(messages, version);
+      shared = frames.length === 1 ? { messages: [...messages], version, frames } : undefined;
+      return frames;
     },
     decodeClientFrame: (frame) => {
       const opened = openFrame(frame, { kind: 'client', crc32: checksum, versions });

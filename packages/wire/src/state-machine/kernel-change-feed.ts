@@ -139,6 +139,15 @@ function readingsOf(reader: ChangeReader<KernelState>): readonly ChangeReading[]
   return [reader.reading];
 }
 
+/** Whether the reader selects no change after position `after`. It is false if finding that out would take more than one slice. */
+export function detectsNothing(reader: ChangeReader<KernelState>, state: KernelState, after: number): boolean {
+  const readings = readingsOf(reader);
+  const slice = sliceChanges(state, readings[0]?.tenantId ?? 0, { through: after, taken: 0 });
+  if (slice.type === 'gone' || hasMore(state, slice.next)) return false;
+  const currents = currentColumns(state, slice.changes);
+  return !slice.changes.some((change, i) => readings.some((reading) => reading.wants(change, currents[i])));
+}
+
 class KernelRouting implements ChangeRouting<KernelState> {
   private readonly tenantId: number;
   private readonly router = new ChangeRouter();
