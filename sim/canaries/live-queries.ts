@@ -98,7 +98,7 @@ export const liveQueries: readonly Canary[] = [
     ...inLive,
     id: '93.2',
     name: 'a live function does not run again when a bad release is rolled back',
-    patches: [functions('this.loads !== this.runner.loads ||', '')],
+    patches: [functions('this.loads !== this.currentLoads ||', '')],
     caughtBy: { kind: 'liveness', message: 'shows "FunctionNotFound"' },
   },
 ];

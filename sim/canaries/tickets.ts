@@ -38,11 +38,8 @@ export const tickets: readonly Canary[] = [
     id: '90.9',
     name: 'a live function that has a result does not run again in a new module',
     patches: [
-      functions(
-        'this.loads = this.runner.loads;',
-        'this.loads = this.runner.loads;\nthis.hasResult = ended.result.ok;',
-      ),
-      functions('this.loads !== this.runner.loads ||', '(this.loads !== this.runner.loads && !this.hasResult) ||'),
+      functions('this.loads = outcome.loads;', 'this.loads = outcome.loads;\nthis.hasResult = !needsRetry;'),
+      functions('this.loads !== this.currentLoads ||', '(this.loads !== this.currentLoads && !this.hasResult) ||'),
     ],
   },
   {
@@ -50,5 +47,21 @@ export const tickets: readonly Canary[] = [
     id: '90.10',
     name: 'a round does not look for new definitions or a new module',
     patches: [host('!member.mustRun && call.isOutdated(this.state)', 'false')],
+  },
+  {
+    ...inTickets,
+    id: '93a.1',
+    name: 'the result of a handler that has read its caller is shared with other callers',
+    patches: [functions("this.reach = 'caller';", ';')],
+    caughtBy: { kind: 'live-queries', message: 'newly sent' },
+    // Only callers on one node can share a run.
+    world: { ...inTickets.world, nodes: 1, faults: [] },
+    seedsMax: 40,
+  },
+  {
+    ...inLive,
+    id: '93a.2',
+    name: 'a shared result is used after a change to what it has read',
+    patches: [functions('detectsNothing(outcome.reader, state, result.through)', 'true')],
   },
 ];

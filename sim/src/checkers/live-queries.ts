@@ -5,6 +5,7 @@ import type { Awaited, Checker, Fail } from './checker.ts';
 import { shownText } from './relations.ts';
 
 export interface Asked {
+  readonly client: number;
   readonly steps: readonly ProjectRead[];
   readonly isCall: boolean;
 }
@@ -35,6 +36,7 @@ interface Followed extends Asked {
 
 /** What one client shows. */
 class Shown<State> {
+  private readonly client: number;
   private readonly name: string;
   private readonly model: LiveModel<State>;
   private readonly fail: Fail;
@@ -44,6 +46,7 @@ class Shown<State> {
   private late = 0;
 
   constructor(client: number, model: LiveModel<State>, fail: Fail) {
+    this.client = client;
     this.name = `client ${client}`;
     this.model = model;
     this.fail = fail;
@@ -54,6 +57,7 @@ class Shown<State> {
       case 'added': {
         const { watch, steps, isCall, isSingle, after: floor } = event;
         return void this.queries.set(watch, {
+          client: this.client,
           steps,
           isCall,
           isSingle,

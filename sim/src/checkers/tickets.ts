@@ -1,8 +1,15 @@
 import { decodeValue } from '@kimberlite/client/internal';
 import { type KernelState, type Outcome, query, returnedBy } from '@kimberlite/kernel';
+import { callerIdOf } from '../clients/viewers.ts';
 import { pageOf } from '../workloads/project-functions.ts';
 import type { ProjectQuery } from '../workloads/project-steps.ts';
-import { type Issued, type TicketRun, type TicketStep, ticketTable } from '../workloads/ticket-functions.ts';
+import {
+  type Issued,
+  showsCaller,
+  type TicketRun,
+  type TicketStep,
+  ticketTable,
+} from '../workloads/ticket-functions.ts';
 import { ticketCounts, ticketTenant } from '../workloads/tickets.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
@@ -89,12 +96,13 @@ class TicketModel implements LiveModel<Board> {
   }
 
   /** A node may have run a function with a newer module than the position's, but not with an older one. */
-  predict({ table, version }: Board, { steps: [step], isCall }: Asked, shown: unknown): unknown {
+  predict({ table, version }: Board, { steps: [step], isCall, client }: Asked, shown: unknown): unknown {
     if (step === undefined || step.type === 'get') return 'one query';
     const rows = predictRows(table, step.query);
     if (typeof rows === 'string') return isCall ? 'FunctionFailed' : rows;
     const page = pageOf(step.query, rows, false);
-    return isCall ? [Math.max(version, Array.isArray(shown) ? Number(shown[0]) : 0), page] : [page];
+    const caller = showsCaller(step) ? callerIdOf(client) : null;
+    return isCall ? [Math.max(version, Array.isArray(shown) ? Number(shown[0]) : 0), page, caller] : [page];
   }
 
   compare(replica: number, state: KernelState): void {

@@ -6,6 +6,7 @@ import { type ClientEvent, LiveClient, type LiveSource } from '../clients/live-c
 import { PlainClient } from '../clients/plain-client.ts';
 import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
+import { credentialsOf, viewerClient } from '../clients/viewers.ts';
 import type { WatchDriverOptions } from '../clients/watch-driver.ts';
 import { type Feed, Watcher } from '../clients/watcher.ts';
 import { Cluster, type ClusterSetup } from '../environment/cluster.ts';
@@ -93,6 +94,7 @@ export class Harness {
       createStateMachine: hasFunctions ? createStateMachine : undefined,
       runsActions: plan.workload.actionRate !== undefined,
       attemptCalls: requestsPerSecond === undefined ? undefined : (...given) => this.gatewayCalls.attempt(...given),
+      credentialsOf,
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
@@ -154,7 +156,7 @@ export class Harness {
     this.fleet = second && checkers ? new Fleet(this, second, checkers) : null;
   }
 
-  /** In runs with the related tables, the first SDK clients have live queries. The tickets have a client of their own. */
+  /** In runs with the related tables, the first SDK clients have live queries. The tickets have two clients of their own. */
   private createLiveClients(connected: Omit<WatchDriverOptions, 'index'>): LiveClient[] {
     const { clients, workload } = this.plan;
     const isRunning = (): boolean => this.workload.running;
@@ -170,9 +172,10 @@ export class Harness {
       .slice(0, liveClientsMax)
       .map((index) => create(index, liveProjects, () => this.workload.projects?.acknowledged ?? null));
     if (workload.ticketRate === undefined) return related;
-    // It follows the clients, the watchers and the reader at any replica.
+    // The first follows the clients, the watchers and the reader at any replica.
     const index = clients.length + feedsOf(this.plan).length + 1;
-    return [...related, create(index, liveTickets, () => this.workload.tickets.acknowledged)];
+    const acknowledged = (): number | null => this.workload.tickets.acknowledged;
+    return [...related, ...[index, viewerClient].map((each) => create(each, liveTickets, acknowledged))];
   }
 
   /** Runs until `reached` holds, the run fails or `seconds` of virtual time pass. Returns true in the first case. */

@@ -3,6 +3,9 @@ import type { SimSandbox } from '../environment/sandbox.ts';
 import { read } from './project-functions.ts';
 import type { ProjectRead } from './project-steps.ts';
 
+/** Whether the board of these reads names its caller. All viewers can share the others. */
+export const showsCaller = (step: ProjectRead): boolean => step.type !== 'get' && step.query.where === undefined;
+
 export const ticketTable = 'tickets';
 
 export type TicketStep =
@@ -62,8 +65,9 @@ export const ticketFunctions = (sandbox: SimSandbox, version: number): Functions
     }
     return { steps, issued } satisfies TicketRun;
   }),
-  board: query(z.custom<readonly ProjectRead[]>(), ({ tx }, steps) => [
+  board: query(z.custom<readonly ProjectRead[]>(), ({ tx, caller }, steps) => [
     version,
     ...steps.map((step) => read(tx, step)),
+    steps.some(showsCaller) ? caller.id : null,
   ]),
 });
