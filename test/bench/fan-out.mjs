@@ -1,6 +1,7 @@
 // What it takes to tell one write to many watchers, each with a socket of its own.
 //
 //   npm run bench -- fan-out [--watchers 1000] [--writes 100] [--idle-ms 5000] [--topic] [--json]
+//   npm run bench -- fan-out --live function,table [--against BUILT_CHECKOUT[,ANOTHER]] [--watchers 1000] [--writes 100] [--rounds 5]
 //
 // A row is inserted, and the next one when every watcher has heard of it. Latencies begin with the call of the insert: until it
 // is acknowledged, until each watcher has the change, until the last one has. All watchers live in this one process, so what they
@@ -8,13 +9,18 @@
 // use while nothing is written. The same writes without watchers go first: their cost is that of a write alone.
 // With --topic, messages are published to subscribers instead. The last row is a bare ws server in a process of its own, which
 // sends the same message to as many sockets.
+//
+// With --live, each watcher is a client that follows the same 20 newest rows, through a query function or a query on the table. This
+// checkout, the others and the bare server take turns. `cpuMs` is the processor time of all servers for one write, without their idle
+// use, and `ratio` divides a row's by the first row's.
 import { fork } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { seedRandom } from '@kimberlite/base';
 import { connect, WatchSession } from '@kimberlite/client';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
@@ -22,8 +28,18 @@ import { nodeCrc32, nodeHasher } from '@kimberlite/node';
 import { createCodec, encodeChangeFilter } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { cpuSeconds, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
+import { compareInRounds, startClient } from './rounds.mjs';
 
-const options = readArguments({ watchers: 1000, writes: 100, idleMs: 5000, topic: false, json: false });
+const options = readArguments({
+  watchers: 1000,
+  writes: 100,
+  idleMs: 5000,
+  topic: false,
+  json: false,
+  live: '',
+  against: '',
+  rounds: 5,
+});
 /** Watchers that connect at the same time: a node greets them one after the other. */
 const connectingMax = 50;
 const tickMs = 1000;
@@ -99,6 +115,11 @@ class Follower {
   }
 }
 
+if (options.live !== '') {
+  await compareLive();
+  process.exit(0);
+}
+
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-fan-out-'));
 const cluster = await ProcessCluster.create({ bin: shipped, nodes: 3, directory, settings: { logLevel: 'warn' } });
 try {
@@ -127,6 +148,27 @@ try {
   rmSync(directory, { recursive: true, force: true });
 }
 process.exit(0);
+
+async function compareLive() {
+  const checkouts = [fileURLToPath(new URL('../..', import.meta.url)), ...options.against.split(',').filter(Boolean)];
+  for (const live of options.live.split(',')) {
+    const start = (name, checkout) =>
+      startClient(name, 'fan-out-live-run.mjs', { ...options, live, checkout, directory: tmpdir() });
+    const systems = [];
+    try {
+      // One at a time, because thousands of clients that connect at once can time out.
+      for (const checkout of [...checkouts.map((path) => resolve(path)), null]) {
+        systems.push(start(checkout ?? 'bare ws', checkout));
+        await systems.at(-1).ask({ writes: 30, idleMs: 0 });
+      }
+      const rows = await compareInRounds(systems, options.rounds, ({ ask }) => ask(options));
+      if (options.json) process.stdout.write(`${JSON.stringify({ live, rows })}\n`);
+      else console.table(rows.map((row) => ({ live, ...row })));
+    } finally {
+      await Promise.all(systems.map(({ stop }) => stop()));
+    }
+  }
+}
 
 function open() {
   return connect({ endpoints: cluster.endpoints, connectTimeoutMs: 240_000, timeoutMs: 240_000 });
