@@ -47,8 +47,8 @@ class Bench {
     }
   }
 
-  follow(watch, tenantId = 1) {
-    this.step({ type: 'live', watch, tenantId, body: Uint8Array.of(watch) });
+  follow(watch, tenantId = 1, mayLag = false) {
+    this.step({ type: 'live', watch, tenantId, mayLag, body: Uint8Array.of(watch) });
     this.step({ type: 'live-start', watch, after: 3 });
   }
 
@@ -147,6 +147,27 @@ test('releases writes in order after their round, and asks once for a burst of t
   expect(bench.takeSent()).toMatchObject([{ type: 'live-next', after: 9 }]);
   bench.receive(round(9));
   expect([bench.takeSeen(), bench.session.holds()]).toEqual([['at 9', 'released 4'], false]);
+});
+
+test('live queries that may lag have a set of their own, which no write and no other query waits for', () => {
+  const bench = new Bench(1);
+  bench.follow(2, 1, true);
+  bench.follow(3, 2);
+  bench.follow(4, 3, true);
+  const sets = [2, 3, 4].map((set) => ({ type: 'watch', watch: set, set }));
+  expect([bench.takeSent(), bench.session.holds(3)]).toMatchObject([sets, false]);
+  bench.receive(result(2, 0), round(5, 2));
+  bench.wrote(1, 8);
+  expect(bench.takeSent()).toMatchObject([{ type: 'live-next', set: 1, after: 8 }]);
+  bench.receive(result(2, 20), round(9, 2));
+  expect(bench.takeSeen()).toEqual(['at 5 2=0', 'at 9 2=20']);
+  bench.reconnect();
+  expect(bench.takeSent().slice(0, 2)).toMatchObject([
+    { set: 1, after: 8 },
+    { set: 2, after: 9 },
+  ]);
+  bench.receive(result(1, 10), round(8));
+  expect(bench.takeSeen()).toEqual(['at 8 1=10', 'released 1']);
 });
 
 test('a write that waits survives a reconnect, and a query that starts later includes it', () => {

@@ -1,7 +1,10 @@
 import { randomInt, seedRandom } from '@kimberlite/base';
 import { LiveCall } from '@kimberlite/client';
 import { connectFunctions, preload, readPreloaded } from '@kimberlite/client/functions';
+import { createHooks } from '@kimberlite/client/react';
 import { createCodec } from '@kimberlite/wire';
+import { createElement } from 'react';
+import { renderToString } from 'react-dom/server';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { platform } from '../../../packages/client/src/transport/platform.ts';
 import { range, startBoard } from './board.ts';
@@ -425,6 +428,52 @@ test('a node without rounds still delivers results and errors, until the client 
   }
   await client.close();
   await eventually(() => seen.at(-1)[0]).toBe('Closed');
+});
+
+describe('a query that may lag', () => {
+  const mayLag = { mayLag: true };
+
+  test('holds back no mutation, and shows no optimistic update', async () => {
+    const { client, api } = await start([7], 'ada', { timing: { deadLinkMs: 60_000, silenceMs: 30_000 } });
+    await api.nothing();
+    const stores = [client.live('count', {}, mayLag), api.count.live({}, mayLag), client.list('feed', {}, mayLag)];
+    const seen = await record(stores, (shared, own, list) => [shared.value, own.value, list.rows.length]);
+    const watches = sockets.at(-1);
+    const held = (watches.held = []);
+    await client.mutate('add', 8, plusOne);
+    expect(seen).toEqual([[1, 1, 1]]);
+    watches.held = null;
+    for (const frame of held) watches.listener.onFrame(frame);
+    await eventually(() => seen).toEqual([1, 2].map((count) => [count, count, count]));
+  });
+
+  test('is what the hooks ask for with that option', () => {
+    const { Provider, useQuery, useList } = createHooks();
+    const client = { live: vi.fn(), list: vi.fn() };
+    const Report = () => [useQuery('count', {}, mayLag).status, useList('feed', {}, mayLag).status];
+    renderToString(createElement(Provider, { client }, createElement(Report)));
+    expect([...client.live.mock.calls, ...client.list.mock.calls]).toEqual([
+      ['count', {}, mayLag],
+      ['feed', {}, mayLag],
+    ]);
+  });
+
+  test('shows its preloaded result, apart from the others, and not to the next user', async () => {
+    const { client, token } = await start([7], 'ada');
+    const list = { pageSize: 5, ...mayLag };
+    client.hydrate(await preload(client, [['me', {}, mayLag], ['feed', {}, list], ['count']]));
+    const stores = [
+      client.live('me', {}, mayLag),
+      client.list('feed', {}, list),
+      client.live('count'),
+      client.live('me'),
+    ];
+    const statuses = () => stores.map((store) => store.getSnapshot().status);
+    expect(statuses()).toEqual(['ready', 'ready', 'ready', 'loading']);
+    const seen = await record(stores.slice(0, 1), ({ value }) => value?.id);
+    await client.setToken(await token('bob'));
+    await eventually(() => seen).toEqual(['ada', undefined, 'bob']);
+  });
 });
 
 describe('preload', () => {

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { WatchDriver } from '../../../packages/client/src/watch/watch-driver.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 
@@ -86,6 +87,24 @@ test('every kind of write is in the live queries when it resolves, and calls res
   ];
   await Promise.allSettled(calls.map((call, i) => call.finally(() => order.push(i))));
   expect(order).toEqual([0, 1, 2, 3, 4]);
+});
+
+test('a write does not wait for the live queries that may lag, and they catch up', async () => {
+  const { tenant, api } = await newTenant();
+  const mayLag = { mayLag: true };
+  const lagging = [api.count.live('left', mayLag), tenant.table('right').live({}, mayLag)].map((live) =>
+    subscribed(live),
+  );
+  await vi.waitFor(() => expect(lagging.map((shown) => shown())).toEqual([0, 0]), wait);
+  const holds = vi.spyOn(WatchDriver.prototype, 'hold');
+  await api.add(1);
+  expect(holds.mock.calls.filter(([, , written]) => written?.tenantId === tenants)).toEqual([]);
+  holds.mockRestore();
+  const counts = subscribed(api.counts.live());
+  await api.add(2);
+  expect(counts()).toEqual([2, 2]);
+  await vi.waitFor(() => expect(lagging.map((shown) => shown())).toEqual([2, 2]), wait);
+  expect(() => api.counts.live({}, { mayLag: 'yes' })).toThrow('mayLag: must be true or false');
 });
 
 test('a subscriber sees an error, and the result again once the row, the table or the module is there', async () => {

@@ -9,6 +9,7 @@ import type {
   MutationCall,
 } from '../functions/function-types.ts';
 import type { LiveCallSnapshot } from '../functions/live-call.ts';
+import type { LiveOptions } from '../live/live-types.ts';
 import type { KimberliteError } from '../session/failure.ts';
 
 /** The names of a module's functions of one kind that a client may call. */
@@ -48,8 +49,11 @@ export interface Store<Snapshot> {
   readonly getSnapshot: () => Snapshot;
 }
 
+/** Options for a query that a component follows. Optimistic updates do not apply to one that may lag. */
+export type FollowOptions = Pick<LiveOptions, 'mayLag'>;
+
 /** Options for a growing list. */
-export interface ListOptions {
+export interface ListOptions extends FollowOptions {
   /**
    * The rows to load at first, and with each `loadMore`: 1 to 5,000.
    * @default 20
@@ -104,9 +108,18 @@ export interface ConnectionState {
   readonly pending: number;
 }
 
-/** A query to preload, as `[name, input]`, or the first page of a list, as `[name, input, { pageSize }]`. */
+/**
+ * A query to preload, as `[name, input]`, or the first page of a list, as `[name, input, { pageSize }]`. Add `mayLag` where the page has
+ * it: `[name, input, { mayLag }]` is a query, and a list then needs its `pageSize`.
+ */
 export type PreloadQuery<App> =
-  | { [Name in FunctionName<App, 'query'>]: readonly [Name, TypesOf<App, Name>['input']?] }[FunctionName<App, 'query'>]
+  | {
+      [Name in FunctionName<App, 'query'>]: readonly [
+        Name,
+        TypesOf<App, Name>['input']?,
+        { readonly mayLag: boolean }?,
+      ];
+    }[FunctionName<App, 'query'>]
   | { [Name in ListName<App>]: readonly [Name, ListInput<App, Name>, ListOptions] }[ListName<App>];
 
 /** The results of `preload`, for rendering on a server. Anything that was not preloaded is `loading`. */
@@ -150,7 +163,7 @@ interface ClientControls<App> {
   /** Follows a query for a component. Stores with equal inputs share one watch and one result, so do not modify it. */
   live<Name extends FunctionName<App, 'query'>>(
     name: Name,
-    ...input: CallArguments<TypesOf<App, Name>['input'], never>
+    ...input: CallArguments<TypesOf<App, Name>['input'], FollowOptions>
   ): Store<LiveCallSnapshot<TypesOf<App, Name>['result']>>;
   /** Follows a query that uses `paginate` as a growing list. The first subscriber starts it, and the last one stops it. */
   list<Name extends ListName<App>>(

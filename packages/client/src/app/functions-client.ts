@@ -12,6 +12,7 @@ import { functionsDialect } from '../session/dialect.ts';
 import { inBackground } from '../transport/timers.ts';
 import type {
   ConnectFunctionsOptions,
+  FollowOptions,
   FunctionsClient,
   ListOptions,
   ListSnapshot,
@@ -45,7 +46,10 @@ export function functionsClient(
   /** Ended calls that wait for a frame. Later ones must not overtake them. */
   let waiting = 0;
   let reached: Driver | undefined;
-  const results = new ShownResults(open);
+  const results = new ShownResults(open, false);
+  /** The queries that may lag have frames of their own, for which no call waits, and no optimistic updates. */
+  const lagging = new ShownResults(open, true);
+  const resultsOf = (mayLag?: boolean): ShownResults => (mayLag ? lagging : results);
   const logins = new Logins(options.token, connect, loginChanged);
 
   function connect(tokens: TokenSource, token: Token | undefined): FunctionCalls {
@@ -59,7 +63,7 @@ export function functionsClient(
       options.onNotice ?? (() => {}),
       functionsDialect,
     );
-    driver.onRound = (position) => results.onRound(position);
+    driver.onRound = (position, mayLag) => resultsOf(mayLag).onRound(position);
     reached = driver;
     return new FunctionCalls(driver, tenantId);
   }
@@ -67,14 +71,16 @@ export function functionsClient(
   /** A visitor's results are public, so they may stay until the user's arrive. */
   function loginChanged(before?: Login): void {
     const { current } = logins;
-    if (before) results.restart(before !== current, before !== current && before.identity !== null);
-    else if (preloadedFor !== undefined && preloadedFor !== current.subject) results.restart(true);
+    for (const each of [lagging, results]) {
+      if (before) each.restart(before !== current, before !== current && before.identity !== null);
+      else if (preloadedFor !== undefined && preloadedFor !== current.subject) each.restart(true);
+    }
     preloadedFor = undefined;
   }
 
-  function open([name, input, size]: Asked, changed: () => void, shown: unknown): Source {
+  function open([name, input, size]: Asked, changed: () => void, shown: unknown, mayLag: boolean): Source {
     const { calls } = logins.current;
-    const follow = (input: unknown): Source => sourceOf(liveCall(calls, name, encodeInput(input)), changed);
+    const follow = (input: unknown): Source => sourceOf(liveCall(calls, name, encodeInput(input), { mayLag }), changed);
     if (size === undefined) return follow(input);
     return growingList(
       (range) => follow({ ...(input as object), page: { size, ...range } }),
@@ -137,7 +143,8 @@ export function functionsClient(
 
   function list(name: string, input: unknown, given?: ListOptions): Store<ListSnapshot<never>> {
     const asked: Asked = [name, copyOf(input), pageSizeOf(given)];
-    const live = results.live(asked, true);
+    const own = resultsOf(given?.mayLag);
+    const live = own.live(asked, true);
     let last: [Snapshot, ListSnapshot<never>] | undefined;
     const getSnapshot = (): ListSnapshot<never> => {
       const snapshot = live.getSnapshot();
@@ -145,7 +152,7 @@ export function functionsClient(
       return last[1];
     };
     const loadMore = (): void => {
-      if (getSnapshot().hasMore && !getSnapshot().isLoadingMore) results.loadMore(asked);
+      if (getSnapshot().hasMore && !getSnapshot().isLoadingMore) own.loadMore(asked);
     };
     return { subscribe: live.subscribe, getSnapshot };
   }
@@ -159,11 +166,13 @@ export function functionsClient(
     const [caller, seeds] = parsePreloaded(preloaded);
     const { subject = caller } = logins.current;
     const isPublic = caller === 'anonymous';
-    if (!results.isUnused || (!isPublic && subject !== caller)) return;
+    if (!results.isUnused || !lagging.isUnused || (!isPublic && subject !== caller)) return;
     if (!isPublic) preloadedFor = caller;
     for (const [asked, seed] of seeds)
       inBackground(
-        results.live(asked, true, undefined, seed).subscribe(() => {}),
+        resultsOf(asked[3])
+          .live(asked, true, undefined, seed)
+          .subscribe(() => {}),
         preloadedMs,
       );
   }
@@ -171,9 +180,10 @@ export function functionsClient(
   const close = (): Promise<void> =>
     (closed ??= Promise.all(logins.all().map(({ calls }) => calls.driver.close())).then(() => {}));
   const api = apiOf<AnyFunctions>({ call }, (name, input, given) =>
-    results.live([name, decodeValue(input)], false, signalOf(given)),
+    resultsOf(given?.mayLag).live([name, decodeValue(input)], false, signalOf(given)),
   );
-  const live = (name: string, input?: unknown) => results.live([name, copyOf(input)], true);
+  const live = (name: string, input?: unknown, given?: FollowOptions) =>
+    resultsOf(given?.mayLag).live([name, copyOf(input)], true);
   const connection = connectionState(logins, () => closed !== undefined);
   return [
     { api, connection, mutate, live, list, setToken, hydrate, close, [Symbol.asyncDispose]: close },

@@ -30,7 +30,10 @@ export async function preload<App = AnyFunctions>(
   options?: Omit<FunctionOptions, 'idempotencyKey' | 'retryRejected'>,
 ): Promise<string> {
   const asked = (queries as readonly (readonly [string, unknown?, ListOptions?])[]).map(
-    ([name, input, list]): Asked => [name, input, list && pageSizeOf(list)],
+    ([name, input, given]): Asked => {
+      const pageSize = given?.mayLag === undefined ? given && pageSizeOf(given) : given.pageSize;
+      return given?.mayLag ? [name, input, pageSize, true] : [name, input, pageSize];
+    },
   );
   const calls = asked.map(([name, input, size]) => [
     name,

@@ -2,8 +2,8 @@ import { isRecord } from '@kimberlite/language/values';
 import { encodeValue } from '../functions/values.ts';
 import type { ListOptions } from './client-types.ts';
 
-/** A function, its input, and the page size if it is followed as a list. */
-export type Asked = readonly [name: string, input: unknown, pageSize?: number | undefined];
+/** A function, its input, and the page size if it is followed as a list. Only `preload` records whether it may lag. */
+export type Asked = readonly [name: string, input: unknown, pageSize?: number | undefined, mayLag?: true];
 
 const pageSizeDefault = 20;
 

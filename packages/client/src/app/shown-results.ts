@@ -36,6 +36,8 @@ interface Update {
   position?: number;
 }
 
+type Open = (asked: Asked, changed: () => void, shown: unknown, mayLag: boolean) => Source;
+
 export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
 
 /**
@@ -46,7 +48,8 @@ export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
  */
 export class ShownResults {
   readonly #entries = new Map<string | Asked, Entry>();
-  readonly #open: (asked: Asked, changed: () => void, shown: unknown) => Source;
+  readonly #open: Open;
+  readonly #mayLag: boolean;
   /** The entries whose sources have changed since the last frame. */
   readonly #changed = new Set<Entry>();
   /** The entries that show an optimistic update. */
@@ -63,8 +66,9 @@ export class ShownResults {
   #users = 0;
   #isScheduled = false;
 
-  constructor(open: (asked: Asked, changed: () => void, shown: unknown) => Source) {
+  constructor(open: Open, mayLag: boolean) {
     this.#open = open;
+    this.#mayLag = mayLag;
   }
 
   get isEmpty(): boolean {
@@ -168,7 +172,7 @@ export class ShownResults {
   #start(entry: Entry, isAwaited: boolean): void {
     const { source, asked, base } = entry;
     entry.isAwaited = isAwaited;
-    entry.source = this.#open(asked, () => this.#schedule(entry), base.value);
+    entry.source = this.#open(asked, () => this.#schedule(entry), base.value, this.#mayLag);
     source?.stop();
     if (isAwaited) this.#schedule(entry);
   }

@@ -32,8 +32,8 @@ export const loading = { status: 'loading' } as const;
  * The current result of a query function and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved. All
- * iterators and subscribers share one watch. Without any, a live call holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved, unless
+ * they have `mayLag`. All iterators and subscribers share one watch. Without any, a live call holds nothing open.
  */
 export class LiveCall<T> implements AsyncIterable<T> {
   private readonly store: CallStore<T>;
@@ -120,7 +120,7 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
     });
   };
   return new LiveCall(
-    inRounds(() => source, asWatch),
+    inRounds(() => source, asWatch, options?.mayLag),
     signal,
   );
 }

@@ -16,8 +16,8 @@ const loading = { status: 'loading', rows: [] } as const;
  * The current result of a query and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved. All
- * iterators and subscribers share one watch. Without any, a live query holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved, unless
+ * they have `mayLag`. All iterators and subscribers share one watch. Without any, a live query holds nothing open.
  */
 export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   private readonly store: LiveStore<QueryResult<R>, LiveSnapshot<R>>;
@@ -73,7 +73,7 @@ export function liveQuery<R, Query extends LiveQueryInput>(
   const { rounds } = source;
   const inClient: Follow<QueryResult<R>> = (sink, signal) =>
     follow(source, query, (result) => sink.ready(result)(), signal);
-  const chosen = rounds === undefined ? inClient : restartedWhenDecided(inRounds(rounds, inClient));
+  const chosen = rounds === undefined ? inClient : restartedWhenDecided(inRounds(rounds, inClient, options.mayLag));
   return new LiveQuery<R>(chosen, options.signal, query);
 }
 

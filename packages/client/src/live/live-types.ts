@@ -6,8 +6,14 @@ import type { Driver } from '../driver/driver.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { ChangeBatch } from '../watch/watch.ts';
 
-/** Options for `Table.live`. */
+/** Options for `Table.live`, and for `live` of a query function. */
 export interface LiveOptions {
+  /**
+   * If true, the client's writes and its other live queries do not wait for this one, so it may show an earlier state than they do.
+   * Use it for a slow report.
+   * @default false
+   */
+  readonly mayLag?: boolean | undefined;
   /** Ends the live query with an `Aborted` error. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -10,8 +10,12 @@ import { restarting } from './restarting.ts';
  * Follows a query in the rounds of its tenant's live queries, or with `older` while the node has none. A replica starts a round only
  * once it has reached the position of a linearizable read and of every earlier round, so results never go back in time.
  */
-export function inRounds<Result>(source: () => RoundSource<Result>, older: Follow<Result>): Follow<Result> {
-  return (sink, stopped) => restarting((signal) => join(source(), older, sink, signal), stopped);
+export function inRounds<Result>(
+  source: () => RoundSource<Result>,
+  older: Follow<Result>,
+  mayLag: boolean | undefined,
+): Follow<Result> {
+  return (sink, stopped) => restarting((signal) => join(source(), older, sink, signal, mayLag), stopped);
 }
 
 function join<Result>(
@@ -19,6 +23,7 @@ function join<Result>(
   older: Follow<Result>,
   sink: Sink<Result>,
   signal: AbortSignal,
+  mayLag: boolean | undefined,
 ): Promise<void> {
   const { driver, tenantId, body, startBody } = source;
   if (body.length > requestBodyBytesMax) {
@@ -28,12 +33,13 @@ function join<Result>(
   const watches = driver.watches();
   return new Promise((resolve, reject) => {
     const fallBack = (): void => void older(sink, signal).then(resolve, reject);
-    const watch = watches.addLive(tenantId, body, {
+    const listener: LiveListener = {
       show: showIn(sink, source),
       unsupported: fallBack,
       // The client has no watch left.
       failed: (why) => (why.code === 'Overloaded' ? fallBack() : reject(new KimberliteError(why))),
-    });
+    };
+    const watch = watches.addLive(tenantId, body, listener, mayLag);
     signal.addEventListener('abort', () => {
       watches.end(watch);
       resolve();

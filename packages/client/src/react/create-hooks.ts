@@ -10,6 +10,7 @@ import {
 } from 'react';
 import type {
   ConnectionState,
+  FollowOptions,
   FunctionsClient,
   ListOptions,
   MutateOptions,
@@ -79,12 +80,12 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
 
   const useClient = (): FunctionsClient => useProvided().client ?? missingClient;
 
-  function useQuery(name: string, given?: unknown) {
+  function useQuery(name: string, given?: unknown, options?: FollowOptions) {
     const input = given === skip ? undefined : given;
     return useStore(
       useProvided(given),
-      keyOf([name, input]),
-      (client) => client.live(name, input),
+      keyOf([name, input]) + Boolean(options?.mayLag),
+      (client) => client.live(name, input, options),
       (results) => results.query(name, input),
     );
   }
@@ -93,7 +94,7 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
     const input = given === skip ? {} : given;
     return useStore(
       useProvided(given),
-      keyOf([name, input, pageSizeOf(options)]),
+      keyOf([name, input, pageSizeOf(options)]) + Boolean(options?.mayLag),
       (client) => client.list(name, input, options),
       (results) => results.list(name, input, options),
     );

@@ -1,6 +1,7 @@
 import type { ReactElement, ReactNode } from 'react';
 import type {
   ConnectionState,
+  FollowOptions,
   FunctionName,
   FunctionsClient,
   ListInput,
@@ -27,7 +28,7 @@ export interface ProviderProps<App> {
   readonly children?: ReactNode;
 }
 
-/** The hooks for one module of functions. In every render, all queries and lists show one position and one user. */
+/** The hooks for one module of functions. In every render, all queries and lists show one position and one user, except those with `mayLag`. */
 export interface Hooks<App> {
   /** Gives the hooks below it their client. */
   readonly Provider: (props: ProviderProps<App>) => ReactElement;
@@ -35,8 +36,8 @@ export interface Hooks<App> {
   readonly useQuery: <Name extends FunctionName<App, 'query'>>(
     name: Name,
     ...input: [] extends CallArguments<TypesOf<App, Name>['input'], never>
-      ? [input?: TypesOf<App, Name>['input'] | typeof skip]
-      : [input: TypesOf<App, Name>['input'] | typeof skip]
+      ? [input?: TypesOf<App, Name>['input'] | typeof skip, options?: FollowOptions]
+      : [input: TypesOf<App, Name>['input'] | typeof skip, options?: FollowOptions]
   ) => LiveCallSnapshot<TypesOf<App, Name>['result']>;
   /** Follows a query that uses `paginate` as a growing list. */
   readonly useList: <Name extends ListName<App>>(

@@ -14,9 +14,13 @@ interface LiveQuery {
   isUnsupported: boolean;
 }
 
-/** The live queries of one tenant. */
+/** The live queries of one tenant that its writes wait for, or those that may lag. */
 interface LiveSet {
   readonly tenantId: number;
+  /** The tenant id, negated for the set that may lag. A write looks for its tenant's id, and so never finds that one. */
+  readonly key: number;
+  /** Identifies it to the node. */
+  number: number;
   size: number;
   /** The position of the last delivered round. */
   position: number;
@@ -50,6 +54,7 @@ function forgetConnection(set: LiveSet): void {
 export class LiveSets {
   readonly #queries = new Map<WatchId, LiveQuery>();
   readonly #sets = new Map<number, LiveSet>();
+  readonly #byNumber = new Map<number, LiveSet>();
   /** The live queries that this connection has yet to send a result for. */
   readonly #unanswered = new Set<WatchId>();
   readonly #send: (message: ClientMessage) => void;
@@ -83,9 +88,12 @@ export class LiveSets {
     return this.#sets.has(tenantId);
   }
 
-  add(watch: WatchId, tenantId: number, body: Uint8Array): void {
-    const set = this.#sets.get(tenantId) ?? {
+  add(watch: WatchId, tenantId: number, body: Uint8Array, mayLag?: boolean): void {
+    const key = mayLag ? -tenantId : tenantId;
+    const set = this.#sets.get(key) ?? {
       tenantId,
+      key,
+      number: 0,
       size: 0,
       position: 0,
       floor: 0,
@@ -99,7 +107,7 @@ export class LiveSets {
       unconfirmed: new Set(),
     };
     set.size += 1;
-    this.#sets.set(tenantId, set);
+    this.#addSet(set);
     this.#queries.set(watch, { set, body, isStarted: false, isShown: false, isUnsupported: false });
   }
 
@@ -116,7 +124,7 @@ export class LiveSets {
     if (set === undefined) return false;
     for (const held of [this.#queries, this.#unanswered, set.results, set.incoming, set.unconfirmed])
       held.delete(watch);
-    if (--set.size === 0) this.#sets.delete(set.tenantId);
+    if (--set.size === 0) this.#deleteSet(set);
     else this.#deliver(set);
     return true;
   }
@@ -146,8 +154,8 @@ export class LiveSets {
     const { set } = query;
     this.#queries.delete(watch);
     this.#unanswered.delete(watch);
-    if (this.#sets.delete(set.tenantId)) forgetConnection(set);
-    to.#sets.set(set.tenantId, set);
+    if (this.#deleteSet(set)) forgetConnection(set);
+    to.#addSet(set);
     to.#queries.set(watch, query);
     if (query.isShown) set.unconfirmed.add(watch);
     set.floor = Math.max(set.floor, after);
@@ -159,8 +167,8 @@ export class LiveSets {
     this.#queries.get(watch)?.set.incoming.set(watch, result);
   }
 
-  onRound(tenantId: number, position: number): void {
-    const set = this.#sets.get(tenantId);
+  onRound(number: number, position: number): void {
+    const set = this.#byNumber.get(number);
     if (set === undefined) return;
     for (const [watch, result] of set.incoming) {
       set.results.set(watch, result);
@@ -198,11 +206,24 @@ export class LiveSets {
     if (set !== undefined) set.late = position;
   }
 
+  /** A set's number is its tenant's id, or the next one that is free. */
+  #addSet(set: LiveSet): void {
+    if (this.#sets.has(set.key)) return;
+    set.number = set.tenantId;
+    while (this.#byNumber.has(set.number)) set.number = (set.number + 1) % 2 ** 53;
+    this.#sets.set(set.key, set);
+    this.#byNumber.set(set.number, set);
+  }
+
+  #deleteSet({ key, number }: LiveSet): boolean {
+    return this.#sets.delete(key) && this.#byNumber.delete(number);
+  }
+
   #open(watch: WatchId, query: LiveQuery): void {
     const { set, body } = query;
     if (this.#hasRounds) {
       this.#unanswered.add(watch);
-      this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.tenantId });
+      this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.number });
     } else if (!query.isUnsupported) {
       query.isUnsupported = true;
       this.#emit({ type: 'live-unsupported', watch });
@@ -220,7 +241,7 @@ export class LiveSets {
     set.ended = null;
     set.position = position;
     set.floor = Math.max(set.floor, position);
-    this.#emit({ type: 'live-round', tenantId, position, results });
+    this.#emit({ type: 'live-round', tenantId, position, results, ...(set.key < 0 && { mayLag: true }) });
   }
 
   /** One request is outstanding at a time, so a burst of writes shares a few rounds. */
@@ -229,7 +250,7 @@ export class LiveSets {
     const needsRound = set.written > reached && set.asked <= reached;
     if (!this.#isConnected || !this.#hasRounds || (!needsRound && set.taken < roundsMax / 2)) return;
     if (needsRound) set.asked = set.written;
-    this.#send({ type: 'live-next', set: set.tenantId, after: set.asked, credit: set.taken });
+    this.#send({ type: 'live-next', set: set.number, after: set.asked, credit: set.taken });
     set.taken = 0;
   }
 }

@@ -178,7 +178,7 @@ export class Watches {
         if (this.#count >= watchesPerConnectionMax)
           return this.#fail(number, failure('Overloaded', 'not-applied', tooMany));
         this.learn(input.members);
-        if (input.type === 'live') return this.#live.add(number, input.tenantId, body);
+        if (input.type === 'live') return this.#live.add(number, input.tenantId, body, input.mayLag);
         const { tenantId, after, isQuiet = false } = input;
         const watch = {
           tenantId,

@@ -78,6 +78,8 @@ export type WatchInput =
       readonly tenantId: number;
       readonly body: Uint8Array;
       readonly members?: readonly MemberAddress[];
+      /** Writes do not wait for it. It advances in other rounds, with the tenant's other live queries that may lag. */
+      readonly mayLag?: boolean | undefined;
     }
   /** Starts a live query. `after` is the position of a linearizable read that was made after adding it. */
   | { readonly type: 'live-start'; readonly watch: WatchId; readonly after: number }
@@ -121,6 +123,8 @@ export type WatchOutput =
       readonly tenantId: number;
       readonly position: number;
       readonly results: readonly { readonly watch: WatchId; readonly result: LiveAnswer }[];
+      /** Set for a round of the live queries that may lag. It says nothing about the others. */
+      readonly mayLag?: true;
     }
   /** The node is too old for this live query. It stays added, and fails with `Resync` once a newer node is connected. */
   | { readonly type: 'live-unsupported'; readonly watch: WatchId }

@@ -37,7 +37,7 @@ export class WatchDriver {
   readonly #sockets: Sockets;
   readonly #listeners = new Map<WatchId, WatchListener>();
   readonly #live = new Map<WatchId, LiveListener>();
-  /** The tenants of the live queries that no round has reached yet. */
+  /** The live queries that no round has reached yet, with their tenant ids. Those of queries that may lag are negated. */
   readonly #joining = new Map<WatchId, number>();
   readonly #report: Report;
   /** The outputs that run code of the application, in order. That code may cause further ones. */
@@ -46,7 +46,7 @@ export class WatchDriver {
   readonly #ticker: Ticker;
   #isClosed = false;
   /** Learns the position of every round, also of one that changes no result. */
-  onRound: ((position: number) => void) | undefined;
+  onRound: ((position: number, mayLag?: boolean) => void) | undefined;
 
   constructor({ platform, movedPlatform, tokens }: Access, router: WatchRouter, report: Report) {
     this.#router = router;
@@ -95,11 +95,11 @@ export class WatchDriver {
   }
 
   /** Adds a live query, which waits for `start`. */
-  addLive(tenantId: number, body: Uint8Array, listener: LiveListener): WatchId {
+  addLive(tenantId: number, body: Uint8Array, listener: LiveListener, mayLag?: boolean): WatchId {
     const watch = this.#nextWatch++;
     this.#live.set(watch, listener);
-    this.#joining.set(watch, tenantId);
-    this.#input({ type: 'live', watch, tenantId, body });
+    this.#joining.set(watch, mayLag ? -tenantId : tenantId);
+    this.#input({ type: 'live', watch, tenantId, body, mayLag });
     return watch;
   }
 
@@ -175,13 +175,14 @@ export class WatchDriver {
   }
 
   /** Every snapshot changes before any listener runs. */
-  #showRound({ tenantId, position, results }: Extract<WatchOutput, { type: 'live-round' }>): void {
+  #showRound({ tenantId, position, results, mayLag }: Extract<WatchOutput, { type: 'live-round' }>): void {
     const shown: { readonly watch: WatchId; readonly result: LiveAnswer | null }[] = [...results];
     for (const { watch } of results) this.#joining.delete(watch);
     for (const [watch, tenant] of this.#joining) {
-      if (tenant === tenantId && this.#joining.delete(watch)) shown.push({ watch, result: null });
+      if (tenant === (mayLag ? -tenantId : tenantId) && this.#joining.delete(watch))
+        shown.push({ watch, result: null });
     }
-    this.onRound?.(position);
+    this.onRound?.(position, mayLag);
     for (const notify of shown.map(({ watch, result }) => this.#live.get(watch)?.show(result, position))) notify?.();
   }
 }
