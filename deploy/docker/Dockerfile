@@ -18,7 +18,7 @@ RUN ln -s /app/packages/cli/bin/kimberlite.js /usr/local/bin/kimberlite \
 USER node
 VOLUME /var/lib/kimberlite
 EXPOSE 7001 7011 7021
-# A primary hands over on SIGTERM. Use a stop timeout of four times stopGraceMs, which is 20 s by default.
+# A primary hands over on SIGTERM. Use a stop timeout of twice stopGraceMs plus 5 s, which is 15 s by default.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["node", "/app/packages/cli/bin/kimberlite.js"]
 CMD ["start"]

@@ -11,7 +11,7 @@ x-node: &node
   image: kimberlite
   build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
   restart: unless-stopped
-  stop_grace_period: 20s
+  stop_grace_period: 15s
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -83,16 +83,19 @@ function reportLate(node: NodeAssembly, fault: LateFault): void {
 }
 
 async function stop(node: NodeAssembly): Promise<void> {
+  const graceMs = node.settings.current.stopGraceMs;
+  // The three waits share this time, because the stop timeouts of released deployments allow only for two.
+  const untilMs = performance.now() + 2 * graceMs;
   node.zones.stop();
-  await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : node.settings.current.stopGraceMs);
+  await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : graceMs);
   node.logger.write('info', 'stopping: handing over', {});
   node.clients.refuseNew();
   node.api.refuseNew();
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
-  const late = await Promise.race([handedOver, node.failed, expire(node.settings.current.stopGraceMs)]);
+  const late = await Promise.race([handedOver, node.failed, expire(graceMs)]);
   if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
   // The calls of running actions need a next primary.
-  await node.appActions.stop(node.members().length > 1 ? node.settings.current.stopGraceMs : 0);
+  await node.appActions.stop(node.members().length > 1 ? Math.min(graceMs, untilMs - performance.now()) : 0);
   await node.api.stop();
   node.timers.close();
   node.heap.close();

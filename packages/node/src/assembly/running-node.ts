@@ -83,8 +83,8 @@ export interface RunningNode {
   /** Like `reportLate`, for an error whose owner is unknown. */
   readonly reportUncaught: (error: unknown) => void;
   /**
-   * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
-   * directory.
+   * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each, and twice that in all),
+   * finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data directory.
    */
   readonly stop: () => Promise<void>;
 }

@@ -382,7 +382,8 @@ const definitions = {
   }),
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
-    details: 'started actions have as long to end before that, and other actions and routes after it',
+    details:
+      'started actions have as long to end before that, and other actions and routes after it, within twice that in all',
     default: 5000,
     reloads: true,
     report: asIs,
