@@ -6,7 +6,7 @@ import { bodyBytesMax } from '../callers/http-limits.ts';
 import { forwardedHeader } from '../fleet/forwarded.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
-import { isEncrypted } from '../security/node-tls.ts';
+import { resetConnection } from '../security/node-tls.ts';
 import { discardBody, readChunk, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';
 
@@ -41,8 +41,7 @@ export class RouteTransfer implements RouteCaller {
 
   /** Resolves with the node's own answer, or with null once the handler has responded. */
   async run(): Promise<Answer | null> {
-    const { request, response } = this.exchange;
-    const { socket } = request;
+    const { response } = this.exchange;
     const handle = (this.handle = this.call.run(this.input, undefined, this));
     this.exchange.onEnd(() => {
       clearTimeout(this.unread);
@@ -57,9 +56,7 @@ export class RouteTransfer implements RouteCaller {
       return null;
     }
     if (!response.headersSent) return this.refusal ?? errorAnswer(reportOf(this.call.failureOf(end)));
-    // Without framing, an orderly close would pass for the end of the body.
-    if (request.httpVersion === '1.0' && !isEncrypted(socket) && !socket.destroyed) socket.resetAndDestroy();
-    else response.destroy();
+    this.cut();
     return null;
   }
 
@@ -91,7 +88,14 @@ export class RouteTransfer implements RouteCaller {
     if (isLast) response.end(payload);
     else response.write(payload, () => this.written());
     if (!isLast || response.writableLength > 0)
-      this.unread ??= setTimeout(() => socket.destroy(), transferTimeoutMs).unref();
+      this.unread ??= setTimeout(() => this.cut(socket), transferTimeoutMs).unref();
+  }
+
+  /** HTTP/1.0 has no chunks, so an orderly close would pass for the end of the body. */
+  private cut(target: { destroy(): unknown } = this.exchange.response): void {
+    const { httpVersion, socket } = this.exchange.request;
+    if (httpVersion === '1.0') resetConnection(socket);
+    else target.destroy();
   }
 
   private written(): void {

@@ -174,7 +174,7 @@ export async function serveRoute(
       url: sent.url,
       headers: sent.headers,
       streamedBytes: streams ? (length ?? bytesMax) : 0,
-      trustsLength: route.exactLength === true || method === 'HEAD' || request.httpVersion === '1.0',
+      trustsLength: route.exactLength === true || method === 'HEAD',
     };
     const bytes = takesBody && body.value.length > 0 ? body.value : undefined;
     return await new RouteTransfer(exchange, call.value, input, bytes, options.metrics).run();

@@ -37,6 +37,16 @@ const connectionKey = (socket: Socket): string => `${socket.localAddress} ${sock
 /** True for a TLS socket, and for a local connection that serves a caller who came over one. */
 export const isEncrypted = (socket: Duplex): boolean => 'encrypted' in socket && socket.encrypted === true;
 
+/** The TCP socket within each TLS socket that was accepted. */
+const wrapped = new WeakMap<Socket, Socket>();
+
+/** Ends a connection with a TCP reset, which the caller cannot take for an orderly close. */
+export function resetConnection(socket: Socket): void {
+  // Once a socket has begun to shut down, a reset would fail and leave its descriptor open.
+  if (socket.destroyed || (socket.writableEnded && socket.writableLength === 0)) socket.destroy();
+  else (wrapped.get(socket) ?? socket).resetAndDestroy();
+}
+
 /** TLS for a node's three ports and its connections to peers. */
 export class NodeTls {
   private readonly options: NodeTlsOptions;
@@ -60,6 +70,7 @@ export class NodeTls {
       const pending = this.handshaking.get(`${port} ${connectionKey(secured)}`);
       if (pending === undefined) return void secured.destroy();
       pending.done();
+      wrapped.set(secured, pending.socket);
       budget.replace(pending.socket, secured);
       serveHttp(secured);
     });
