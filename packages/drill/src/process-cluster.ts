@@ -7,7 +7,7 @@ import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { askMetric, askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
-import { type Credentials, createCredentials } from './rig/credentials.ts';
+import { type Credentials, createCredentials, createToken } from './rig/credentials.ts';
 import { freePort } from './rig/free-ports.ts';
 import { nodeEnvironment, runCli } from './rig/run-cli.ts';
 import { waitFor } from './wait.ts';
@@ -26,7 +26,7 @@ export interface ProcessClusterOptions {
   /** A new or empty directory for data, configuration files and logs. */
   readonly directory: string;
   /** Additional configuration keys for every node. */
-  readonly settings?: Readonly<Record<string, string | number>>;
+  readonly settings?: Readonly<Record<string, string | number | readonly number[]>>;
   /** Returns additional configuration keys for a node. */
   readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
   /** Returns additional environment variables for a node that starts with this build. */
@@ -118,6 +118,12 @@ export class ProcessCluster implements StruckCluster {
     return ['--endpoints', this.endpoints.join(), ...(this.credentials?.flags ?? [])];
   }
 
+  /** Signs a token with these flags of `token create`. The cluster must be secure. */
+  async token(...grant: string[]): Promise<string> {
+    if (this.credentials === null) throw new Error('this cluster has no signing key; start it as a secure one');
+    return createToken(this.options.bin, this.credentials.directory, grant);
+  }
+
   /** Writes the configuration of one more node and lists it in `members`. The caller prepares its data directory. */
   async configure(replica: number): Promise<Member> {
     const { directory, routes, settings } = this.options;
@@ -194,9 +200,10 @@ export class ProcessCluster implements StruckCluster {
   }
 
   /** Sends the signal; for KILL, TERM and INT waits until the process is gone. */
-  async signal(replica: number, signal: FaultSignal | 'SIGTERM' | 'SIGINT'): Promise<void> {
+  async signal(replica: number, signal: FaultSignal | 'SIGTERM' | 'SIGINT' | 'SIGHUP'): Promise<void> {
     const child = this.member(replica).process;
     if (child === null) throw new Error(`node ${replica} is not running`);
+    if (signal === 'SIGHUP') return void child.kill(signal);
     if (signal === 'SIGSTOP' && child.pid !== undefined) this.waker.add(child.pid);
     if (signal === 'SIGSTOP' || signal === 'SIGCONT') child.kill(signal);
     if (signal === 'SIGCONT' && child.pid !== undefined) this.waker.delete(child.pid);

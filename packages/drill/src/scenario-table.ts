@@ -19,6 +19,8 @@ import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
 import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
+import { webSite } from './scenarios/web-flood/site.ts';
+import { webFlood } from './scenarios/web-flood/web-flood.ts';
 
 export interface Scenario {
   readonly inject: Inject;
@@ -104,6 +106,7 @@ export const scenarios = {
     { functions: noisyFunctions },
     "flood the cluster from one tenant, and measure another's delays",
   ),
+  ...rigged('web-flood', webFlood, webSite, 'flood the routes as visitors, through a deploy and a rolling restart'),
 } as const satisfies Record<string, Scenario>;
 
 export type ScenarioName = keyof typeof scenarios;

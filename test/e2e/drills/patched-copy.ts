@@ -20,6 +20,11 @@ export const readsAtOnce: readonly Patch[] = [
   ),
 ];
 
+/** A stopping primary hands over without waiting for its started actions. */
+export const abortsStartedActions: readonly Patch[] = [
+  { directory: 'packages/node', find: 'actions.unfinished === 0 || graceMs === 0', replace: 'true' },
+];
+
 /** The primary commits an op as soon as any one replica has it, which may be the primary itself. */
 export const acknowledgesEarly: readonly Patch[] = [
   vsr('acks.get(commit + 1) ?? 0) >= r.quorums.replication', 'acks.get(commit + 1) ?? 0) >= 1'),

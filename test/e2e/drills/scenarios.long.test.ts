@@ -8,7 +8,7 @@ import { Rig } from '../../../packages/drill/src/rig/rig.ts';
 import { drillCluster } from '../../../packages/drill/src/scenario.ts';
 import { noisyFunctions } from '../../../packages/drill/src/scenarios/noisy-tenant/function-noise.ts';
 import { noisyTenant } from '../../../packages/drill/src/scenarios/noisy-tenant/noisy-tenant.ts';
-import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
+import { abortsStartedActions, acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
 
 // One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
 
@@ -37,6 +37,7 @@ describe('a drill passes, with evidence of its fault', () => {
     ['lost-zone', {}, /without zone a, zone [bc] took over and writes took \d+ ms.*the primary returned/],
     ['move-tenant', { secure: true, workload: 'mixed' }, /^killed the command at [1-9]\d* copied rows.* moved back/],
     ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
+    ['web-flood', { clients: 1, concurrency: 2 }, /[1-9]\d* slow downloads.* started [1-9]\d* actions; [1-9]\d* moved/],
   ])('%s %j', async (name, options, evidence) => {
     expect(await runScenario(name, short(options))).toMatchObject({
       verdict: 'pass',
@@ -85,6 +86,12 @@ describe('a drill fails', () => {
     const report = await runScenario('partition-primary', short({ bin }));
     expect(report.verdict).toBe('fail');
     expect(report.lost).toBeGreaterThan(0);
+  });
+
+  it('when a stopping primary aborts its started actions', async () => {
+    const bin = patchedCopy(join(scratch, 'actions'), abortsStartedActions);
+    const report = await runScenario('web-flood', short({ bin, clients: 1, concurrency: 2 }));
+    expect(report.problems).toEqual([expect.stringContaining('started actions ran again')]);
   });
 
   it('when its fault misses the cluster', async () => {

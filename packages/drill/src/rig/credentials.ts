@@ -14,6 +14,12 @@ export interface Credentials {
   readonly flags: readonly string[];
 }
 
+/** Signs a token with the key that `init` wrote to `directory`. */
+export async function createToken(bin: string, directory: string, grant: readonly string[]): Promise<string> {
+  const key = resolve(directory, 'signing-key.pem');
+  return (await runCli(bin, ['token', 'create', '--key', key, '--ttl', '30d', ...grant])).trim();
+}
+
 /**
  * Creates a CA, a certificate, a signing key and an admin token below `directory`, as an operator would. With `fleet`,
  * it reuses that CA and signing key.
@@ -29,8 +35,7 @@ export async function createCredentials(
   await runCli(bin, ['init', ...flags, ...(fleet === null ? [] : ['--fleet', fleet.directory])]);
   const file = (name: string): string => resolve(out, name);
   // The token of `init` names one cluster, so its clients could not follow a tenant to another.
-  const grant = ['--role', 'admin', '--subject', 'admin', '--ttl', '30d'];
-  const token = (await runCli(bin, ['token', 'create', '--key', file('signing-key.pem'), ...grant])).trim();
+  const token = await createToken(bin, out, ['--role', 'admin', '--subject', 'admin']);
   writeFileSync(file('admin.token'), token);
   return {
     directory: out,

@@ -29,6 +29,8 @@ export interface Setup extends Pick<Sizes, 'dataBytes'> {
   readonly preload?: boolean;
   /** Whether the nodes start with the build `from`. */
   readonly startsOlder?: boolean;
+  /** Whether the cluster has TLS and tokens, also without `--secure`. */
+  readonly secure?: boolean;
   /** Whether the rig has a `partner`. */
   readonly hasPartner?: boolean;
   /** The JavaScript of the nodes' module of functions. */
@@ -100,6 +102,7 @@ export class Rig {
         ...options,
         directory,
         bin: from ?? bin,
+        ...(setup.secure && { secure: true }),
         ...(setup.proxies && { routes: routes[setup.proxies] }),
         environment: (replica, started) => ({
           ...(setup.preload && machines.environment(replica)),

@@ -6,7 +6,7 @@ import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 // Restarts of all nodes. The planned ones follow the procedure in docs/operations/upgrades.md.
 
 /** Stops each node in turn, lets the cluster work without it, and starts it with `bin`. */
-async function roll(stage: RiggedStage, replicas: readonly number[], bin: string): Promise<void> {
+export async function roll(stage: RiggedStage, replicas: readonly number[], bin: string): Promise<void> {
   const { cluster } = stage.rig;
   for (const replica of replicas) {
     await cluster.signal(replica, 'SIGTERM');
@@ -16,7 +16,7 @@ async function roll(stage: RiggedStage, replicas: readonly number[], bin: string
   }
 }
 
-async function primaryLast(stage: RiggedStage): Promise<number[]> {
+export async function primaryLast(stage: RiggedStage): Promise<number[]> {
   const primary = await stage.cluster.primary();
   return [...successors(stage, primary), primary];
 }

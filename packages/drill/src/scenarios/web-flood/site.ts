@@ -1,0 +1,106 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { type Agent, request } from 'node:https';
+import { dirname, join } from 'node:path';
+import { socketTls } from '../../cluster-access.ts';
+import type { Rig, Setup } from '../../rig/rig.ts';
+
+// The application of `web-flood`, and how its callers reach it.
+
+export const mebibyte = 1_048_576;
+/** Visitors share the first. */
+export const tenants = [2, 3] as const;
+export const downloadBytes = 4_000_000;
+/** A node that takes more resident memory fails the drill. */
+export const residentBytesMax = 512 * mebibyte;
+
+/** It takes its URL apart from `import.meta`, because the CLI's bundler rewrites the usual form, also in text. */
+const moduleOf = (release: number): string => `import { appendFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { action, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
+
+const byId = z.object({ id: z.int() });
+const line = z.object({ sku: z.string(), count: z.int() });
+const open = { public: true };
+const { url } = import.meta;
+
+export default defineFunctions({
+  order: mutation(byId, ({ tx }, { id }) => {
+    tx.table('orders').insert({ id });
+    tx.start('mail', { id });
+    return id;
+  }),
+  mail: action(byId, async (_, { id }) => {
+    appendFileSync(new URL('./mails.txt', url), id + '\\n');
+    await sleep(300);
+  }, { role: 'internal' }),
+  find: query(byId, ({ tx }, key) => tx.table('orders').get(key)?.id ?? null),
+  postOrder: route('POST /orders', async ({ call }, request) => Response.json(await call('order', await request.json()))),
+  getOrder: route('GET /orders/:id', async ({ call, params }) =>
+    Response.json({ result: await call('find', { id: Number(params.id) }), release: ${release} })),
+  home: route('GET /', () => new Response('home'), open),
+  download: route('GET /files/:bytes', ({ params }) => new Response(Buffer.alloc(Number(params.bytes), 1)), open),
+  upload: route('PUT /files', async (_, request) => {
+    let bytes = 0;
+    for await (const chunk of request.body) bytes += chunk.length;
+    return Response.json(bytes);
+  }, { ...open, bodyBytesMax: ${8 * mebibyte} }),
+  quote: action(z.array(line), async (_, lines) => lines.length, open),
+});
+`;
+
+export const webSite: Setup = {
+  secure: true,
+  functions: moduleOf(0),
+  settings: {
+    cacheBytes: 32 * mebibyte,
+    actionMemoryBytes: 256 * mebibyte,
+    publicTenants: [tenants[0]],
+    // A deploy starts a process for each node at once, on cores that all nodes and visitors share.
+    failureTimeoutMs: 1000,
+  },
+};
+
+const fileOf = ({ cluster }: Rig, name: string): string => join(dirname(cluster.member(0).config), name);
+
+/** Replaces the module, and has every node reload it. */
+export async function deploy(rig: Rig, release: number): Promise<void> {
+  writeFileSync(fileOf(rig, 'functions.mjs'), moduleOf(release));
+  for (const { replica } of rig.cluster.members) await rig.cluster.signal(replica, 'SIGHUP');
+}
+
+/** The order of each run of `mail`, on any node. */
+export function mailed(rig: Rig): number[] {
+  const file = fileOf(rig, 'mails.txt');
+  return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number) : [];
+}
+
+export interface Sent {
+  /** Such as `GET /`. */
+  readonly line: string;
+  readonly body?: string | Buffer;
+  readonly token?: string;
+  readonly agent?: Agent;
+  readonly localAddress?: string;
+}
+
+/** A request fails after this much silence. */
+export const silenceMsMax = 30_000;
+
+export const targetOf = ({ cluster }: Rig, replica: number) => ({
+  host: '127.0.0.1',
+  port: cluster.member(replica).client,
+  ...socketTls(cluster.access),
+});
+
+/** Resolves with the head of the response. */
+export function send(rig: Rig, replica: number, { line, body, token, ...rest }: Sent): Promise<IncomingMessage> {
+  const [method, path] = line.split(' ');
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  const options = { method, path, headers, timeout: silenceMsMax, signal: rig.halted, agent: false, ...rest };
+  return new Promise((resolve, reject) => {
+    const sent = request({ ...targetOf(rig, replica), ...options }, resolve);
+    sent.on('timeout', () => sent.destroy(new Error(`no answer for ${silenceMsMax} ms`)));
+    sent.on('error', reject).end(body);
+  });
+}

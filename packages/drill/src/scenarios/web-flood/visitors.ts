@@ -1,0 +1,88 @@
+import { Agent } from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'node:tls';
+import type { Rig } from '../../rig/rig.ts';
+import { repeat } from '../rigged.ts';
+import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './site.ts';
+
+/** Resolves with how many requests got the answer that their kind must get. */
+type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number>;
+
+const pipelinedRequests = 300;
+/** Together they are larger than the process of the routes may be. */
+const downloadsAtOnce = 80;
+/** A download pauses after each of its first chunks, and is then abandoned. */
+const slowReads = { count: 4, pauseMs: 250 } as const;
+const downloadsMs = 2000;
+/** Between two visits of one kind, so that two cores carry the load. */
+const pauseMs = 250;
+
+const pipeline: Visit = async (rig, replica, localAddress) => {
+  const options = { localAddress, signal: rig.halted, timeout: silenceMsMax, ...targetOf(rig, replica) };
+  const socket = connect(options).on('timeout', () => socket.destroy());
+  const head = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n';
+  socket.write(`${`${head}\r\n`.repeat(pipelinedRequests - 1)}${head}Connection: close\r\n\r\n`);
+  return (await socket.toArray()).join('').split('HTTP/1.1 200').length - 1;
+};
+
+const download: Visit = async (rig, replica, localAddress) => {
+  const agent = new Agent();
+  let begun = 0;
+  const read = async (): Promise<void> => {
+    const response = await send(rig, replica, { line: `GET /files/${downloadBytes}`, localAddress, agent });
+    if (response.on('error', () => {}).statusCode === 200) begun++;
+    for (let reads = 0; reads < slowReads.count; reads++) await sleep(slowReads.pauseMs, response.read());
+  };
+  const reading = Array.from({ length: downloadsAtOnce }, () => read().catch(() => {}));
+  await Promise.race(reading);
+  await sleep(downloadsMs);
+  agent.destroy();
+  return begun;
+};
+
+const expecting =
+  (status: number, sent: Sent): Visit =>
+  async (rig, replica, localAddress) => {
+    const agent = new Agent({ keepAlive: true });
+    try {
+      return Number(
+        (await send(rig, replica, { localAddress, agent, ...sent })).on('error', () => {}).statusCode === status,
+      );
+    } finally {
+      agent.destroy();
+    }
+  };
+
+const emptyObjects = (count: number): Buffer => Buffer.from(`[${'{},'.repeat(count)}{}]`);
+
+const createVisits = (): Record<string, Visit> => ({
+  'pipelined requests': pipeline,
+  'slow downloads': download,
+  uploads: expecting(200, { line: 'PUT /files', body: Buffer.alloc(5 * mebibyte) }),
+  'invalid inputs': expecting(400, { line: 'POST /v1/call/quote', body: emptyObjects(100_000) }),
+  'oversized inputs': expecting(413, { line: 'POST /v1/call/quote', body: emptyObjects(1_390_000) }),
+});
+
+/** Callers without a token. Each kind visits the nodes in turn, and ignores failures. */
+export class Visitors {
+  private readonly visits = Object.entries(createVisits()).map(([kind, visit]) => ({ kind, visit, answered: 0 }));
+
+  /** The result stops them. */
+  start(rig: Rig): () => Promise<unknown> {
+    const stops = this.visits.map((each, place) => {
+      // Only Linux has further loopback addresses by default.
+      const address = `127.0.0.${process.platform === 'linux' ? place + 2 : 1}`;
+      return repeat(rig, 1, async (time) => {
+        const answered = await each.visit(rig, time % rig.cluster.members.length, address).catch(() => 0);
+        each.answered += answered;
+        await sleep(pauseMs);
+      });
+    });
+    return () => Promise.all(stops.map((stop) => stop()));
+  }
+
+  /** The requests of each kind that got their expected answer. */
+  counts(): Record<string, number> {
+    return Object.fromEntries(this.visits.map(({ kind, answered }) => [kind, answered]));
+  }
+}

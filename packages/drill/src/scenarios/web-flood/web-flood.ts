@@ -1,0 +1,112 @@
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { answering, awaitSign, highestView, newestVersionInForce, newProcesses } from '../../evidence.ts';
+import { primaryLast, roll } from '../restarts.ts';
+import { repeat, type RiggedInject, type RiggedStage } from '../rigged.ts';
+import { deploy, mailed, mebibyte, residentBytesMax, tenants } from './site.ts';
+import { Users } from './users.ts';
+import { Visitors } from './visitors.ts';
+
+/** What a round has shown. */
+export interface Flooded {
+  readonly failures: readonly string[];
+  /** The acknowledged orders, and the order of each run of their actions. */
+  readonly orders: readonly number[];
+  readonly mails: readonly number[];
+  /** Before the primary was stopped, and from then on. */
+  readonly viewChanges: { readonly before: number; readonly after: number };
+  readonly endedProcesses: number;
+  readonly residentBytes: number;
+}
+
+const sampleMs = 500;
+const inMiB = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`;
+
+export function judgeFlood({ failures, orders, mails, viewChanges, endedProcesses, residentBytes }: Flooded): string[] {
+  const ran = new Set(mails);
+  const missing = orders.filter((id) => !ran.has(id)).length;
+  const { before, after } = viewChanges;
+  return [
+    failures.length > 0 && `${failures.length} request(s) of users failed, first ${failures[0]}`,
+    mails.length > ran.size && `started actions ran again ${mails.length - ran.size} time(s)`,
+    missing > 0 && `${missing} started action(s) never ran`,
+    before > 0 && `the view changed ${before} time(s) before the primary's restart`,
+    after > 1 && `the view changed ${after} times with the primary's restart`,
+    endedProcesses > 0 && `a process of the routes ended ${endedProcesses} time(s)`,
+    residentBytes > residentBytesMax && `a node took ${inMiB(residentBytes)} (limit ${inMiB(residentBytesMax)})`,
+  ].filter((problem) => problem !== false);
+}
+
+/** Creates the tenants, and returns a user's token for each. */
+async function signUp({ rig }: RiggedStage): Promise<string[]> {
+  const db = await rig.connect();
+  for (const tenantId of tenants) {
+    await db.createTenant({ tenantId, name: `shop ${tenantId}` });
+    await db.tenant(tenantId).createTable('orders', { columns: { id: 'int' }, primaryKey: ['id'] });
+  }
+  return Promise.all(tenants.map((id) => rig.cluster.token('--role', 'call', '--tenant', `${id}`, '--subject', 'ada')));
+}
+
+/** Waits until the users and every kind of visitor have had further answers. */
+async function awaitTraffic(stage: RiggedStage, visitors: Visitors, users: Users): Promise<void> {
+  const counts = () => Object.entries({ 'requests of users': users.requests, ...visitors.counts() });
+  for (const [place, [kind, before]] of counts().entries())
+    await awaitSign(stage, `answers to ${kind}`, async () => (counts()[place]?.[1] === before ? undefined : true));
+}
+
+/** Visitors flood the nodes while signed-in users work, through a deploy and a rolling restart. */
+export const webFlood: RiggedInject = async (stage) => {
+  const { rig } = stage;
+  const { cluster } = rig;
+  await newestVersionInForce(stage);
+  const tokens = await signUp(stage);
+  const [users, visitors] = [new Users(rig), new Visitors()];
+  const before = await answering(stage);
+  const at = performance.now();
+  let residentBytes = 0;
+  const sample = async (time: number): Promise<void> => {
+    const bytes = await cluster.metric(time % before.length, 'process_resident_memory_bytes');
+    residentBytes = Math.max(residentBytes, bytes);
+    await sleep(sampleMs / before.length);
+  };
+  const stops = [users.start(tokens), visitors.start(rig), repeat(rig, before.length, sample)];
+
+  await awaitTraffic(stage, visitors, users);
+  const release = Date.now();
+  await deploy(rig, release);
+  const isDeployed = (): boolean => before.every(({ replica }) => users.releases.get(replica) === release);
+  await awaitSign(stage, 'the deploy', async () => isDeployed() || users.failures.length > 0 || undefined);
+  const replicas = await primaryLast(stage);
+  let lastView = 0;
+  for (const replica of replicas) {
+    await awaitTraffic(stage, visitors, users);
+    lastView = highestView(await answering(stage));
+    users.restarting = replica;
+    await roll(stage, [replica], rig.bin);
+    users.restarting = null;
+  }
+  await awaitTraffic(stage, visitors, users);
+  await Promise.all(stops.map((stop) => stop()));
+
+  const db = await rig.connect();
+  for (const tenantId of tenants) {
+    const pending = () => db.tenant(tenantId).table('$actions').query({ limit: 1 });
+    await awaitSign(stage, 'the started actions to end', async () => (await pending()).rows.length === 0 || undefined);
+    await db.deleteTenant(tenantId);
+  }
+  const viewChanges = { before: lastView - highestView(before), after: highestView(await answering(stage)) - lastView };
+  const logs = cluster.members.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
+  const endedProcesses = logs.split('the process of the actions has ended').length - 1;
+  const { failures, orders, requests, moves, longestMs } = users;
+  const problems = judgeFlood({ failures, orders, mails: mailed(rig), viewChanges, endedProcesses, residentBytes });
+  const visits = Object.entries(visitors.counts()).map(([kind, count]) => `${count} ${kind}`);
+  const found = [
+    `beside ${visits.join(', ')} and a deploy, users made ${requests} requests and started ${orders.length} actions`,
+    `${moves} moved to another node, and the longest took ${Math.ceil(longestMs)} ms`,
+    `a node took at most ${inMiB(residentBytes)}`,
+    `view changes: ${viewChanges.before + viewChanges.after}`,
+  ].join('; ');
+  if (problems.length > 0) throw new Error([...problems, found].join('; '));
+  const evidence = async () => `${found}; ${await newProcesses(stage, before, replicas)}`;
+  return { replicas, at, repair: async () => {}, evidence };
+};
