@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { inspect } from 'node:util';
+import { callerKey } from '@kimberlite/base';
 import { encodeValue } from '@kimberlite/client/internal';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { query, reject, z } from '../src/index.ts';
-import { Audiences } from '../src/runtime/live-audiences.ts';
+import { Audiences, Viewer } from '../src/runtime/live-audiences.ts';
 import { FollowedQuery } from '../src/runtime/live-query.ts';
 import { Cluster, moduleOf, put } from './live-cluster.ts';
 
@@ -33,7 +34,8 @@ function clusterWith(handler, options) {
     cluster.hosts.run(200);
     return cluster.runs.length;
   };
-  return Object.assign(cluster, { load, view, runsOf });
+  const ranHandler = (key, ms) => cluster.hosts.host().inspect().shares.noteHandler(1, key, ms, cluster.hosts.nowMs);
+  return Object.assign(cluster, { load, view, runsOf, ranHandler });
 }
 
 const crowd = (count) => range(count).map((i) => `u${i}`);
@@ -182,31 +184,51 @@ test('slow runs are shared during a stream of writes, and each set stays at one 
   expect(cluster.runs.filter(({ name }) => name === 'it').length).toBeLessThan(4 * users[0].rounds().length);
 });
 
-test('viewers wait for a run of many slices, but not for a client that has stopped reading', () => {
+test.each([
+  ['not for clients that stop reading', 17, 4, ({ stopReading }) => stopReading()],
+  ['not for callers that rest after another call', 17, 4, ({ ranHandler }) => ranHandler(1_000)],
+  ['also through a pause of all callers', 20, 1, ({ ranHandler }) => ranHandler(20, 'other')],
+  ['also if it makes its own caller rest', 20, 1, ({ ranHandler, spend }) => (spend(20), ranHandler(20))],
+])('viewers wait for a run of many slices, %s', (_, served, runs, hinder) => {
   const cluster = clusterWith(() => 0);
+  const { hosts, spend } = cluster;
   const rows = (first) => range(5_000).map((i) => ({ owner: `o${first + i}`, secret: 0 }));
   for (const first of [0, 5_000, 10_000])
     cluster.write({ type: 'InsertMany', tenantId: 1, table: 'vault', rows: rows(first) });
   const { slice } = FollowedQuery.prototype;
   const started = new Set();
-  let onSlice = () => {};
+  let onStart = () => {};
   const slices = vi.spyOn(FollowedQuery.prototype, 'slice').mockImplementation(function (context) {
-    started.add(this.caller.subject);
-    cluster.spend(2);
-    onSlice(this.caller.subject);
+    if (!started.has(this.caller)) onStart(this.caller);
+    started.add(this.caller);
+    spend(2);
     return slice.call(this, context);
   });
+  onTestFinished(() => slices.mockRestore());
   const readers = crowd(20).map((subject) => ({ subject, role: 'read' }));
   const users = cluster.view(readers, { aggregates: { secret: { sum: 'secret' } } });
   expect([last(users), started.size, slices.mock.calls.length > 1]).toEqual([users.map(() => [34]), 1, true]);
   started.clear();
-  onSlice = (subject) => {
-    if (started.size === 1) cluster.hosts.unreadBytes.set(users[Number(subject.slice(1))].connection, 2_000_000);
+  onStart = (caller) => {
+    const stopReading = () => hosts.unreadBytes.set(users[Number(caller.subject.slice(1))].connection, 2_000_000);
+    const ranHandler = (ms, key = callerKey(caller, '')) => cluster.ranHandler(key, ms);
+    if (started.size < 3) hinder({ stopReading, ranHandler, spend });
   };
+  // That leaves less time than viewers would wait for one run.
   cluster.write(put('all', 2));
-  cluster.hosts.run(1_000);
-  slices.mockRestore();
-  expect([last(users).filter(([sum]) => sum === 35).length, started.size]).toEqual([19, 2]);
+  hosts.run(140);
+  expect([last(users).filter(([sum]) => sum === 35).length, started.size]).toEqual([served, runs]);
+});
+
+test('a viewer does not wait for a run if it can take a result', () => {
+  const audiences = new Audiences();
+  const [first, leader, waiter] = range(3).map(() => new Viewer(audiences, { rights: '', caller: null }));
+  const state = { position: 1 };
+  leader.lead(1, 0, 0);
+  expect(waiter.awaits(state, null, 0)).toBe(true);
+  const outcome = { answer: [], reader: { heapBytes: 0 }, definitions: { differIn: () => false }, loads: null };
+  first.share(outcome, state, 'rights', first.startRun());
+  expect(waiter.awaits(state, null, 0)).toBe(false);
 });
 
 test('kept results are bounded, and freed with their viewers', () => {

@@ -143,6 +143,11 @@ export class TimeShares {
     return Math.max(0, use.waitsUntilMs - nowMs);
   }
 
+  /** Whether the caller must wait beyond the pause that applies to all callers. */
+  isResting(tenantId: number, caller: string, nowMs: number): boolean {
+    return this.waitMs(tenantId, caller, nowMs) > Math.max(0, this.pausedUntilMs - nowMs);
+  }
+
   private noteQuick(tenantId: number, caller: string, nowMs: number): void {
     const slow = this.slow.get(tenantId);
     const use = slow && this.tenants.get(tenantId)?.callers.get(caller);

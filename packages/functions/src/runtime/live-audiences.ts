@@ -9,7 +9,7 @@ import type { Definitions } from './live-definitions.ts';
 const keptBytesMax = 33_554_432;
 /** The results of one audience. Its viewers' rounds are at a few positions at a time. */
 const resultsMax = 4;
-/** Viewers wait for another's run for this long, and a multiple of its own time. Its client may be slow, or its caller resting. */
+/** Viewers wait for another's run for this long, and a multiple of its own time. The run may be short of time or memory. */
 const wait = { ms: 250, factor: 8 } as const;
 
 /** A finished run, without anything of its viewer. */
@@ -198,15 +198,21 @@ export class Viewer {
     if (lead !== undefined) lead.untilMs = lead.sinceMs + wait.ms + wait.factor * runMs;
   }
 
-  stopLeading(): void {
+  /** It continues its run alone: it neither leads nor waits again until that run has ended. */
+  releaseOthers(): void {
     const { leading } = this;
     if (leading?.leads.get(leading.position)?.viewer === this) leading.leads.delete(leading.position);
+  }
+
+  stopLeading(): void {
+    this.releaseOthers();
     this.leading = null;
   }
 
   /** Whether another viewer's unfinished run is worth waiting for. */
-  awaits(position: number, nowMs: number): boolean {
-    return this.leading === null && nowMs < (this.audience?.leads?.get(position)?.untilMs ?? 0);
+  awaits(state: KernelState, loads: number | null, nowMs: number): boolean {
+    const untilMs = this.audience?.leads?.get(state.position)?.untilMs ?? 0;
+    return this.leading === null && nowMs < untilMs && this.offered(state, loads) === undefined;
   }
 
   leave(): void {

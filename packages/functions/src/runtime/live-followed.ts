@@ -80,8 +80,12 @@ export abstract class Followed implements LiveCall<KernelState> {
     this.viewer?.leave();
   }
 
-  awaitsOther(position: number, nowMs: number): boolean {
-    return this.viewer?.awaits(position, nowMs) === true;
+  awaitsOther(state: KernelState, nowMs: number): boolean {
+    return this.viewer?.awaits(state, this.currentLoads, nowMs) === true;
+  }
+
+  releaseOthers(): void {
+    this.viewer?.releaseOthers();
   }
 
   advance(context: LiveContext<KernelState>): LiveSlice<KernelState> {

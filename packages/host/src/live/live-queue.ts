@@ -137,8 +137,9 @@ export class LiveQueue<State> {
     if (!this.mayRun(lane, nowMs)) {
       this.queue.pause(lane);
       this.throttled.add(lane);
-      return checkWork;
+      return checkWork + this.releaseIfResting(lane, nowMs);
     }
+    if (set.round !== null && this.ports.isCongested(set.identity.connection)) set.round.releaseOthers();
     const others = (countMax: number): LiveCall<State>[] => this.upcoming(set, countMax, nowMs, position);
     const canStep = set.hasWork && this.canStep(set, nowMs, position);
     const together = canStep && this.sharing.has(set) ? this.startTogether(state, nowMs) : 0;
@@ -159,6 +160,16 @@ export class LiveQueue<State> {
     if (set.hasWork && canStep) this.add(set);
     else if (set.hasWork) this.waiting.add(set);
     return work + together;
+  }
+
+  /**
+   * Other callers do not wait for the runs of one that rests. They do if the run itself was slow, or if the tenant or the node is
+   * short of time or memory, because each of them would start a run only to be stopped too. Returns the work.
+   */
+  private releaseIfResting({ account, work: sets }: Sets<State>, nowMs: number): number {
+    if (this.ports.shares()?.isResting(account.tenant, account.caller, nowMs) !== true) return 0;
+    for (const { round } of sets) if (round?.hadSlowSlice === false) round.releaseOthers();
+    return checkWork * sets.size;
   }
 
   /** Starts the rounds of the sharing sets on one state. Otherwise writes between their turns would give each its own. Returns the work. */

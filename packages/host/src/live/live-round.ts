@@ -1,3 +1,4 @@
+import { SegmentUnavailable } from '@kimberlite/base';
 import { invalidate, type LiveMember } from './live-member.ts';
 
 /** Members that one step checks. */
@@ -17,6 +18,8 @@ export class LiveRound<State> {
   steppedMs: number;
   /** Heap bytes that the current run holds. */
   memoryBytes = 0;
+  /** Whether a slice of the current run was slow enough to make its caller rest. */
+  hadSlowSlice = false;
   private readonly members: readonly LiveMember<State>[];
   private checked = 0;
   private readonly due: LiveMember<State>[] = [];
@@ -61,7 +64,17 @@ export class LiveRound<State> {
   }
 
   awaitsOther(nowMs: number): boolean {
-    return this.due[this.finished]?.call.awaitsOther?.(this.position, nowMs) === true;
+    try {
+      return this.due[this.finished]?.call.awaitsOther?.(this.state, nowMs) === true;
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      // The member's step handles a lost segment.
+      return false;
+    }
+  }
+
+  releaseOthers(): void {
+    this.due[this.finished]?.call.releaseOthers?.();
   }
 
   /** The members that run after the current one. */
@@ -77,5 +90,6 @@ export class LiveRound<State> {
     this.longestRunMs = Math.max(this.longestRunMs ?? 0, tookMs);
     this.runStartedMs = null;
     this.memoryBytes = 0;
+    this.hadSlowSlice = false;
   }
 }

@@ -1,4 +1,4 @@
-import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable } from '@kimberlite/base';
+import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable, slowHandlerMs } from '@kimberlite/base';
 import type { Account } from '@kimberlite/base/internal';
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
@@ -187,6 +187,7 @@ export class LiveSet<State> {
       exceededMs: nowMs - round.runStartedMs > queryRunMsMax ? queryRunMsMax : undefined,
     });
     round.memoryBytes = slice.memoryBytes;
+    round.hadSlowSlice ||= slice.tookMs >= slowHandlerMs;
     if (slice.run !== null) {
       this.finish(round, member, slice.run, nowMs);
       round.next(slice.run.tookMs);

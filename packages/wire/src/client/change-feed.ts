@@ -116,8 +116,10 @@ export interface LiveCall<State> {
   readonly isOutdated: (state: State) => boolean;
   /** Whether its next run is likely to serve equal calls too, if they are on the same state. */
   readonly isShared?: boolean;
-  /** Whether it should not advance yet, because an equal call is in the middle of a run at this position. */
-  readonly awaitsOther?: (position: number, nowMs: number) => boolean;
+  /** Whether it should not advance yet, because an equal call is in the middle of a run on this state. */
+  readonly awaitsOther?: (state: State, nowMs: number) => boolean;
+  /** Equal calls no longer wait for its unfinished run. */
+  readonly releaseOthers?: () => void;
   /** Frees what it shares with equal calls. Call it once, also for a call that was refused. */
   readonly close?: () => void;
 }
