@@ -231,6 +231,16 @@ test('a viewer does not wait for a run if it can take a result', () => {
   expect(waiter.awaits(state, null, 0)).toBe(false);
 });
 
+test('a viewer that rests starts no round with the others, and then gets the newest state', () => {
+  const cluster = clusterWith(({ tx }) => secretOf(tx, 'all'));
+  const users = cluster.view(crowd(3));
+  cluster.ranHandler(callerKey({ issuer: null, subject: 'u2', tenantId: 1 }, ''), 1_000);
+  cluster.hosts.run(50);
+  for (const secret of [2, 3]) cluster.write(put('all', secret));
+  cluster.hosts.run(1_000);
+  expect(users.map((user) => user.rounds().join())).toEqual(['1,2,3', '1,2,3', '1,3']);
+});
+
 test('kept results are bounded, and freed with their viewers', () => {
   const joins = vi.spyOn(Audiences.prototype, 'join');
   const cluster = clusterWith(() => 'x'.repeat(900_000));

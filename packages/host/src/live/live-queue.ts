@@ -111,7 +111,7 @@ export class LiveQueue<State> {
     this.needsCheck = false;
     this.neededPosition = Number.POSITIVE_INFINITY;
     for (const lane of this.throttled) {
-      if (this.mayRun(lane, nowMs) && this.throttled.delete(lane)) this.queue.resume(lane);
+      if (this.mayRun(lane.account, nowMs) && this.throttled.delete(lane)) this.queue.resume(lane);
     }
     for (const set of this.waiting) {
       set.expireRound(nowMs);
@@ -134,7 +134,7 @@ export class LiveQueue<State> {
     if (set === undefined) return checkWork;
     // A repair can take the replica back to an earlier state, which no sweep would leave soon.
     if (set.round !== null && set.round.position > position) set.abandonRound();
-    if (!this.mayRun(lane, nowMs)) {
+    if (!this.mayRun(lane.account, nowMs)) {
       this.queue.pause(lane);
       this.throttled.add(lane);
       return checkWork + this.releaseIfResting(lane, nowMs);
@@ -178,7 +178,7 @@ export class LiveQueue<State> {
     let work = 0;
     for (const set of this.sharing) {
       this.sharing.delete(set);
-      if (set.round === null && set.hasWork && set.canStep(nowMs, position)) {
+      if (set.round === null && set.hasWork && set.canStep(nowMs, position) && this.mayRun(set.identity, nowMs)) {
         work += memberWork * set.roundAt(state, nowMs).size;
         this.captured(set);
       }
@@ -188,7 +188,7 @@ export class LiveQueue<State> {
     return work;
   }
 
-  private mayRun({ account }: Sets<State>, nowMs: number): boolean {
+  private mayRun(account: Account<number, string>, nowMs: number): boolean {
     return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(account.tenant, account.caller, nowMs) ?? 0) === 0;
   }
 
@@ -201,7 +201,7 @@ export class LiveQueue<State> {
 
   /** The calls that other sets are about to run on the state of this one's round. */
   private upcoming(own: LiveSet<State>, countMax: number, nowMs: number, position: number): LiveCall<State>[] {
-    const sets = this.queue.ready(countMax).flatMap((lane) => (this.mayRun(lane, nowMs) ? lane.work : []));
+    const sets = this.queue.ready(countMax).flatMap((lane) => (this.mayRun(lane.account, nowMs) ? lane.work : []));
     const calls: LiveCall<State>[] = [];
     for (const set of nextInTurns(sets, countMax)) {
       if (set === own || !set.hasWork || !set.canStep(nowMs, position)) continue;
