@@ -241,6 +241,15 @@ test('a viewer that rests starts no round with the others, and then gets the new
   expect(users.map((user) => user.rounds().join())).toEqual(['1,2,3', '1,2,3', '1,3']);
 });
 
+test("the keys of audiences do not grow with a token's list", () => {
+  const joins = vi.spyOn(Audiences.prototype, 'join');
+  onTestFinished(() => joins.mockRestore());
+  const cluster = clusterWith(() => 0);
+  const token = { subject: 'ann', role: 'read', tables: ['it', 'vault', ...crowd(500)] };
+  for (const name of ['it', { where: { owner: 'all' } }]) cluster.view([token], name);
+  expect(joins.mock.calls.map(([key]) => key.length < 100)).toEqual([true, true, true]);
+});
+
 test('kept results are bounded, and freed with their viewers', () => {
   const joins = vi.spyOn(Audiences.prototype, 'join');
   const cluster = clusterWith(() => 'x'.repeat(900_000));

@@ -1,4 +1,4 @@
-import { type Caller, type Checksum, err, ok } from '@kimberlite/base';
+import { type Caller, encodeUtf8, err, type Hasher, ok } from '@kimberlite/base';
 import { type KernelState, validateQuery } from '@kimberlite/kernel';
 import { type LiveCalls, readQueryCall, unpackViews } from '@kimberlite/wire';
 import { callerOf, isInternal } from './callers.ts';
@@ -9,20 +9,24 @@ import type { FunctionRunner } from './runner.ts';
 
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 
+/** A token's claims can take several KB, and a call's memory is counted without them. */
+const keyOf = (hasher: Hasher, ...parts: readonly unknown[]): string => hasher(encodeUtf8(JSON.stringify(parts)));
+
 /** A query on a table is denied by the token's list alone. Admission has checked the tenant and the role. */
-const queryKeys = (query: Checksum, caller: Caller | undefined): ViewerKeys => ({
-  rights: `${query} ${JSON.stringify(caller?.tables ?? null)}`,
+const queryKeys = (hasher: Hasher, query: Uint8Array, caller: Caller | undefined): ViewerKeys => ({
+  rights: keyOf(hasher, hasher(query), caller?.tables),
   caller: null,
 });
 
-/** These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its caller. */
-function functionKeys(call: Checksum, caller: Caller | undefined): ViewerKeys {
+/**
+ * These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its caller.
+ * `isRevoked` is always false, because a watch has the token of its connection, which a revocation closes.
+ */
+function functionKeys(hasher: Hasher, call: Uint8Array, caller: Caller | undefined): ViewerKeys {
   const { id, role, issuer } = callerOf(caller);
-  // A token for one call is checked for revocation when the call runs.
-  const revocable = caller?.isPerCall === true ? caller : null;
   return {
-    rights: `${call} ${JSON.stringify([role, isInternal(caller), revocable])}`,
-    caller: JSON.stringify([id, issuer, caller?.internalTables ?? caller?.tables]),
+    rights: keyOf(hasher, hasher(call), role, isInternal(caller)),
+    caller: keyOf(hasher, id, issuer, caller?.internalTables ?? caller?.tables),
   };
 }
 
@@ -32,7 +36,7 @@ export function liveCalls(runner: FunctionRunner): LiveCalls<KernelState> {
   return {
     openInSet: (body, caller, ranHandler) => {
       const call = readQueryCall(body);
-      const viewer = (keys: typeof queryKeys): Viewer => new Viewer(audiences, keys(runner.hasher(body), caller));
+      const viewer = (keys: typeof queryKeys): Viewer => new Viewer(audiences, keys(runner.hasher, body, caller));
       if (call !== null) return ok(new FollowedFunction(runner, call, { caller, ranHandler }, viewer(functionKeys)));
       const decoded = unpackViews(body);
       if (!decoded.ok) return decoded;
