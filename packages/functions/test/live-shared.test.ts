@@ -140,6 +140,19 @@ test('each viewer draws its own random values', () => {
   expect(coins.runs).toHaveLength(20);
 });
 
+test.each([0, 1])('random values in call %i of a set leave the other call shared', (random) => {
+  const runs = [0, 0];
+  const cluster = clusterWith(({ tx }, input) => {
+    runs[input] += 1;
+    return [secretOf(tx, 'all'), input === random && Math.random() < 2];
+  });
+  for (const user of cluster.view(crowd(20))) user.join(1, 'it', 1);
+  cluster.hosts.run(200);
+  runs.fill(0);
+  cluster.runsOf(put('all', 2));
+  expect([runs[random], runs[1 - random]]).toEqual([20, 2]);
+});
+
 test('a new viewer does not get the time of an earlier run', () => {
   let time = 1;
   const cluster = clusterWith(() => time);

@@ -101,7 +101,8 @@ export class FollowedFunction extends Followed {
     this.postpone();
     const observed = calls.map(({ viewer }) => (viewer?.hasOthers === true ? new Observed() : null));
     const asked = calls.map((call, i) => call.asked(state, observed[i] ?? null)) as [AskedQuery, ...AskedQuery[]];
-    const started = observing(observed, () => runQueries(runner, asked, aheadMs)).map((run, i) => {
+    const runs = observing(observed, (starts) => runQueries(runner, asked, aheadMs, undefined, starts));
+    const started = runs.map((run, i) => {
       const call = calls[i] as FollowedFunction;
       const ticket = call.viewer?.startRun() ?? 0;
       return (call.started = {

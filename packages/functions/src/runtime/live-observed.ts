@@ -27,19 +27,20 @@ export class Observed {
 }
 
 /**
- * Runs `work`, which holds the handlers of these runs. If one uses `Math.random`, none is shared: comparing two runs would often miss
- * a choice between few values. Call it outside the sandbox, whose termination skips `finally`.
+ * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. One that uses `Math.random` is not
+ * shared: comparing two runs would often miss a choice between few values. Call it outside the sandbox, whose termination skips `finally`.
  */
-export function observing<T>(runs: readonly (Observed | null)[], work: () => T): T {
+export function observing<T>(runs: readonly (Observed | null)[], work: (starts?: (index: number) => void) => T): T {
   if (runs.every((run) => run === null)) return work();
+  let [current] = runs;
   const { random } = Math;
   // An application may have frozen `Math`.
   Reflect.set(Math, 'random', () => {
-    for (const run of runs) if (run !== null) run.reach = 'none';
+    if (current) current.reach = 'none';
     return random();
   });
   try {
-    return work();
+    return work((index) => void (current = runs[index]));
   } finally {
     Reflect.set(Math, 'random', random);
   }

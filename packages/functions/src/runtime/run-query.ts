@@ -161,13 +161,14 @@ export type StartedRun = QueryRun | UnfinishedRun;
 
 /**
  * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far more than a
- * typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock.
+ * typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock. `starts` is called before each.
  */
 export function runQueries(
   runner: FunctionRunner,
   asked: readonly [AskedQuery, ...AskedQuery[]],
   aheadMs: number,
   spent?: (index: number, ms: number) => void,
+  starts?: (index: number) => void,
 ): [StartedRun, ...StartedRun[]] {
   const runOf = (query: AskedQuery) => ({
     query,
@@ -182,6 +183,7 @@ export function runQueries(
     const untilMs = nowMs + aheadMs;
     for (const query of asked) {
       const run = runOf(query);
+      starts?.(runs.length);
       runs.push(run);
       run.ending = runHandler(runner, query, run.reader);
       run.tookMs = runner.lastRunMs;
