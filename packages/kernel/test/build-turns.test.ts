@@ -110,6 +110,25 @@ test('a text index keeps its turn if the op has no work left for it', () => {
   expect(kernel.afterFirstEnd(() => kernel.op([idle, idle]))).toEqual([1]);
 });
 
+test('other tenants get the slices that a waiting text index cannot use, and it goes first in the next op', () => {
+  const kernel = new Tenants(5, 3, 4, 4);
+  kernel.build(1, 'text');
+  for (const tenantId of [2, 3]) kernel.build(tenantId, 'projection');
+  kernel.op(Array(6).fill(idle));
+  expect(kernel.building).toEqual([1, 3]);
+  kernel.op([idle]);
+  expect(kernel.building).toEqual([3]);
+});
+
+test('one large write gives slices to all tenants that can use them', () => {
+  const kernel = new Tenants(5, 3, 4, 4);
+  kernel.build(1, 'text');
+  for (const tenantId of [2, 3]) kernel.build(tenantId, 'projection');
+  const rows = Array.from({ length: 7 * commandsPerSlice }, (_, i) => ({ id: -1 - i, n: 0, s: '' }));
+  kernel.run({ type: 'InsertMany', ...at(1), rows });
+  expect(kernel.building).toEqual([1]);
+});
+
 test('small commands add up to a slice, which an op that is limited for lack of space leaves to a later one', () => {
   const kernel = new Tenants(5, 2);
   kernel.build(1, 'projection');

@@ -10,6 +10,9 @@ import type { BuildTurns, Unfinished } from '../state/derived.ts';
 
 // Decides which background build advances after a command, and how far.
 
+/** The waiting tenants that one slice passes over. Each command of an op may repeat that search. */
+const skippedTenantsMax = 16;
+
 /** The rows of background work that a command earns: more than it wrote, so that builds end under any write load. */
 function earnedRows(command: LoggedCommand, outcome: Outcome): number {
   if (command.type === 'ContinueWork') return workRowsMax;
@@ -35,16 +38,31 @@ function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
 const waitsForNextOp = (draft: Draft, { kind, key }: Unfinished): boolean =>
   kind === 'index' && draft.indexOf(key).search && draft.spentInOp.filled >= textBuild.opRowsMax;
 
+/** The first build from `first` on that can advance in this op. */
+function readyBuild(draft: Draft, first: Unfinished): Unfinished | undefined {
+  let build = first;
+  for (let skipped = 0; waitsForNextOp(draft, build); skipped++) {
+    build = nextBuild(draft.buildTurns.queue, intOfKey(build.key));
+    if (intOfKey(build.key) === intOfKey(first.key) || skipped === skippedTenantsMax) return undefined;
+  }
+  return build;
+}
+
 /** All slices have one size, so that no pattern of large and small commands favours a tenant. */
 function takeTurns(draft: Draft, rows: number): void {
   let dueRows = draft.buildTurns.dueRows + rows;
   let { tenantId } = draft.buildTurns;
+  let servedId = tenantId;
+  let isTurnKept = false;
   for (; dueRows >= workRowsMax; dueRows -= workRowsMax) {
-    const build = nextBuild(draft.buildTurns.queue, tenantId);
-    if (waitsForNextOp(draft, build)) break;
+    const next = nextBuild(draft.buildTurns.queue, servedId);
+    const build = readyBuild(draft, next);
+    if (build === undefined) break;
     advance(draft, build, workRowsMax);
     if (draft.work.size === 0) return;
-    tenantId = intOfKey(build.key);
+    servedId = intOfKey(build.key);
+    isTurnKept ||= servedId !== intOfKey(next.key);
+    if (!isTurnKept) tenantId = servedId;
   }
   draft.buildTurns = { queue: draft.buildTurns.queue, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
 }

@@ -52,7 +52,7 @@ export interface Unfinished {
 export interface BuildTurns {
   /** Derived: the builds by tenant, and then in build order. */
   readonly queue: OrderedMap<Unfinished>;
-  /** The tenant that had the last slice, or 0. */
+  /** The tenant that had the last slice in its turn, or 0. */
   readonly tenantId: number;
   /** The rows that commands have earned since. */
   readonly dueRows: number;
