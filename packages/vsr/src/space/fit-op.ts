@@ -15,6 +15,8 @@ const opBytesMax = 200_000 * 16_384;
 const refusingUs = 30_000_000;
 /** The limits that are tried for work that can end early. */
 const rowLimits = [2_500, 625, 150, 40, 10, 1] as const;
+/** It ends no write early, but like any limit it puts off the state machine's background work. */
+const highestLimit = 2 ** 32 - 1;
 
 /** Whether the disks can store the ops in flight and one more, whatever they do. */
 export function hasAmpleSpace<S>(
@@ -102,13 +104,14 @@ function commandOf<S>(r: Replica<S>, request: ClientRequest): ClientRequest | nu
   return system?.type === 'command' ? { ...request, checksum: r.hasher(system.body), body: system.body } : null;
 }
 
-/** The first request under the highest limit with which it fits, or null. */
+/** The first request under the highest limit with which it fits, or null. While space is being freed, no write is cut short. */
 function shorten<S>(r: Replica<S>, timestamp: number, request: ClientRequest): Fitted | null {
   const limit = (rowsMax: number): ClientRequest => systemRequest(r.hasher, { type: 'limit', rowsMax });
   const fits = (rowsMax: number): boolean => dryRun(r, timestamp, [request], rowsMax).count === 1;
-  if (!isInForce('limited-ops', r.versions.inForce) || !fits(1)) return null;
+  const isFreeing = r.space.outlook === 'freeing';
+  if (!isInForce('limited-ops', r.versions.inForce) || !fits(isFreeing ? highestLimit : 1)) return null;
   if (emptyBatchBytes + requestBytes(limit(1)) + requestBytes(request) > prepareBodyBytesMax) return null;
-  return { count: 1, logged: [limit(rowLimits.find(fits) ?? 1), request] };
+  return { count: 1, logged: [limit(isFreeing ? highestLimit : (rowLimits.find(fits) ?? 1)), request] };
 }
 
 /** Finds the first requests of an op whose changes the disks can store. If there are none, the primary starts to wait. */
@@ -119,7 +122,7 @@ export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly Cl
   const fitted = dryRun(r, timestamp, requests);
   if (fitted.excess === undefined) return fitted;
   const { space } = r;
-  const shortened = space.outlook === 'freeing' ? null : shorten(r, timestamp, first);
+  const shortened = shorten(r, timestamp, first);
   r.mark(shortened === null ? 'op-waits-for-space' : 'op-limited');
   if (shortened !== null) return shortened;
   if (space.outlook === 'exhausted')
