@@ -5,8 +5,8 @@ import type { Rig } from '../../rig/rig.ts';
 import { repeat } from '../rigged.ts';
 import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './site.ts';
 
-/** Resolves with how many requests got the answer that their kind must get. */
-type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number>;
+/** Resolves with how many requests got the answer that their kind must get, or with a wrong answer. */
+type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number | string>;
 
 const pipelinedRequests = 300;
 /** Together they are larger than the process of the routes may be. */
@@ -45,9 +45,9 @@ const expecting =
   async (rig, replica, localAddress) => {
     const agent = new Agent({ keepAlive: true });
     try {
-      return Number(
-        (await send(rig, replica, { localAddress, agent, ...sent })).on('error', () => {}).statusCode === status,
-      );
+      const { statusCode = 0 } = (await send(rig, replica, { localAddress, agent, ...sent })).on('error', () => {});
+      if (statusCode === status) return 1;
+      return [429, 503].includes(statusCode) ? 0 : `${statusCode} instead of ${status}`;
     } finally {
       agent.destroy();
     }
@@ -63,9 +63,15 @@ const createVisits = (): Record<string, Visit> => ({
   'oversized inputs': expecting(413, { line: 'POST /v1/call/quote', body: emptyObjects(1_390_000) }),
 });
 
-/** Callers without a token. Each kind visits the nodes in turn, and ignores failures. */
+/** Callers without a token. Each kind visits the nodes in turn, and ignores broken connections. */
 export class Visitors {
+  readonly wrongAnswers: string[] = [];
+  private readonly restarting: () => number | null;
   private readonly visits = Object.entries(createVisits()).map(([kind, visit]) => ({ kind, visit, answered: 0 }));
+
+  constructor(restarting: () => number | null) {
+    this.restarting = restarting;
+  }
 
   /** The result stops them. */
   start(rig: Rig): () => Promise<unknown> {
@@ -73,8 +79,10 @@ export class Visitors {
       // Only Linux has further loopback addresses by default.
       const address = `127.0.0.${process.platform === 'linux' ? place + 2 : 1}`;
       return repeat(rig, 1, async (time) => {
-        const answered = await each.visit(rig, time % rig.cluster.members.length, address).catch(() => 0);
-        each.answered += answered;
+        const replica = time % rig.cluster.members.length;
+        const answered = await each.visit(rig, replica, address).catch(() => 0);
+        if (typeof answered === 'number') each.answered += answered;
+        else if (this.restarting() !== replica) this.wrongAnswers.push(`${each.kind}: ${answered}`);
         await sleep(pauseMs);
       });
     });

@@ -16,24 +16,31 @@ export interface Flooded {
   /** Before the primary was stopped, and from then on. */
   readonly viewChanges: { readonly before: number; readonly after: number };
   readonly endedProcesses: number;
-  readonly residentBytes: number;
+  /** The most of each node, or 0 if it never answered. */
+  readonly residentBytes: readonly number[];
+  /** What visitors got from a running node in place of their answer or a refusal for load. */
+  readonly wrongAnswers: readonly string[];
 }
 
 const sampleMs = 500;
 const inMiB = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`;
 
-export function judgeFlood({ failures, orders, mails, viewChanges, endedProcesses, residentBytes }: Flooded): string[] {
+export function judgeFlood(flooded: Flooded): string[] {
+  const { failures, wrongAnswers, orders, mails, viewChanges, endedProcesses, residentBytes } = flooded;
+  const mostBytes = Math.max(...residentBytes);
   const ran = new Set(mails);
   const missing = orders.filter((id) => !ran.has(id)).length;
   const { before, after } = viewChanges;
   return [
     failures.length > 0 && `${failures.length} request(s) of users failed, first ${failures[0]}`,
+    wrongAnswers.length > 0 && `visitors got ${wrongAnswers.length} wrong answer(s), first ${wrongAnswers[0]}`,
     mails.length > ran.size && `started actions ran again ${mails.length - ran.size} time(s)`,
     missing > 0 && `${missing} started action(s) never ran`,
     before > 0 && `the view changed ${before} time(s) before the primary's restart`,
     after > 1 && `the view changed ${after} times with the primary's restart`,
     endedProcesses > 0 && `a process of the routes ended ${endedProcesses} time(s)`,
-    residentBytes > residentBytesMax && `a node took ${inMiB(residentBytes)} (limit ${inMiB(residentBytesMax)})`,
+    residentBytes.includes(0) && `node ${residentBytes.indexOf(0)} never reported its memory`,
+    mostBytes > residentBytesMax && `a node took ${inMiB(mostBytes)} (limit ${inMiB(residentBytesMax)})`,
   ].filter((problem) => problem !== false);
 }
 
@@ -60,13 +67,15 @@ export const webFlood: RiggedInject = async (stage) => {
   const { cluster } = rig;
   await newestVersionInForce(stage);
   const tokens = await signUp(stage);
-  const [users, visitors] = [new Users(rig), new Visitors()];
+  const users = new Users(rig);
+  const visitors = new Visitors(() => users.restarting);
   const before = await answering(stage);
   const at = performance.now();
-  let residentBytes = 0;
+  const residentBytes = before.map(() => 0);
   const sample = async (time: number): Promise<void> => {
-    const bytes = await cluster.metric(time % before.length, 'process_resident_memory_bytes');
-    residentBytes = Math.max(residentBytes, bytes);
+    const replica = time % before.length;
+    const bytes = await cluster.metric(replica, 'process_resident_memory_bytes');
+    residentBytes[replica] = Math.max(residentBytes[replica] ?? 0, bytes);
     await sleep(sampleMs / before.length);
   };
   const stops = [users.start(tokens), visitors.start(rig), repeat(rig, before.length, sample)];
@@ -98,12 +107,12 @@ export const webFlood: RiggedInject = async (stage) => {
   const logs = cluster.members.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
   const endedProcesses = logs.split('the process of the actions has ended').length - 1;
   const { failures, orders, requests, moves, longestMs } = users;
-  const problems = judgeFlood({ failures, orders, mails: mailed(rig), viewChanges, endedProcesses, residentBytes });
+  const problems = judgeFlood({ failures, wrongAnswers: visitors.wrongAnswers, orders, mails: mailed(rig), viewChanges, endedProcesses, residentBytes });
   const visits = Object.entries(visitors.counts()).map(([kind, count]) => `${count} ${kind}`);
   const found = [
     `beside ${visits.join(', ')} and a deploy, users made ${requests} requests and started ${orders.length} actions`,
     `${moves} moved to another node, and the longest took ${Math.ceil(longestMs)} ms`,
-    `a node took at most ${inMiB(residentBytes)}`,
+    `a node took at most ${inMiB(Math.max(...residentBytes))}`,
     `view changes: ${viewChanges.before + viewChanges.after}`,
   ].join('; ');
   if (problems.length > 0) throw new Error([...problems, found].join('; '));
