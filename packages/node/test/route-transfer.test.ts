@@ -41,11 +41,9 @@ it('a body times out only on silence', async () => {
   expect(status).toBe(408);
 });
 
-const definition = {};
 const runOf = (tenant: number) => ({
-  definition,
   account: { tenant, caller: 1 },
-  job: { input: { streamedBytes: 0 } },
+  job: { name: 'page', input: { streamedBytes: 0 } },
 });
 
 it("unexpectedly large responses are dropped at the limit, but not another tenant's", () => {
@@ -66,11 +64,14 @@ it('long polls stop counting as large responses', () => {
 
 it("large uploads wait for memory, and their caller's small requests pass them", () => {
   const memory = new RouteMemory(100e6);
-  const upload = (tenant) => ({ ...runOf(tenant), definition: {}, job: { input: { streamedBytes: 100e6 } } });
+  const upload = (tenant) => ({ ...runOf(tenant), job: { name: 'upload', input: { streamedBytes: 100e6 } } });
   for (const tenant of [1, 2, 3, 4]) memory.begin(upload(tenant));
-  const [waiting, small] = [new WaitingRuns(), runOf(5)];
-  for (const run of [upload(5), small]) waiting.add(run);
-  expect(waiting.take(new Share(10), (run) => memory.admits(run))).toBe(small);
+  const [waiting, small] = [new WaitingRuns(memory.kindOf), runOf(5)];
+  for (let i = 0; i < 1000; i++) waiting.add(upload(5));
+  waiting.add(small);
+  const admits = vi.fn((run) => memory.admits(run));
+  expect(waiting.take(new Share(10), admits)).toBe(small);
+  expect(admits.mock.calls.length).toBeLessThan(10);
 });
 
 it.each([2, 17])('a stream may refill its buffer of %i MiB', async (mebibytes) => {

@@ -118,7 +118,7 @@ export class ActionRuns {
   private readonly options: ActionRunsOptions;
   private readonly memory: RouteMemory;
   private readonly runs = new Map<number, Run>();
-  private readonly queue = new WaitingRuns<Run>();
+  private readonly queue: WaitingRuns<Run>;
   private readonly tokenChecks = setInterval(() => {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
     this.memory.age();
@@ -133,6 +133,7 @@ export class ActionRuns {
     this.options = options;
     this.slots = new Share(options.runsMax);
     this.memory = new RouteMemory(routeMemoryShare * (options.memoryBytes ?? actionMemoryBytesDefault));
+    this.queue = new WaitingRuns<Run>(this.memory.kindOf);
     this.supervisor = new Supervisor({
       ready: () => this.schedule(),
       message: (message) => this.receive(message),

@@ -8,7 +8,6 @@ const ageMax = 4;
 
 interface Run {
   readonly account: Account;
-  readonly definition: object;
   readonly job: Job;
 }
 
@@ -19,8 +18,8 @@ interface Run {
 export class RouteMemory {
   private readonly held: Share;
   private readonly charges = new Map<Run, number>();
-  /** Null from a route's first run until its first response. */
-  private readonly estimates = new WeakMap<object, number | null>();
+  /** By name, so that they outlast a reload. Null from a route's first run until its first response. */
+  private readonly estimates = new Map<string, number | null>();
   /** The runs that are charged an estimate, and the age of each. */
   private readonly estimated = new Map<Run, number>();
   private estimatedBytes = 0;
@@ -36,10 +35,13 @@ export class RouteMemory {
     return this.uploadOf(run) === 0 && held.ofCaller(run.account) === 0 && this.estimatedBytes < held.capacity / 8;
   }
 
+  /** `admits` gives one answer for a caller's runs of the same kind. */
+  readonly kindOf = (run: Run): string => (this.uploadOf(run) > 0 ? `upload ${run.job.name}` : run.job.name);
+
   begin(run: Run): void {
     if (typeof run.job.input === 'string') return;
     const estimate = this.estimateOf(run);
-    if (!this.estimates.has(run.definition)) this.estimates.set(run.definition, null);
+    if (!this.estimates.has(run.job.name)) this.estimates.set(run.job.name, null);
     this.charge(run, estimate + this.uploadOf(run));
     if (estimate === 0) return;
     this.estimated.set(run, 0);
@@ -50,7 +52,7 @@ export class RouteMemory {
   hold(run: Run, bytes: number, isFirst: boolean): boolean {
     const { held, estimates } = this;
     const grows = bytes > (isFirst ? 0 : (this.charges.get(run) ?? 0));
-    if (isFirst || grows) estimates.set(run.definition, Math.max(bytes, (estimates.get(run.definition) ?? 0) / 2));
+    if (isFirst || grows) estimates.set(run.job.name, Math.max(bytes, (estimates.get(run.job.name) ?? 0) / 2));
     this.charge(run, bytes + this.uploadOf(run));
     const isFull = held.used - this.estimatedBytes > held.capacity;
     return !(grows && isFull && held.ofTenant(run.account.tenant) - bytes > held.capacity / 2);
@@ -58,22 +60,22 @@ export class RouteMemory {
 
   /** Drops old estimates, so that long polls do not hold up their route. */
   age(): void {
-    const lowered = new Map<object, number>();
+    const lowered = new Map<string, number>();
     for (const [run, age] of this.estimated) {
       this.estimated.set(run, age + 1);
       if (age < ageMax) continue;
-      lowered.set(run.definition, this.estimateOf(run) / 8);
+      lowered.set(run.job.name, this.estimateOf(run) / 8);
       this.charge(run, this.uploadOf(run));
     }
-    for (const [definition, bytes] of lowered) this.estimates.set(definition, bytes);
+    for (const [name, bytes] of lowered) this.estimates.set(name, bytes);
   }
 
   end(run: Run): void {
     this.charge(run, 0);
   }
 
-  private estimateOf({ definition }: Run): number {
-    const bytes = this.estimates.get(definition);
+  private estimateOf({ job }: Run): number {
+    const bytes = this.estimates.get(job.name);
     if (bytes === null) return firstResponseBytes;
     return bytes === undefined || bytes <= chunkBytesMax ? 0 : Math.ceil(bytes);
   }
