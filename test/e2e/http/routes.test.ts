@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { serve } from '@hono/node-server';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -106,6 +106,16 @@ test("a body streams, up to its route's limit", async () => {
 test('a body can be read after the response', async () => {
   expect((await send('POST /late', {}, 'x'.repeat(1_000_000))).status).toBe(202);
   expect((await send('GET /late')).body.length).toBe(1_000_000);
+});
+
+test('over HTTP/1.0, a wrong length is dropped too, and a broken stream resets the connection', async () => {
+  const get = async (path: string) => {
+    const socket = connect(Number(new URL(url).port), '127.0.0.1');
+    socket.write(`GET ${path} HTTP/1.0\r\nHost: localhost\r\n\r\n`);
+    return (await socket.toArray()).join('');
+  };
+  for (const length of [1, 9]) expect(await get(`/stated/${length}`)).toMatch(/^(?!.*content-length).*\nabc$/is);
+  await expect(get('/exact/9')).rejects.toThrow('ECONNRESET');
 });
 
 test('unread downloads delay only their caller, and end no process', async () => {
