@@ -3,6 +3,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSocket } from 'node:tls';
+import { FairQueue } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -25,6 +26,9 @@ const handshakeRecord = 0x16;
 /** From accepting a connection to the end of its TLS handshake. Allows for a retransmission on a slow link. */
 const tlsHandshakeTimeoutMs = 5000;
 
+/** Each takes a few milliseconds. Node accepts one connection per iteration, so only a burst on open connections has to wait. */
+export const handshakesPerIteration = 4;
+
 const plainTextAdvice: Readonly<Record<PortKey, string>> = {
   client: 'use a wss:// endpoint',
   admin: 'use an https:// URL',
@@ -45,6 +49,31 @@ export function resetConnection(socket: Socket): void {
   // Once a socket has begun to shut down, a reset would fail and leave its descriptor open.
   if (socket.destroyed || (socket.writableEnded && socket.writableLength === 0)) socket.destroy();
   else (wrapped.get(socket) ?? socket).resetAndDestroy();
+}
+
+/** Spreads handshakes over event-loop iterations, in turns between addresses, so that a burst delays no heartbeat. */
+export function handshakeTurns(start: (socket: Socket) => void): (socket: Socket) => void {
+  const queue = new FairQueue((): Socket[] => []);
+  let started = 0;
+  const work = (): void => {
+    while (started < handshakesPerIteration) {
+      const lane = queue.next();
+      if (lane === undefined) return;
+      if (started++ === 0) setImmediate(nextIteration);
+      const socket = lane.work.shift() as Socket;
+      queue.endTurn(lane);
+      if (lane.work.length === 0) queue.close(lane);
+      if (!socket.destroyed) start(socket);
+    }
+  };
+  const nextIteration = (): void => {
+    started = 0;
+    work();
+  };
+  return (socket) => {
+    queue.open({ tenant: null, caller: socket.remoteAddress }).work.push(socket);
+    work();
+  };
 }
 
 /** TLS for a node's three ports and its connections to peers. */
@@ -74,11 +103,12 @@ export class NodeTls {
       budget.replace(pending.socket, secured);
       serveHttp(secured);
     });
+    const takeTurn = handshakeTurns(startTls);
     server.removeAllListeners('connection').on('connection', (socket: Socket) => {
       const done = this.limitHandshake(port, socket);
       socket.once('data', (first: Buffer) => {
         socket.pause().unshift(first);
-        if (first[0] === handshakeRecord) return startTls(socket);
+        if (first[0] === handshakeRecord) return takeTurn(socket);
         done();
         if (this.options.mode === 'require') this.refusePlainText(port, socket);
         else serveHttp(socket);
