@@ -19,8 +19,8 @@ import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
 import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
-import { webSite } from './scenarios/web-flood/site.ts';
-import { webFlood } from './scenarios/web-flood/web-flood.ts';
+import { webSite } from './scenarios/web-flood-site.ts';
+import { webFlood } from './scenarios/web-flood.ts';
 
 export interface Scenario {
   readonly inject: Inject;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Flooded, judgeFlood } from '../src/scenarios/web-flood/web-flood.ts';
+import { type Flooded, judgeFlood } from '../src/scenarios/web-flood.ts';
 
 const calm: Flooded = {
   failures: [],

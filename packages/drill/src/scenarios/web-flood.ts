@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answering, awaitSign, highestView, newestVersionInForce, newProcesses } from '../../evidence.ts';
-import { primaryLast, roll } from '../restarts.ts';
-import { repeat, type RiggedInject, type RiggedStage } from '../rigged.ts';
-import { deploy, mailed, mebibyte, residentBytesMax, tenants } from './site.ts';
-import { Users } from './users.ts';
-import { Visitors } from './visitors.ts';
+import { answering, awaitSign, highestView, newestVersionInForce, newProcesses } from '../evidence.ts';
+import { primaryLast, roll } from './restarts.ts';
+import { repeat, type RiggedInject, type RiggedStage } from './rigged.ts';
+import { deploy, mailed, mebibyte, residentBytesMax, tenants } from './web-flood-site.ts';
+import { Users } from './web-flood-users.ts';
+import { Visitors } from './web-flood-visitors.ts';
 
 /** What a round has shown. */
 export interface Flooded {
@@ -107,7 +107,15 @@ export const webFlood: RiggedInject = async (stage) => {
   const logs = cluster.members.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
   const endedProcesses = logs.split('the process of the actions has ended').length - 1;
   const { failures, orders, requests, moves, longestMs } = users;
-  const problems = judgeFlood({ failures, wrongAnswers: visitors.wrongAnswers, orders, mails: mailed(rig), viewChanges, endedProcesses, residentBytes });
+  const problems = judgeFlood({
+    failures,
+    wrongAnswers: visitors.wrongAnswers,
+    orders,
+    mails: mailed(rig),
+    viewChanges,
+    endedProcesses,
+    residentBytes,
+  });
   const visits = Object.entries(visitors.counts()).map(([kind, count]) => `${count} ${kind}`);
   const found = [
     `beside ${visits.join(', ')} and a deploy, users made ${requests} requests and started ${orders.length} actions`,

@@ -2,8 +2,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { type Agent, request } from 'node:https';
 import { dirname, join } from 'node:path';
-import { socketTls } from '../../cluster-access.ts';
-import type { Rig, Setup } from '../../rig/rig.ts';
+import { socketTls } from '../cluster-access.ts';
+import type { Rig, Setup } from '../rig/rig.ts';
 
 // The application of `web-flood`, and how its callers reach it.
 

@@ -1,9 +1,9 @@
 import { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
-import type { Rig } from '../../rig/rig.ts';
-import { repeat } from '../rigged.ts';
-import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './site.ts';
+import type { Rig } from '../rig/rig.ts';
+import { repeat } from './rigged.ts';
+import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './web-flood-site.ts';
 
 /** Resolves with how many requests got the answer that their kind must get, or with a wrong answer. */
 type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number | string>;

@@ -1,9 +1,9 @@
 import { Agent } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Rig } from '../../rig/rig.ts';
-import { repeat } from '../rigged.ts';
-import { type Sent, send } from './site.ts';
+import type { Rig } from '../rig/rig.ts';
+import { repeat } from './rigged.ts';
+import { type Sent, send } from './web-flood-site.ts';
 
 const pauseMs = 100;
 
