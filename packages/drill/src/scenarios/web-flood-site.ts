@@ -15,9 +15,11 @@ export const downloadBytes = 4_000_000;
 export const residentBytesMax = 512 * mebibyte;
 
 /** It takes its URL apart from `import.meta`, because the CLI's bundler rewrites the usual form, also in text. */
-const moduleOf = (release: number): string => `import { appendFileSync } from 'node:fs';
+const moduleOf = (
+  release: number,
+): string => `import { action, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
+import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { action, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
 
 const byId = z.object({ id: z.int() });
 const line = z.object({ sku: z.string(), count: z.int() });
