@@ -129,6 +129,17 @@ test('callers reuse a session with their own rights, and a stuck flight holds up
   expect([wait(write(insert(3))).type, stuck.result]).toEqual(['outcome', undefined]);
 });
 
+test('a silent member holds a call that has missed the primary only briefly', () => {
+  const { hosts, link, write, wait, read } = start();
+  for (const call of [() => wait(write(insert(1))).type === 'outcome', () => read().length === 1]) {
+    const [startedMs, sent] = [hosts.nowMs, link.targets.length];
+    link.fault = (to) => (to !== hosts.primary ? 'stuck' : link.targets.length === sent ? 'unsent' : null);
+    expect(call()).toBe(true);
+    expect(link.targets[sent + 1]).not.toBe(hosts.primary);
+    expect(hosts.nowMs - startedMs).toBeLessThan(1000);
+  }
+});
+
 test('a primary whose disk hangs takes its calls to the next one, and then goes there first', () => {
   const { hosts, self, link, write, wait } = start(true);
   wait(write(insert(1)));

@@ -43,6 +43,9 @@ const pauseMsMax = { searching: 100, busy: 1_000 } as const;
 /** A request normally ends with a reply, its link or its view. It is sent again after this long in case it does not. */
 const resendMs = 10_000;
 
+/** A member that is asked for the primary refuses at once, so it gets only this long. */
+const askMs = 500;
+
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
 
@@ -158,10 +161,11 @@ export class Flights {
       return;
     }
     const to = this.targetOf(flight);
-    const { view } = this.known as View;
+    const { view, primary } = this.known as View;
     const cancel = deliverTo(to)({ client: session.client, sender, view, message }, (end) => this.ended(flight, end));
     flight.sent = { to, cancel };
-    if (level === null) this.wait(flight, resendMs);
+    if (to !== primary && to !== self) this.wait(flight, askMs);
+    else if (level === null) this.wait(flight, resendMs);
     else if (level.type !== 'linearizable' && to !== self && flight.misses === 0)
       this.wait(flight, defaultTiming.silenceMs);
     else flight.dueMs = Number.POSITIVE_INFINITY;
@@ -288,7 +292,7 @@ export class Flights {
   private check(flight: Flight, nowMs: number): void {
     const late = flight.calls.filter(({ settle, deadlineMs }) => settle !== null && deadlineMs <= nowMs);
     if (late.length > 0) flight.fail(late, timeoutOf(flight.obstacle));
-    if (flight.dueMs <= nowMs && flight.sent !== null && flight.level !== null) flight.misses += 1;
+    if (flight.dueMs <= nowMs && flight.sent !== null) flight.misses += 1;
     if (flight.dueMs <= nowMs || (late.length > 0 && (flight.level !== null || flight.sent === null)))
       this.send(flight);
     this.nextDueMs = Math.min(this.nextDueMs, flight.dueMs);
