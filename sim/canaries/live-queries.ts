@@ -1,4 +1,4 @@
-import { type Canary, client, functions, host, kernel, ordinary, plain } from './canary.ts';
+import { type Canary, client, functions, host, kernel, plain } from './canary.ts';
 import { projectsWorld } from './relations.ts';
 
 // Live queries (pitfalls 90 to 93). The SDK clients of the workload of projects have them.
@@ -22,7 +22,6 @@ export const liveQueries: readonly Canary[] = [
         'class StateReader',
       ),
     ],
-    world: ordinary,
   },
   {
     ...inLive,
