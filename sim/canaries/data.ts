@@ -33,7 +33,7 @@ export const data: readonly Canary[] = [
     ...inStock,
     id: '73.1',
     name: 'an update does not move the row in its indexes',
-    patches: [kernel('if (oldEntry === newEntry)', 'if ((oldEntry === null) === (newEntry === null))')],
+    patches: [kernel('oldEntry === newEntry && draft', '(oldEntry === null) === (newEntry === null) && draft')],
     caughtBy: { kind: 'queries' },
   },
   {

@@ -173,6 +173,7 @@ export {
   type TenantState,
 } from './state/state.ts';
 export { OrderedMap } from './storage/collections/ordered-map.ts';
+export { mergedRunBytes } from './indexes/background-build.ts';
 export { rewritten } from './storage/pages/page-tree.ts';
 export { PageCache } from './storage/segments/page-cache.ts';
 export { ChangeRouter } from './watches/change-router.ts';

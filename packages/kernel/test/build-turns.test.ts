@@ -120,6 +120,13 @@ test('other tenants get the slices that a waiting text index cannot use, and it 
   expect(kernel.building).toEqual([3]);
 });
 
+test('a build gets its slices behind any number of waiting text indexes', () => {
+  const kernel = new Tenants(5, ...Array(20).fill(2));
+  for (let tenantId = 1; tenantId <= 20; tenantId++) kernel.build(tenantId, tenantId < 20 ? 'text' : 'index');
+  kernel.op([idle, idle]);
+  expect(kernel.building).not.toContain(20);
+});
+
 test('one large write gives slices to all tenants that can use them', () => {
   const kernel = new Tenants(5, 3, 4, 4);
   kernel.build(1, 'text');

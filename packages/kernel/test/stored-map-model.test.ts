@@ -73,6 +73,7 @@ class History {
     const keys = [...version.model.keys()].sort();
     const kind = draw.oneOf(['insert', 'insert', 'append', 'append', 'update', 'delete', 'deleteRun']);
     const count = 1 + draw.below(draw.oneOf([2, 20, this.padding === '' ? 300 : 40]));
+    if (draw.chance(0.15)) return this.insertSorted(version, count, edit);
     const start = draw.oneOf([0, draw.below(keys.length + 1), Math.max(0, keys.length - count)]);
     for (let i = 0; i < count; i++) {
       edit.copiesPages ||= draw.chance(0.1 / count);
@@ -86,6 +87,18 @@ class History {
         version.map = put(version.map, key, value, edit);
       } else if (version.model.delete(key)) version.map = version.map.delete(key, edit);
     }
+  }
+
+  private insertSorted(version: Version, count: number, edit: Edit): void {
+    const drawn = new Set(Array.from({ length: count }, () => someKey(this.draw) + this.padding));
+    const keys = [...drawn].filter((key) => !version.model.has(key)).sort();
+    const records = keys.map((key) => {
+      const value = `${this.serial++}`.padEnd(this.draw.below(this.valueBytesMax));
+      version.model.set(key, value);
+      const { memory, at } = put(empty(), key, value, newEdit()).records().seek('', true);
+      return { data: memory.data, at };
+    });
+    version.map = version.map.insertSorted(records, edit);
   }
 
   write(): void {

@@ -10,9 +10,6 @@ import type { BuildTurns, Unfinished } from '../state/derived.ts';
 
 // Decides which background build advances after a command, and how far.
 
-/** The waiting tenants that one slice passes over. Each command of an op may repeat that search. */
-const skippedTenantsMax = 16;
-
 /** The rows of background work that a command earns: more than it wrote, so that builds end under any write load. */
 function earnedRows(command: LoggedCommand, outcome: Outcome): number {
   if (command.type === 'ContinueWork') return workRowsMax;
@@ -34,18 +31,13 @@ function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
   return (after.key === undefined ? queue.ascend() : after).value;
 }
 
-/** A text index keeps its turn for the next op, or another tenant's could use up the limit of every op. */
-const waitsForNextOp = (draft: Draft, { kind, key }: Unfinished): boolean =>
-  kind === 'index' && draft.indexOf(key).search && draft.spentInOp.filled >= textBuild.opRowsMax;
-
-/** The first build from `first` on that can advance in this op. */
-function readyBuild(draft: Draft, first: Unfinished): Unfinished | undefined {
-  let build = first;
-  for (let skipped = 0; waitsForNextOp(draft, build); skipped++) {
-    build = nextBuild(draft.buildTurns.queue, intOfKey(build.key));
-    if (intOfKey(build.key) === intOfKey(first.key) || skipped === skippedTenantsMax) return undefined;
-  }
-  return build;
+/**
+ * The first build from `first` on that can advance in this op. A text index keeps its turn for the next op, or another tenant's
+ * could use up the limit of every op.
+ */
+function readyBuild({ buildTurns: { withoutText }, spentInOp }: Draft, first: Unfinished): Unfinished | undefined {
+  if (!first.search || spentInOp.filled < textBuild.opRowsMax) return first;
+  return withoutText.size === 0 ? undefined : nextBuild(withoutText, intOfKey(first.key));
 }
 
 /** All slices have one size, so that no pattern of large and small commands favours a tenant. */
@@ -64,7 +56,7 @@ function takeTurns(draft: Draft, rows: number): void {
     isTurnKept ||= servedId !== intOfKey(next.key);
     if (!isTurnKept) tenantId = servedId;
   }
-  draft.buildTurns = { queue: draft.buildTurns.queue, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
+  draft.buildTurns = { ...draft.buildTurns, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
 }
 
 /**

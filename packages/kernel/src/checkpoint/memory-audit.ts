@@ -6,6 +6,7 @@ import { linkedMove } from '../draft/move-record.ts';
 import { changeLogPlain, historyBytes } from '../history/change-log.ts';
 import { nextResidentCheck } from '../history/check-log.ts';
 import { fitsRowCount, rowEntries } from '../indexes/index-entry.ts';
+import { mapOf, runOf } from '../indexes/index-runs.ts';
 import { isDropped } from '../rows/columns.ts';
 import { digestEntity, type Part, part, rowSeed } from '../rows/entry-hash.ts';
 import { readRow } from '../rows/row-record.ts';
@@ -258,7 +259,8 @@ function entryProblem(
   for (const index of indexes) {
     if (index === undefined || !includes(index, key, version)) continue;
     const { keys, value } = rowEntries(table, index, key, row);
-    if (keys.some((entry) => lacksEntry(index.entries, entry, value))) return `an entry of index ${index.name}`;
+    const map = mapOf(index, runOf(index, key, version));
+    if (keys.some((entry) => lacksEntry(map, entry, value))) return `an entry of index ${index.name}`;
   }
   return null;
 }

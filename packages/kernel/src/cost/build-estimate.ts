@@ -3,6 +3,7 @@ import { type Cell, distinctValueOverheadBytes, keyBytesMax, overheads, type Sto
 import { keyAt, namedKey } from '@kimberlite/language/packed';
 import type { Grouping } from '../aggregates/aggregate.ts';
 import { emptyGroupBytes } from '../aggregates/group.ts';
+import { entryCount } from '../indexes/index-runs.ts';
 import { countedBytes } from '../indexes/text-index.ts';
 import { lengthOf, textsOf, wordEntries } from '../indexes/words/word-entries.ts';
 import { cellAt } from '../rows/columns.ts';
@@ -91,7 +92,7 @@ function pendingIndexBytes(state: KernelState, key: string): number {
   if (index === undefined || table === undefined) return 0;
   if (index.search)
     return Math.max(0, once(index.places, () => textIndexEstimate(state, table, index.places)) - index.entryBytes);
-  const builtShare = index.entries.size / (table.rows.size || 1);
+  const builtShare = entryCount(index) / (table.rows.size || 1);
   return Math.max(0, 1 - builtShare) * once(index.places, () => indexEstimate(state, table, index.places));
 }
 

@@ -11,13 +11,14 @@ import { emptyGroupBytes } from '../aggregates/group.ts';
 import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
 import { compileWhere } from '../conditions/compile-where.ts';
 import { rowsWork } from '../draft/write-limits.ts';
+import { entryCount } from '../indexes/index-runs.ts';
 import { textIndexKeys } from '../indexes/text-index.ts';
 import { Effort, lookupWork } from '../query/plan/effort.ts';
 import { accessesOf } from '../query/plan/prepare-query.ts';
 import { relatedTablesOf } from '../query/plan/query-tables.ts';
 import { routesFor } from '../query/plan/routes.ts';
 import { Scan } from '../query/scan/scan.ts';
-import type { KernelState, TableState } from '../state/state.ts';
+import type { IndexState, KernelState, TableState } from '../state/state.ts';
 import { indexEstimate, projectionEstimate, textIndexEstimate } from './build-estimate.ts';
 
 // What each command may cost, for the primary's batching and admission control. No outcome or hash depends on it.
@@ -82,7 +83,7 @@ class WorkSum {
     this.work += table === undefined ? rows * bulkWork.row : writeWork(table, rows);
     if (table === undefined) return;
     for (const key of textIndexKeys(this.state, table)) {
-      const entriesPerRow = (this.state.indexes.get(key)?.entries.size ?? 0) / (table.rows.size || 1);
+      const entriesPerRow = entryCount(this.state.indexes.get(key) as IndexState) / (table.rows.size || 1);
       this.work += Math.ceil(rows * entriesPerRow * bulkWork.derived);
     }
   }

@@ -71,6 +71,7 @@ export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
   filled: index.filled,
   problem: index.problem,
   entries: index.entries,
+  runs: index.runs && { ...index.runs, maps: [...index.runs.maps] },
   entryBytes: index.entryBytes,
 });
 

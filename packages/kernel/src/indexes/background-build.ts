@@ -1,11 +1,11 @@
 import { assert } from '@kimberlite/base';
-import { type KernelError, type StoredRow, workRowsMax, workRowsPerOp } from '@kimberlite/language';
+import { type KernelError, workRowsMax, workRowsPerOp } from '@kimberlite/language';
 import { Digest, intKey, intOfKey, type RowView, tenantKey } from '@kimberlite/language/packed';
 import type { Draft } from '../draft/draft.ts';
 import { buildProblem } from '../rejections/build-problem.ts';
-import { type Derived, isUnfinished, noBuildTurns, type Unfinished } from '../state/derived.ts';
+import { type BuildTurns, type Derived, isUnfinished, noBuildTurns, type Unfinished } from '../state/derived.ts';
 import type { Alteration } from '../state/schema-records.ts';
-import type { TableState } from '../state/state.ts';
+import type { IndexState, KernelState, TableState } from '../state/state.ts';
 
 // Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
 // in slices: they include every row written after their creation, and add the older rows in key order. `created` and
@@ -58,12 +58,39 @@ const workKey = ({ kind, key, created }: Build): string => intKey(created) + (ki
 /** Every key of a build starts with its tenant's. */
 const queueKey = (build: Build): string => tenantKey(intOfKey(build.key)) + workKey(build);
 
+/** Takes a queue in which this build was listed or removed. */
+function setQueue(into: Listing, { key }: Build, queue: BuildTurns['queue']): void {
+  const { buildTurns, edit } = into;
+  const tenant = tenantKey(intOfKey(key));
+  const oldest = queue.ascend(tenant);
+  const withoutText =
+    oldest.key?.startsWith(tenant) && !oldest.value.search
+      ? buildTurns.withoutText.set(tenant, oldest.value, edit)
+      : buildTurns.withoutText.delete(tenant, edit);
+  into.buildTurns = queue.size === 0 ? noBuildTurns() : { ...buildTurns, queue, withoutText };
+}
+
+/** Records how much an index has merged. Pass null for one that is being dropped. */
+export function noteRuns(into: Listing, key: string, runs: IndexState['runs']): void {
+  const { buildTurns, edit } = into;
+  const { mergedBytes } = buildTurns;
+  if (runs?.merged != null) into.buildTurns = { ...buildTurns, mergedBytes: mergedBytes.set(key, runs.bytes, edit) };
+  else if (mergedBytes.has(key)) into.buildTurns = { ...buildTurns, mergedBytes: mergedBytes.delete(key, edit) };
+}
+
+/** The bytes that runs take beyond the budget. */
+export function mergedRunBytes({ buildTurns }: KernelState): number {
+  let bytes = 0;
+  for (const at = buildTurns.mergedBytes.ascend(); at.key !== undefined; at.next()) bytes += at.value;
+  return bytes;
+}
+
 export function listBuild(into: Listing, build: Build): void {
   const { work, buildTurns, edit } = into;
   if (work.has(workKey(build))) return;
-  const listed = { kind: build.kind, key: build.key };
+  const listed = { kind: build.kind, key: build.key, search: build.search === true };
   into.work = work.set(workKey(build), listed, edit);
-  into.buildTurns = { ...buildTurns, queue: buildTurns.queue.set(queueKey(build), listed, edit) };
+  setQueue(into, build, buildTurns.queue.set(queueKey(build), listed, edit));
 }
 
 /** Removes a build that has ended or is being dropped, if it is listed. */
@@ -71,8 +98,7 @@ export function unlistBuild(into: Listing, build: Build): void {
   const { work, buildTurns, edit } = into;
   if (!work.has(workKey(build))) return;
   into.work = work.delete(workKey(build), edit);
-  const queue = buildTurns.queue.delete(queueKey(build), edit);
-  into.buildTurns = queue.size === 0 ? noBuildTurns() : { ...buildTurns, queue };
+  setQueue(into, build, buildTurns.queue.delete(queueKey(build), edit));
 }
 
 /** Lists a build while it is unfinished, and removes it afterwards. */
@@ -83,8 +109,9 @@ export const noteProgress = (into: Listing, derived: Derived): void =>
 export interface BuildSteps {
   /** Hashes its record into `out`. Returns the bytes that it counts for, including its content. */
   readonly digest: (out: Digest) => number;
-  readonly take: (key: string, row: StoredRow) => KernelError | undefined;
-  readonly isSliceFull?: () => boolean;
+  readonly advance: () => KernelError | undefined;
+  /** Whether the slice skips the quotas and the budget, because it adds no content. */
+  readonly isExempt?: boolean;
   readonly empty: () => void;
 }
 
@@ -94,15 +121,11 @@ const entity = new Digest();
 export function continueBuild(
   draft: Draft,
   derived: Derived & { readonly name: string },
-  rowsMax: number,
-  { digest, take, isSliceFull, empty }: BuildSteps,
+  { digest, advance, isExempt, empty }: BuildSteps,
 ): void {
-  const table = draft.table(derived.tenantId, derived.table);
-  assert(table !== undefined, 'the source table of a build exists');
   const before = digest(entity);
   draft.digest.subtract(entity);
-  const failure =
-    fill(table, derived, rowsMax, take, isSliceFull) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);
+  const failure = advance() ?? (isExempt ? undefined : draft.growthProblem(derived.tenantId, digest(entity) - before));
   if (failure !== undefined) {
     derived.filled = '';
     derived.problem = buildProblem(derived, failure);

@@ -79,12 +79,13 @@ export function entryProblem(
   parts: string,
   key: string,
   row: StoredRow,
+  entries = index.entries,
 ): KernelError | undefined {
   if (parts.length > keyBytesMax) {
     return rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
   }
   if (!mustBeUnique(table, index, row)) return undefined;
-  const at = index.entries.ascend(parts);
+  const at = entries.ascend(parts);
   if (at.key?.startsWith(parts) !== true || at.value === key) return undefined;
   return violation(table, index, row);
 }
@@ -114,7 +115,7 @@ export function spellingProblem(
 const mustBeUnique = (table: TableState, { unique, places }: IndexState, row: StoredRow): boolean =>
   unique && places.every((place) => cellAt(table, row, place, 0) !== null);
 
-function violation(table: TableState, index: IndexState, row: StoredRow): KernelError {
+export function violation(table: TableState, index: IndexState, row: StoredRow): KernelError {
   const shown: Record<string, Value> = {};
   for (const place of index.places) {
     const { name, type } = table.columns[place] as Column;

@@ -6,8 +6,7 @@ import { tooMuchText } from '../rejections/reject-search.ts';
 import { batchLimitReached } from '../rejections/reject-write.ts';
 import { includes } from '../state/derived.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
-import { addEntry } from '../storage/pages/entry-map.ts';
-import type { BuildSteps } from './background-build.ts';
+import { deleteEntry, noRun, putEntry, runOf } from './index-runs.ts';
 import { type EntryDifference, entryDifference, lengthOf, textsOf } from './words/word-entries.ts';
 
 // Builds text indexes and keeps them current. One row can have thousands of entries, so all work is counted by entry.
@@ -33,22 +32,39 @@ export const hasTextIndex = (state: Pick<KernelState, 'indexes'>, table: TableSt
 export const countedBytes = ({ accounting }: Pick<Draft, 'accounting'>, entries: readonly string[]): number =>
   lengthOf(entries) + entries.length * overheads[accounting].entryBytes;
 
-function applyDifference(into: Editing, own: IndexState, { removed, added }: EntryDifference): void {
-  for (const entry of removed) own.entries = own.entries.delete(entry, into.edit);
-  for (const entry of added) own.entries = addEntry(own.entries, entry, '', into.edit);
+function applyDifference(
+  into: Editing,
+  own: IndexState,
+  { removed, added }: EntryDifference,
+  fromRun: number,
+  toRun: number,
+): void {
+  for (const entry of removed) deleteEntry(own, fromRun, entry, into.edit);
+  for (const entry of added) putEntry(own, toRun, entry, '', into.edit);
   own.entryBytes += countedBytes(into, added) - countedBytes(into, removed);
 }
 
 /** Adds a row to a text index that the edit owns, and returns the work. */
 export function addWords(into: Editing, table: TableState, own: IndexState, key: string, row: StoredRow): number {
   const difference = entryDifference(key, textsOf(table, own.places, null), textsOf(table, own.places, row));
-  if (difference !== null) applyDifference(into, own, difference);
+  if (difference !== null) applyDifference(into, own, difference, noRun, runOf(own, key, row.version));
   return difference?.work ?? 0;
+}
+
+/** A written row leaves its run with all its entries. Only the larger side counts as work, so that any row can still be written. */
+function replacement(key: string, from: readonly string[], to: readonly string[]): EntryDifference {
+  const blank = from.map(() => '');
+  const [old, fresh] = [entryDifference(key, from, blank), entryDifference(key, blank, to)];
+  return {
+    removed: old?.removed ?? none,
+    added: fresh?.added ?? none,
+    work: Math.max(old?.work ?? 0, fresh?.work ?? 0),
+  };
 }
 
 /** What one write changes in its table's text indexes. */
 export interface WordChanges {
-  readonly byIndex: (readonly [key: string, difference: EntryDifference])[];
+  readonly byIndex: (readonly [key: string, difference: EntryDifference, fromRun: number])[];
   growthBytes: number;
   work: number;
 }
@@ -68,11 +84,12 @@ export function wordChanges(
     const index = draft.indexOf(indexKey);
     const indexed = (each: StoredRow | null): readonly string[] =>
       textsOf(table, index.places, each && includes(index, key, each.version) ? each : null);
-    const difference = entryDifference(key, indexed(old), indexed(row));
+    const run = old && includes(index, key, old.version) ? runOf(index, key, old.version) : noRun;
+    const difference = (run === noRun ? entryDifference : replacement)(key, indexed(old), indexed(row));
     if (difference === null) continue;
     draft.context.onTextWork?.(difference.work);
     changes ??= { byIndex: [], growthBytes: 0, work: 0 };
-    changes.byIndex.push([indexKey, difference]);
+    changes.byIndex.push([indexKey, difference, run]);
     changes.growthBytes += countedBytes(draft, difference.added) - countedBytes(draft, difference.removed);
     changes.work += difference.work;
     if (changes.work > workMax) break;
@@ -81,8 +98,8 @@ export function wordChanges(
 }
 
 export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, growthBytes }: WordChanges): void {
-  for (const [key, difference] of byIndex) {
-    applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference);
+  for (const [key, difference, fromRun] of byIndex) {
+    applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference, fromRun, noRun);
     draft.counters.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
   }
   draft.count(tenantId, growthBytes);
@@ -106,14 +123,13 @@ export function textWorkProblem(draft: Draft, table: TableState): KernelError | 
   return opSurcharge - commandSurcharge > textWorkMax ? batchLimitReached('work') : undefined;
 }
 
+interface Slice {
+  readonly take: (key: string, row: StoredRow) => KernelError | undefined;
+  readonly isSliceFull?: () => boolean;
+}
+
 /** One slice of a build. It ends after the work of `rowsMax` short rows, or once the op has done that of `opRowsMax`. */
-export function textSlice(
-  draft: Draft,
-  table: TableState,
-  own: IndexState,
-  rowsMax: number,
-  opRowsMax: number,
-): Pick<BuildSteps, 'take' | 'isSliceFull'> {
+export function textSlice(draft: Draft, table: TableState, own: IndexState, rowsMax: number, opRowsMax: number): Slice {
   const filled = (): number => draft.spentInOp.filled;
   const end = Math.min(filled() + rowsMax, opRowsMax);
   return {

@@ -5,6 +5,7 @@ import type { Grouping } from '../aggregates/aggregate.ts';
 import type { GroupRows } from '../aggregates/group-rows.ts';
 import type { Predicate } from '../conditions/predicate.ts';
 import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
+import type { EntryMap } from '../storage/pages/entry-map.ts';
 import type { TableState } from './state.ts';
 
 export interface Derived {
@@ -42,23 +43,51 @@ export function readProgress(value: unknown): { readonly filled?: string; readon
   return typeof problem === 'string' ? { filled, problem } : { filled };
 }
 
+/**
+ * The sorted runs of a large index's build. Each has the entries of one range of the rows that are not newer than the index, and
+ * keeps them until the whole merge ends. From protocol version 5.
+ */
+export interface IndexRuns {
+  /** For each run, the row key after which its range begins. The last range ends with `filled`. */
+  readonly after: readonly string[];
+  /** The index also has the runs' entries up to this one. Null until the merge begins. */
+  merged: string | null;
+  /** Bytes that the build has added to the last run or, once it merges, to the index. */
+  bytes: number;
+  /** Derived: each run's entries, and the number of those that the index lacks. */
+  readonly maps: EntryMap[];
+  unmerged: number;
+}
+
 /** A build in progress. For an alteration, `key` is that of its table. */
 export interface Unfinished {
   readonly kind: Derived['kind'] | 'alteration';
   readonly key: string;
+  /** Whether it is a text index. */
+  readonly search?: boolean;
 }
 
 /** Decides when the next slice of a build is due, and whose it is. From protocol version 5. */
 export interface BuildTurns {
   /** Derived: the builds by tenant, and then in build order. */
   readonly queue: OrderedMap<Unfinished>;
+  /** Derived: each tenant's oldest build unless that is a text index, by `tenantKey`. */
+  readonly withoutText: OrderedMap<Unfinished>;
+  /** Derived: for each index that is merging, the bytes that it shares with its runs. The budget counts them only once. */
+  readonly mergedBytes: OrderedMap<number>;
   /** The tenant that had the last slice in its turn, or 0. */
   readonly tenantId: number;
   /** The rows that commands have earned since. */
   readonly dueRows: number;
 }
 
-export const noBuildTurns = (): BuildTurns => ({ queue: OrderedMap.empty(), tenantId: 0, dueRows: 0 });
+export const noBuildTurns = (): BuildTurns => ({
+  queue: OrderedMap.empty(),
+  withoutText: OrderedMap.empty(),
+  mergedBytes: OrderedMap.empty(),
+  tenantId: 0,
+  dueRows: 0,
+});
 
 /** A projection's definition, as given in its command. */
 export interface ProjectionParts extends StoredFolding {

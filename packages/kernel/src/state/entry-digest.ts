@@ -88,6 +88,7 @@ export const indexPlain = (index: IndexState): Plain => ({
   search: index.search || undefined,
   created: index.created,
   ...progressPlain(index),
+  runs: index.runs === null ? undefined : [index.runs.merged, index.runs.bytes, ...index.runs.after],
 });
 
 export const projectionPlain = (projection: ProjectionState): Plain => ({

@@ -10,7 +10,14 @@ import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { SortedMap } from '../storage/collections/sorted-map.ts';
 import type { EntryMap } from '../storage/pages/entry-map.ts';
 import { rulesIn } from '../versions/rules.ts';
-import { type BuildTurns, type Derived, noBuildTurns, type ProjectionState, type Unfinished } from './derived.ts';
+import {
+  type BuildTurns,
+  type Derived,
+  type IndexRuns,
+  noBuildTurns,
+  type ProjectionState,
+  type Unfinished,
+} from './derived.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Lineage } from './lineage.ts';
 import type { Restored } from './position-gaps.ts';
@@ -124,7 +131,8 @@ export interface IndexState extends Derived {
   readonly search: boolean;
   /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
   entries: EntryMap;
-  /** Derived: bytes of its entries. */
+  runs: IndexRuns | null;
+  /** Derived: bytes of its entries, including those that only a run has. */
   entryBytes: number;
 }
 

@@ -35,6 +35,7 @@ function rulesOf(version: number) {
     acceptsLooseTimestamps: since('loose-timestamps'),
     hasBackoffJitter: since('backoff-jitter'),
     buildsInTurns: since('build-turns'),
+    buildsInRuns: since('build-turns'),
   });
 }
 

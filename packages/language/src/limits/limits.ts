@@ -38,6 +38,11 @@ export const workRowsPerOp = 16_384;
  * milliseconds.
  */
 export const workRowsPerCommand = 4;
+/**
+ * The sorted runs of an index build. One run fits the smallest cache, and so does a page of each run in a merge. Merging
+ * `mergedPerRow` entries, or `mergedBytesPerRow` bytes of them, counts as one row of a slice.
+ */
+export const indexRuns = { runBytes: 4_194_304, countMax: 256, mergedPerRow: 4, mergedBytesPerRow: 1_024 } as const;
 /** UTF-8 bytes of a word that a text index distinguishes. */
 export const wordBytesMax = 128;
 /** Characters of a search's text. */

@@ -1,5 +1,5 @@
 import { assert, encodeUtf8 } from '@kimberlite/base';
-import type { Cell, ColumnType } from '../values/value.ts';
+import type { Cell, Column, ColumnType } from '../values/value.ts';
 import { byteStringAt, eightBytes } from './record.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { decimalKey } from './decimal-key.ts';
@@ -96,6 +96,24 @@ function valuePart(cell: Exclude<Cell, null>, type: ColumnType): string {
     case 'object':
       return `${escaped(cell)}\u0000\u0000`;
   }
+}
+
+/** The end of the result of `valuePart` that starts at `at`. */
+function valuePartEnd(type: ColumnType, key: string, at: number): number {
+  const { cell } = columnRules[type];
+  if (cell === 'text' || cell === 'bytes') return key.indexOf('\u0000\u0000', at) + 2;
+  if (cell === 'decimal') return key.indexOf(key.charCodeAt(at) < 0x80 ? '\u00ff' : '\u0000', at + 1) + 1;
+  return at + (cell === 'bool' ? 1 : 8);
+}
+
+/** Whether one of the joined key parts of these columns is null. */
+export function hasNullPart(columns: readonly Column[], key: string): boolean {
+  let at = 0;
+  for (const { type, nullable } of columns) {
+    if (nullable && key[at++] === nullPart) return true;
+    at = valuePartEnd(type, key, at);
+  }
+  return false;
 }
 
 /** What every key part of a text or bytes value with this prefix starts with. */

@@ -79,6 +79,14 @@ export function writeAbsent(data: DataView, at: number, key: string): void {
   data.setUint32(writeByteString(data, at + keyOffset, key), 0);
 }
 
+/** The same for the key of the record at `from`. */
+export function copyAsAbsent(data: DataView, at: number, source: DataView, from: number): void {
+  const length = keyLengthAt(source, from);
+  data.setUint16(at, length | absentFlag);
+  copyRange(data, at + keyOffset, source, from + keyOffset, length);
+  data.setUint32(at + keyOffset + length, 0);
+}
+
 /** Negative if the record's key is less than `key`. Their first `equal` bytes are known to match. */
 export function compareKey(data: DataView, at: number, key: string, equal: number): number {
   const length = keyLengthAt(data, at);

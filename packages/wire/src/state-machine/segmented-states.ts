@@ -1,6 +1,7 @@
 import { type ClientId, protocolVersion } from '@kimberlite/base';
 import {
   type KernelState,
+  mergedRunBytes,
   moveTableBytes,
   openState,
   PageCache,
@@ -59,7 +60,12 @@ export function segmentedStates(options: SegmentOptions, dryRun: States['dryRun'
     // The budget in use would leave out the history that it does not count.
     storedBytes: (state) =>
       Math.ceil(
-        (state.usedBytes + state.changeBytes + state.spareOutcomeBytes + moveTableBytes(state)) * storedPerCountedByte,
+        (state.usedBytes +
+          state.changeBytes +
+          state.spareOutcomeBytes +
+          moveTableBytes(state) +
+          mergedRunBytes(state)) *
+          storedPerCountedByte,
       ),
     trim: () => cache.trim(),
     status: () => cache.status(),

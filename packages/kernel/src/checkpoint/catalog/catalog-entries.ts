@@ -110,7 +110,7 @@ export function mapsOf(entry: Entry): readonly ByteMap<unknown>[] {
     case 'table':
       return [entry.entity.rows, entry.entity.expiries];
     case 'index':
-      return [entry.entity.entries];
+      return [entry.entity.entries, ...(entry.entity.runs?.maps ?? [])];
     case 'alteration':
       return [entry.entity.target.rows, ...Array.from(entry.entity.indexes.values(), ({ entries }) => entries)];
     case 'projection':

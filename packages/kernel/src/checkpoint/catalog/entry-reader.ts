@@ -105,8 +105,10 @@ const readTable: ReadEntry = (into, key, reader) => {
 const readIndex: ReadEntry = (into, key, reader) => {
   const index = readEntity(into, part.index, key, reader.plain()) ? into.indexes.get(key) : undefined;
   if (index === undefined) return false;
+  if (index.runs !== null) index.runs.unmerged = reader.natural();
   index.entryBytes = reader.natural();
   index.entries = reader.map(index.entries);
+  index.runs &&= { ...index.runs, maps: index.runs.maps.map((map) => reader.map(map)) };
   count(into, index.tenantId, index.entryBytes);
   return fitsRowCount(index, into.tables.get(namedKey(index.tenantId, index.table))?.rows.size);
 };

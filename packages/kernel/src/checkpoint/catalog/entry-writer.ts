@@ -80,6 +80,7 @@ export class EntryWriter {
         return this.writeRowSums(entry.entity);
       case 'index':
         out.plain(indexPlain(entry.entity));
+        if (entry.entity.runs !== null) out.i64(entry.entity.runs.unmerged);
         return out.i64(entry.entity.entryBytes);
       case 'alteration':
         for (const { entryBytes } of entry.entity.indexes.values()) out.i64(entryBytes);

@@ -7,6 +7,7 @@ import type { ChangeLog } from '../../history/change-log.ts';
 import { checkChangeLog } from '../../history/check-log.ts';
 import { GroupBalance } from '../../indexes/group-balance.ts';
 import { rowEntries, rowKey } from '../../indexes/index-entry.ts';
+import { entryCount, isMerged, mapOf, noRun, runOf } from '../../indexes/index-runs.ts';
 import { projectionMaps } from '../../indexes/projection.ts';
 import { includes, type ProjectionState } from '../../state/derived.ts';
 import type { IdempotencyWindow } from '../../state/idempotency-window.ts';
@@ -48,7 +49,6 @@ const checkDerived = <V>(map: ByteMap<V>, test: (key: string, value: V) => boole
 
 /** The entries that a map should have. */
 class ExpectedEntries {
-  keyBytes = 0;
   private readonly sum = new Digest();
 
   add(key: string, value: string): true {
@@ -56,7 +56,6 @@ class ExpectedEntries {
     scratch.codeUnits(value);
     scratch.hash(one, zeroDigest);
     this.sum.add(one);
-    this.keyBytes += key.length;
     return true;
   }
 
@@ -64,6 +63,41 @@ class ExpectedEntries {
     const found = new ExpectedEntries();
     const isRead = yield* checkDerived(map, (key, value) => found.add(key, value));
     return isRead && isSameHash(found.sum, this.sum);
+  }
+}
+
+/** The entries that an index and its runs should have. */
+class ExpectedIndex {
+  private readonly index: IndexState;
+  private readonly merged = new ExpectedEntries();
+  private readonly runs: readonly ExpectedEntries[];
+  private count = 0;
+  private keyBytes = 0;
+
+  constructor(index: IndexState) {
+    this.index = index;
+    this.runs = index.runs?.maps.map(() => new ExpectedEntries()) ?? [];
+  }
+
+  addRow(table: TableState, key: string, row: RowView): void {
+    const { index } = this;
+    if (!includes(index, key, row.version)) return;
+    const { keys, value } = rowEntries(table, index, key, row);
+    const run = runOf(index, key, row.version);
+    for (const entry of keys) {
+      if (run !== noRun) this.runs[run]?.add(entry, value);
+      if (isMerged(index, run, entry)) this.merged.add(entry, value);
+      this.count += 1;
+      this.keyBytes += entry.length;
+    }
+  }
+
+  *check({ accounting }: KernelState): Check {
+    const { index, count, keyBytes } = this;
+    if (count !== entryCount(index) || keyBytes + count * overheads[accounting].entryBytes !== index.entryBytes)
+      return false;
+    for (const [run, expected] of this.runs.entries()) if (!(yield* expected.check(mapOf(index, run)))) return false;
+    return yield* this.merged.check(index.entries);
   }
 }
 
@@ -92,22 +126,15 @@ function* checkGroups(balance: GroupBalance): Check {
 
 function* checkTable(state: KernelState, table: TableState): Check {
   const expiries = new ExpectedEntries();
-  const indexes = table.indexes.map((key) => [state.indexes.get(key) as IndexState, new ExpectedEntries()] as const);
+  const indexes = table.indexes.map((key) => new ExpectedIndex(state.indexes.get(key) as IndexState));
   const balances = table.projections.map((key) => new GroupBalance(state.projections.get(key) as ProjectionState));
   const isIntact = yield* checkRows(state, table, (key, row) => {
     for (const balance of balances) if (includes(balance.projection, key, row.version)) balance.addRow(table, row);
     if (row.expiresAt !== undefined) expiries.add(expiryKey(row.expiresAt, key), key);
-    for (const [index, expected] of indexes) {
-      if (!includes(index, key, row.version)) continue;
-      const { keys, value } = rowEntries(table, index, key, row);
-      for (const entry of keys) expected.add(entry, value);
-    }
+    for (const expected of indexes) expected.addRow(table, key, row);
   });
   if (!isIntact || !(yield* expiries.check(table.expiries))) return false;
-  for (const [{ entries, entryBytes }, expected] of indexes) {
-    const bytes = expected.keyBytes + entries.size * overheads[state.accounting].entryBytes;
-    if (bytes !== entryBytes || !(yield* expected.check(entries))) return false;
-  }
+  for (const expected of indexes) if (!(yield* expected.check(state))) return false;
   for (const balance of balances) if (!(yield* checkGroups(balance))) return false;
   const timer = timerKey(table);
   return timer === undefined || state.timers.get(timer) === table.key;

@@ -8,7 +8,7 @@ import { countWindow } from '../../draft/idempotency.ts';
 import { readMove } from '../../draft/move-record.ts';
 import { ChangeLogReader } from '../../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, historyBytes } from '../../history/change-log.ts';
-import { alterationBuild, listBuild, noteProgress } from '../../indexes/background-build.ts';
+import { alterationBuild, listBuild, noteProgress, noteRuns } from '../../indexes/background-build.ts';
 import { makeProjection } from '../../indexes/projection.ts';
 import { isDropped } from '../../rows/columns.ts';
 import { readColumns } from '../../rows/decode-columns.ts';
@@ -80,7 +80,7 @@ function readHeader(into: PartialState, key: string, value: Plain): boolean {
 function readBuildTurn(into: PartialState, value: Plain | undefined): boolean {
   const [tenantId, dueRows] = isList(value) && value.length === 2 ? value : [];
   if (!isWhole(tenantId) || !isWhole(dueRows) || dueRows > workRowsMax) return false;
-  into.buildTurns = { queue: into.buildTurns.queue, tenantId, dueRows };
+  into.buildTurns = { ...into.buildTurns, tenantId, dueRows };
   return tenantId > 0 || dueRows > 0;
 }
 
@@ -184,6 +184,13 @@ function readTableConstraints(into: PartialState, key: string, value: Plain): bo
   return true;
 }
 
+function readRuns(value: unknown): IndexState['runs'] {
+  const [merged, bytes, ...after]: readonly Plain[] = Array.isArray(value) ? value : [];
+  if ((merged !== null && typeof merged !== 'string') || !isWhole(bytes)) return null;
+  if (after.length === 0 || !after.every((key) => typeof key === 'string')) return null;
+  return { after, maps: after.map(emptyEntries), merged, bytes, unmerged: 0 };
+}
+
 function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const progress = readProgress(value);
   const ignoreCase = isRecord(value) && value['ignoreCase'] === true;
@@ -191,6 +198,8 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const given = [...Object.keys(progress), ...(ignoreCase ? ['ignoreCase'] : []), ...(folding ? ['folding'] : [])];
   const search = isRecord(value) && value['search'] === true;
   if (search) given.push('search');
+  const runs = isRecord(value) && progress.filled !== undefined && !progress.problem ? readRuns(value['runs']) : null;
+  if (runs !== null) given.push('runs');
   const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...given]);
   if (index === undefined) return false;
   const { tenantId, name, table: tableName, unique, created } = index;
@@ -220,11 +229,13 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     filled: progress.filled ?? null,
     problem: progress.problem ?? null,
     entries: emptyEntries(),
+    runs,
     entryBytes: 0,
   };
   into.indexes = into.indexes.set(key, read, into.edit);
   table.indexes = [...table.indexes, key];
   noteProgress(into, read);
+  noteRuns(into, key, runs);
   admit(into, part.index, key, indexPlain(read), tenantId);
   return true;
 }

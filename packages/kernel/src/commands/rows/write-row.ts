@@ -8,6 +8,7 @@ import type { Draft } from '../../draft/draft.ts';
 import { moveExpiry } from '../../draft/expiry.ts';
 import { surcharge } from '../../draft/write-limits.ts';
 import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../../indexes/index-entry.ts';
+import { deleteEntry, noRun, runOf } from '../../indexes/index-runs.ts';
 import { moveInProjections, projectionsGrowth } from '../../indexes/projection.ts';
 import { hasTextIndex, moveWords, removeWords, textWorkProblem, wordChanges } from '../../indexes/text-index.ts';
 import { rowTooLarge } from '../../rejections/reject-row.ts';
@@ -86,13 +87,24 @@ function entriesBytes(draft: Draft, entries: Entries): number {
   return bytes;
 }
 
-function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries, key: string): void {
+function moveEntries(
+  draft: Draft,
+  table: TableState,
+  from: Entries,
+  to: Entries,
+  key: string,
+  old: RowView | null,
+): void {
   for (let i = 0; i < table.indexes.length; i++) {
     const oldEntry = from[i] ?? null;
     const newEntry = to[i] ?? null;
-    if (oldEntry === newEntry) continue;
-    const index = draft.ownIndex(draft.indexOf(table.indexes[i] as string));
-    if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
+    if (oldEntry === newEntry && draft.work.size === 0) continue;
+    const found = draft.indexOf(table.indexes[i] as string);
+    // A written row leaves its run, even if its entry stays the same.
+    const run = old === null || oldEntry === null ? noRun : runOf(found, key, old.version);
+    if (oldEntry === newEntry && run === noRun) continue;
+    const index = draft.ownIndex(found);
+    if (oldEntry !== null) deleteEntry(index, run, oldEntry, draft.edit);
     if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
     index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
     draft.counters.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
@@ -167,7 +179,7 @@ export function storeRow(
   const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
-  moveEntries(draft, own, former, entries, key);
+  moveEntries(draft, own, former, entries, key, old);
   if (words !== null) moveWords(draft, own, words);
   if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.context.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
@@ -186,7 +198,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   own.rowBytes -= rowBytes;
   draft.counters.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
-  moveEntries(draft, own, entries, noEntries, key);
+  moveEntries(draft, own, entries, noEntries, key, old);
   const work = removeWords(draft, own, key, old);
   if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.context.timerMoved = true;
   draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);

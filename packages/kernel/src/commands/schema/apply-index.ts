@@ -4,8 +4,17 @@ import { indexesPerTableMax, overheads, textBuild, workRowsMax, workRowsPerOp } 
 import { Digest, namedKey } from '@kimberlite/language/packed';
 import { foldingToStore } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
-import { continueBuild, fill, noteProgress, rowsAtOnce, unlistBuild } from '../../indexes/background-build.ts';
+import {
+  continueBuild,
+  fill,
+  noteProgress,
+  noteRuns,
+  rowsAtOnce,
+  unlistBuild,
+} from '../../indexes/background-build.ts';
 import { entryParts, entryProblem, fitsRowCount } from '../../indexes/index-entry.ts';
+import { mapOf, planRuns, putEntry, runOf } from '../../indexes/index-runs.ts';
+import { mergeRuns } from '../../indexes/merge-runs.ts';
 import { textSlice } from '../../indexes/text-index.ts';
 import { noTextToFold } from '../../rejections/reject-constraint.ts';
 import { tooManyIndexes } from '../../rejections/reject-quota.ts';
@@ -25,7 +34,7 @@ import { rekeyingProblem } from '../../schema/rewrite.ts';
 import { isUnfinished, newlyDerived } from '../../state/derived.ts';
 import { indexPlain } from '../../state/entry-digest.ts';
 import type { IndexState, TableState } from '../../state/state.ts';
-import { addEntry, emptyEntries } from '../../storage/pages/entry-map.ts';
+import { emptyEntries } from '../../storage/pages/entry-map.ts';
 
 type Failure = KernelError | undefined;
 
@@ -61,9 +70,10 @@ export function addToIndex(
   row: StoredRow,
 ): Failure {
   const parts = entryParts(table, index, row);
-  const problem = entryProblem(table, index, parts, key, row);
+  const run = runOf(index, key, row.version);
+  const problem = entryProblem(table, index, parts, key, row, mapOf(index, run));
   if (problem !== undefined) return problem;
-  index.entries = addEntry(index.entries, parts + key, key, edit);
+  putEntry(index, run, parts + key, key, edit);
   index.entryBytes += parts.length + key.length + overheads[accounting].entryBytes;
   return undefined;
 }
@@ -116,6 +126,7 @@ export function addIndex(
     created: draft.position,
     ...newlyDerived,
     entries: emptyEntries(),
+    runs: null,
     entryBytes: 0,
   };
   const rowsMax = search ? workRowsMax : rowsAtOnce(draft, table);
@@ -148,19 +159,33 @@ const sliceOf: typeof textSlice = (draft, table, index, rowsMax, opRowsMax) =>
 const usedBytes = (out: Digest, index: IndexState): number =>
   digestEntity(out, part.index, index.key, indexPlain(index)) + index.entryBytes;
 
-/** Adds the next rows to an index that is being built. */
+/** Adds the next rows to an index that the draft owns, or to its last run. */
+function scanRows(draft: Draft, table: TableState, own: IndexState, rowsMax: number): Failure {
+  const { entryBytes } = own;
+  const { take, isSliceFull } = sliceOf(draft, table, own, rowsMax, textBuild.opRowsMax);
+  const failure = fill(table, own, rowsMax, take, isSliceFull);
+  if (draft.rules.buildsInRuns)
+    planRuns(own, own.entryBytes - entryBytes, own.filled ?? table.rows.descend().key ?? '');
+  return failure;
+}
+
+/** Builds the next slice of an index. */
 export function continueIndex(draft: Draft, found: IndexState, rowsMax: number): void {
   const index = draft.ownIndex(found);
   const table = draft.table(index.tenantId, index.table);
   assert(table !== undefined, 'an index has a table');
-  continueBuild(draft, index, rowsMax, {
+  const isMerging = index.runs?.merged != null;
+  continueBuild(draft, index, {
     digest: (out) => usedBytes(out, index),
-    ...sliceOf(draft, table, index, rowsMax, textBuild.opRowsMax),
+    advance: () => (isMerging ? mergeRuns : scanRows)(draft, table, index, rowsMax),
+    isExempt: isMerging,
     empty: () => {
       index.entries = emptyEntries();
+      index.runs = null;
       index.entryBytes = 0;
     },
   });
+  noteRuns(draft, index.key, index.runs);
   if (!isUnfinished(index)) noteRedefined(draft, index.tenantId, index.table);
   assert(fitsRowCount(index, table.rows.size), 'a finished index has every row');
 }
@@ -170,6 +195,7 @@ export function removeIndex(draft: Draft, index: IndexState): void {
   draft.indexes = draft.indexes.delete(index.key, draft.edit);
   draft.digest.subtract(entity);
   draft.count(index.tenantId, -bytes);
+  noteRuns(draft, index.key, null);
   unlistBuild(draft, index);
   noteRedefined(draft, index.tenantId, index.table);
   assert(draft.indexes.get(index.key) === undefined, 'a removed index is gone');

@@ -92,9 +92,9 @@ export function continueProjection(draft: Draft, found: ProjectionState, rowsMax
   const projection = draft.ownProjection(found);
   const table = draft.table(projection.tenantId, projection.table);
   assert(table !== undefined, 'a projection has a table');
-  continueBuild(draft, projection, rowsMax, {
+  continueBuild(draft, projection, {
     digest: (out) => usedBytes(out, projection),
-    take: (_, row) => takeRow(projection, table, row, draft.edit),
+    advance: () => fill(table, projection, rowsMax, (_, row) => takeRow(projection, table, row, draft.edit)),
     empty: () => {
       projection.view.rows = new GroupRows(projection.grouping, projection.created);
       projection.groupBytes = 0;

@@ -6,6 +6,7 @@ import type { SystemTable } from '@kimberlite/language/validation';
 import { canonicalJson, isNullable, parseCanonicalJson, toBase64, toJson } from '@kimberlite/language/values';
 import { historyBytes, oldestChangeUs } from '../../history/change-log.ts';
 import { rowKey } from '../../indexes/index-entry.ts';
+import { entryCount } from '../../indexes/index-runs.ts';
 import { isDropped } from '../../rows/columns.ts';
 import { actionColumns, actionsTable, isInternalTable, timerColumns, timersTable } from '../../rows/internal-tables.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
@@ -236,7 +237,7 @@ function indexCells(table: TableState, index: IndexState): Cell[] {
     index.unique,
     progressOf(index),
     index.problem,
-    index.entries.size,
+    entryCount(index),
     index.entryBytes,
     index.created,
     index.ignoreCase,

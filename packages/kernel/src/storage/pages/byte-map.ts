@@ -4,7 +4,7 @@ import { type Edit, forkBranch } from '../collections/ordered-map.ts';
 import { ForkedRecords } from './forked-records.ts';
 import type { StoredBase, Moment, PageLoader } from './origin.ts';
 import { Overlay } from './overlay.ts';
-import { PageTree } from './page-tree.ts';
+import { PageTree, type RecordAt } from './page-tree.ts';
 import type { Page } from './page.ts';
 import { type ReadRecord, RecordMap } from './record-map.ts';
 import { UndoLog, type UndoReader } from './undo-log.ts';
@@ -223,6 +223,23 @@ export class ByteMap<V> extends RecordMap<V> {
     tree.countRewrite(key);
     tree.put(key, source, from);
     map.size = tree.size;
+    return map;
+  }
+
+  /** The map with copies of ascending records, whose keys it must not have. It searches once for each page. */
+  insertSorted(records: readonly RecordAt[], edit: Edit): ByteMap<V> {
+    const map = this.writable(edit);
+    if (map.forked !== null) {
+      for (const { data, at } of records) map.put(keyAt(data, at), data, at, edit);
+      return map;
+    }
+    const { tree, undo } = map.lineage as Lineage;
+    for (let i = 0; i < records.length; map.size = tree.size) {
+      const { data, at } = records[i] as RecordAt;
+      const key = keyAt(data, at);
+      tree.countRewrite(key);
+      for (const end = tree.insertSorted(records, i, key); i < end; i++) undo?.saveAbsent(tree, records[i] as RecordAt);
+    }
     return map;
   }
 

@@ -24,6 +24,10 @@ export function readRowKey({ data }: Memory, at: number): string {
   return byteStringAt(data, from + data.getUint16(valueAt(data, at)), from + keyLengthAt(data, at));
 }
 
+/** The part of an entry's key before the row key. */
+export const readParts = (data: DataView, at: number): string =>
+  byteStringAt(data, at + keyOffset, at + keyOffset + data.getUint16(valueAt(data, at)));
+
 export const emptyEntries = (): EntryMap => ByteMap.empty(readRowKey);
 
 /** Adds `key`, which ends in `rowKey`. */

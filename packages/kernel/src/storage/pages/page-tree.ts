@@ -1,6 +1,14 @@
 import { assert } from '@kimberlite/base';
 import type { RecordCursor, RecordSource } from '@kimberlite/language/packed';
-import { byteStringAt, isAbsentAt, keyAt, keyOffset, recordBytes } from '@kimberlite/language/packed';
+import {
+  byteStringAt,
+  compareKey,
+  compareRecords,
+  isAbsentAt,
+  keyAt,
+  keyOffset,
+  recordBytes,
+} from '@kimberlite/language/packed';
 import type { Block } from './block.ts';
 import type { StoredBase } from './origin.ts';
 import { PageDirectory } from './page-directory.ts';
@@ -22,6 +30,14 @@ const scatteredWriteBytes = 24_576;
  * piece of work has a meaning. It depends on the cache, so nothing replicated may use it.
  */
 export const rewritten = { bytes: 0 };
+
+/** A bulk insert fills a page up to this many bytes before it splits it. A larger block would not be reused. */
+const bulkBytesMax = 23_000;
+
+export interface RecordAt {
+  readonly data: DataView;
+  readonly at: number;
+}
 
 const fits = (liveBytes: number, count: number): boolean =>
   count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
@@ -98,6 +114,34 @@ export class PageTree extends PageDirectory implements RecordSource {
     if (page.block !== block) this.countResize(page, block);
     this.countWrite(sizeBytes);
     this.rebalance(page, page.liveBytes - liveBytes);
+  }
+
+  /**
+   * Stores copies of those ascending records from `first` on that one page can take, and returns the index after them. The tree
+   * must not have their keys.
+   */
+  insertSorted(records: readonly RecordAt[], first: number, firstKey: string): number {
+    let slot = ~this.search(firstKey);
+    assert(slot >= 0, 'an inserted key is new');
+    const old = this.lastPage;
+    let [end, addedBytes] = [first, 0];
+    for (; end < records.length && (end === first || old.liveBytes + addedBytes < bulkBytesMax); end++) {
+      const { data, at } = records[end] as RecordAt;
+      if (old.high !== undefined && compareKey(data, at, old.high, 0) >= 0) break;
+      addedBytes += recordBytes(data, at) + slotBytes;
+    }
+    const page = new Page(this.edit, old.low, old.high, old.liveBytes + addedBytes, false).append(old, 0, old.count);
+    this.replace([old], [page]);
+    if (page.generation !== this.generation) this.enterGeneration(page);
+    for (let i = first; i < end; i++) {
+      const { data, at } = records[i] as RecordAt;
+      while (slot < page.count && compareRecords(page.data, page.offset(slot), data, at) < 0) slot++;
+      page.insert(slot++, data, at, recordBytes(data, at));
+    }
+    this.size += end - first;
+    this.countWrite(addedBytes);
+    this.rebalance(page, addedBytes);
+    return end;
   }
 
   remove(key: string): void {

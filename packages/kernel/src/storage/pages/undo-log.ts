@@ -1,6 +1,14 @@
-import { copyRange, keyOffset, recordBytes, valueLengthBytes, writeAbsent } from '@kimberlite/language/packed';
+import {
+  copyAsAbsent,
+  copyRange,
+  keyOffset,
+  recordBytes,
+  valueAt,
+  valueLengthBytes,
+  writeAbsent,
+} from '@kimberlite/language/packed';
 import { logBlockBytes } from './block.ts';
-import type { PageTree } from './page-tree.ts';
+import type { PageTree, RecordAt } from './page-tree.ts';
 
 // What each write replaced in a tree, oldest first. The log holds only its newest buffer and buffers link forwards, so a
 // buffer is freed once no old version needs it.
@@ -71,16 +79,29 @@ export class UndoLog {
     const found = tree.find(key);
     const sizeBytes =
       found === null ? keyOffset + key.length + valueLengthBytes : recordBytes(found.data, tree.foundAt);
+    const { data, length } = this.reserve(tree, sizeBytes);
+    if (found === null) writeAbsent(data, length - sizeBytes, key);
+    else copyRange(data, length - sizeBytes, found.data, tree.foundAt, sizeBytes);
+  }
+
+  /** Saves that the tree did not have this record's key. */
+  saveAbsent(tree: PageTree, record: RecordAt): void {
+    const sizeBytes = valueAt(record.data, record.at) - record.at;
+    const { data, length } = this.reserve(tree, sizeBytes);
+    copyAsAbsent(data, length - sizeBytes, record.data, record.at);
+  }
+
+  /** Returns a buffer that ends with the space for one more record. */
+  private reserve(tree: PageTree, sizeBytes: number): UndoBuffer {
     // The newest buffer is not counted against the budget, so it stays small beside the tree.
     const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes / 32)));
     if (this.tail.length + sizeBytes > this.tail.sizeBytes) this.extend(Math.max(sizeBytes, usualBytes));
-    const { data, length } = this.tail;
-    if (found === null) writeAbsent(data, length, key);
-    else copyRange(data, length, found.data, tree.foundAt, sizeBytes);
-    this.tail.length += sizeBytes;
+    const { tail } = this;
+    tail.length += sizeBytes;
     this.records += 1;
     this.bytes += sizeBytes;
     if (sizeBytes > usualBytes) this.extend(0);
+    return tail;
   }
 
   /** Drops the newest buffer, so that a map which is no longer written keeps none. */
