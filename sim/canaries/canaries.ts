@@ -1,5 +1,6 @@
 import { actions } from './actions.ts';
 import { availability } from './availability.ts';
+import { backupReads } from './backup-reads.ts';
 import { calls } from './calls.ts';
 import type { Canary } from './canary.ts';
 import { checkers } from './checkers.ts';
@@ -30,6 +31,7 @@ export const canaries: readonly Canary[] = [
   ...segments,
   ...liveness,
   ...execution,
+  ...backupReads,
   ...checkers,
   ...data,
   ...constraints,

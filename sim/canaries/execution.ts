@@ -223,7 +223,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '41b',
     name: 'a new primary answers before its inherited ops have committed',
-    patches: [vsr('const needed = Math.max(r.commit, r.replication.inherited);', 'const needed = r.commit;')],
+    patches: [vsr('Math.max(r.commit, r.replication.inherited)', 'r.commit')],
     caughtBy: { kind: 'stale-read' },
     world: scenario(readBeforeInherited, { keys: 1, readRate: 0.6 }),
   },

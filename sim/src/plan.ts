@@ -221,6 +221,7 @@ function drawBriefWorkload(random: RandomState, clients: number): WorkloadOption
     thinkUs: Math.floor((clients * window * 1_000_000) / callsPerSecond),
     plenty: 200,
     readRate: randomPick(random, [0.05, 0.1, 0.25]),
+    readBackRate: 0.1,
     sharedRate: randomPick(random, [0, 0.1]),
     bursts,
     readerPauses: 3,
@@ -236,6 +237,7 @@ function drawWorkload(random: RandomState, clients: number): WorkloadOptions {
     thinkUs: Math.floor((clients * window * 1_000_000) / callsPerSecond),
     plenty: 220,
     readRate: randomPick(random, [0.1, 0.2, 0.4]),
+    readBackRate: 0.15,
     sharedRate: randomPick(random, [0, 0.1]),
   };
 }

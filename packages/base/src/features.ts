@@ -118,6 +118,8 @@ export const features = {
   'limited-ops': 5,
   /** Nodes pass the calls of HTTP requests, actions and routes to the primary over one link, each with its caller. */
   'forwarded-calls': 5,
+  /** A backup answers linearizable reads, and a status reply says whether the primary is busy. */
+  'backup-reads': 5,
   /** Replicas report to each other how much their checkpoints may write. */
   'checkpoint-space': 5,
   /** The primary may lengthen the backoff of a failed attempt. */

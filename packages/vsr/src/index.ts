@@ -40,6 +40,7 @@ export {
 export type * from './protocol/message.ts';
 export * from './protocol/state-machine.ts';
 export { clientsWithRunningQueries } from './reads/answers.ts';
+export { isBackupRead } from './reads/backup-reads.ts';
 export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
 export { defaultTiming, queryRunMsMax, type Timing } from './protocol/timing.ts';
 export { whyNotServing } from './requests/serving.ts';

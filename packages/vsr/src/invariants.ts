@@ -20,9 +20,10 @@ export function checkInvariants<S>(r: Replica<S>): void {
   }
   if (!isNormalPrimary(r)) {
     assert(
-      r.replication.acks.size === 0 && r.intake.queue.length === 0 && r.reading.queries.size === 0,
-      'only a primary holds acks, requests or linearizable queries',
+      r.replication.acks.size === 0 && r.intake.queue.length === 0 && r.reading.indexRequests.length === 0,
+      'only a primary holds acks or requests',
     );
+    assert(r.status === 'normal' || r.reading.queries.size === 0, 'a linearizable query does not outlive its view');
   }
   assert(
     !r.intake.serving || (isNormalPrimary(r) && (r.applied === r.commit || r.execution.partial !== null)),

@@ -25,8 +25,10 @@ import { isFenced } from './membership/state.ts';
 import type { Effect } from './protocol/effect.ts';
 import type { ClockReading, Event, TimerName } from './protocol/event.ts';
 import type { Message } from './protocol/message.ts';
+import { advanceBackupReads } from './reads/backup-reads.ts';
 import { cancelQueries } from './reads/cancellation.ts';
 import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
+import { onReadIndex, onRequestReadIndex } from './reads/read-index-handlers.ts';
 import { onStart } from './recovery/handlers.ts';
 import {
   onHeaders,
@@ -86,6 +88,7 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   onEvent(replica, event);
   if (replica.commit > commit) handOverIfDrained(replica);
   considerConfirmation(replica);
+  advanceBackupReads(replica);
   enterNextEpoch(replica);
   checkDivergence(replica);
   considerAdoption(replica);
@@ -188,6 +191,10 @@ function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
       return onHeartbeat(r, m);
     case 'heartbeat-ok':
       return onHeartbeatOk(r, m);
+    case 'request-read-index':
+      return onRequestReadIndex(r, m);
+    case 'read-index':
+      return onReadIndex(r, m);
     case 'ping':
       followHeldPeer(r, m);
       return onPing(r, m);

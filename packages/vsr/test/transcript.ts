@@ -372,6 +372,10 @@ function describe(m: Message): string {
       return `start-view view ${m.view} commit ${m.commit} head ${m.suffix.at(-1)?.op ?? 0}`;
     case 'request-start-view':
       return `request-start-view view ${m.view}`;
+    case 'request-read-index':
+      return `request-read-index view ${m.view} number ${m.number}`;
+    case 'read-index':
+      return `read-index view ${m.view} number ${m.number} op ${m.op} commit ${m.commit}`;
     case 'request-headers':
       return `request-headers ${m.low}..${m.high}`;
     case 'headers':

@@ -113,6 +113,8 @@ export const peerMessage: fc.Arbitrary<Message> = fc.oneof(
     nonce,
   }),
   fc.record({ type: of('request-start-view'), from, view, nonce }),
+  fc.record({ type: of('request-read-index'), from, view, nonce, number: natural }),
+  fc.record({ type: of('read-index'), from, view, nonce, number: natural, op, commit: op, head: op, codeId: hex }),
   fc.record({ type: of('request-headers'), from, low: op, high: op, highId: id }),
   fc.record({ type: of('headers'), from, headers: fc.array(header, { maxLength: 9 }) }),
   fc.record({ type: of('request-prepare'), from, op, id }),

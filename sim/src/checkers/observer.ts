@@ -74,6 +74,8 @@ function messageListenersOf(
     'prepare-ok': [],
     heartbeat: [],
     'heartbeat-ok': [],
+    'request-read-index': [],
+    'read-index': [],
     ping: [],
     pong: [],
     'start-view-change': [],

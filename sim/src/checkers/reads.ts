@@ -1,6 +1,6 @@
 import { formatView } from '@kimberlite/base';
 import { decodeQueryAnswer } from '@kimberlite/wire';
-import type { ClientReply } from '@kimberlite/vsr';
+import type { ClientReply, ReadIndexMessage } from '@kimberlite/vsr';
 import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { countBits, replicationQuorumOf } from './commits.ts';
@@ -14,12 +14,25 @@ interface PendingQuery {
   readonly query: number;
   readonly view: number;
   readonly round: number;
+  /** How many requests for the read index had been sent when it arrived. */
+  readonly requestsBefore: number;
+  /** The latest op that an outcome or a linearizable answer had shown by then. */
+  readonly floor: number;
+}
+
+/** A backup's request for the read index, and the first round that the primary began after it. */
+interface IndexRequest {
+  readonly serial: number;
+  readonly replica: number;
+  readonly view: number;
+  readonly round: number;
 }
 
 /**
- * Read confirmation (Table F): a replica answers a linearizable query only after a replication quorum, itself included,
+ * Read confirmation (Table F): a primary answers a linearizable query only after a replication quorum, itself included,
  * has confirmed a round of its view that began after the query arrived (pitfall 41). This finds the bug even if no
- * stale value is read.
+ * stale value is read. A backup needs the reply to a request that it sent after the query arrived, and that request counts as its own
+ * confirmation. Its answer must include the ops that any replica had shown to a client before.
  */
 export function readConfirmation(world: World, groups: Groups, received: ReceivedRequests, fail: Fail): Checker {
   const quorumOf = (view: number): number => replicationQuorumOf(groups.votersOf(view).length);
@@ -30,6 +43,16 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
   /** By view, then replica: the latest round echoed. */
   const echoed = new Map<number, number[]>();
 
+  /** By view: the latest round begun. */
+  const lastRounds = new Map<number, number>();
+  /** By nonce and number. */
+  const indexRequests = new Map<string, IndexRequest>();
+  /** By replica: the serial of its latest request that has a reply. */
+  const indexed: number[] = [];
+  /** By replica: the view of its latest request, in which it is therefore a backup. */
+  const askedIn: number[] = [];
+  let shownOp = 0;
+
   const echo = (replica: number, view: number, round: number): void => {
     let rounds = echoed.get(view);
     if (rounds === undefined) {
@@ -39,25 +62,46 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
     if (round > (rounds[replica] ?? 0)) rounds[replica] = round;
   };
 
-  const confirmations = (replica: number, { view, round }: PendingQuery): number => {
-    let confirmed = 1 << replica;
+  const confirmations = (replica: number, { view, round }: PendingQuery | IndexRequest, asker = replica): number => {
+    let confirmed = (1 << replica) | (1 << asker);
     echoed.get(view)?.forEach((latest, backup) => {
       if (latest >= round) confirmed |= 1 << backup;
     });
     return countBits(confirmed & bitsOf(groups.votersOf(view)));
   };
 
+  const onReadIndex = (primary: number, { nonce, number, view }: ReadIndexMessage): void => {
+    const request = indexRequests.get(`${nonce} ${number}`);
+    if (request?.view !== view || confirmations(primary, request, request.replica) < quorumOf(view))
+      return fail(
+        'read-confirmation',
+        `replica ${primary} sends a read index, but no quorum confirmed ${formatView(view)}`,
+      );
+    indexed[request.replica] = Math.max(indexed[request.replica] ?? 0, request.serial);
+  };
+
+  /** The rounds of a view confirm only the queries of its primary. */
+  const isConfirmed = (replica: number, pending: PendingQuery): boolean =>
+    (indexed[replica] ?? 0) > pending.requestsBefore ||
+    (askedIn[replica] !== pending.view && confirmations(replica, pending) >= quorumOf(pending.view));
+
   /** A query may have been sent several times. It is enough that one of its transmissions was confirmed. */
-  const onAnswer = (replica: number, client: string, query: number): void => {
+  const onAnswer = (replica: number, client: string, { query, op }: Answer): void => {
     const list = waiting[replica]?.get(client);
     const first = list?.find((pending) => pending.query === query);
     if (list === undefined || first === undefined) return;
-    const at = list.findIndex(
-      (pending) => pending.query === query && confirmations(replica, pending) >= quorumOf(pending.view),
-    );
+    const at = list.findIndex((pending) => pending.query === query && isConfirmed(replica, pending));
     list.splice(at < 0 ? list.indexOf(first) : at, 1);
+    const { view, round, floor } = first;
+    shownOp = Math.max(shownOp, op);
+    if (at >= 0 && op < floor && askedIn[replica] === view)
+      fail('stale-read', `replica ${replica} answers query ${query} from op ${op}, after op ${floor} was shown`);
     if (at >= 0) return;
-    const { view, round } = first;
+    if (askedIn[replica] === view)
+      return fail(
+        'read-confirmation',
+        `backup ${replica} answers query ${query} without a read index from after its arrival`,
+      );
     fail(
       'read-confirmation',
       `replica ${replica} answers query ${query}, but only ${confirmations(replica, first)} of ${quorumOf(view)} confirmed round ${round} of ${formatView(view)}`,
@@ -66,7 +110,7 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
 
   return {
     name: 'read-confirmation',
-    sentTypes: ['prepare', 'prepare-ok', 'heartbeat', 'heartbeat-ok'],
+    sentTypes: ['prepare', 'prepare-ok', 'heartbeat', 'heartbeat-ok', 'request-read-index', 'read-index'],
     sent: (replica, message) => {
       const { type } = message;
       if (type === 'heartbeat-ok' || type === 'prepare-ok') echo(replica, message.view, message.round);
@@ -74,7 +118,13 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
         const { view, round } = message;
         const last = begun[replica];
         if (last === undefined || last.view !== view || last.round < round) begun[replica] = { view, round };
-      }
+        lastRounds.set(view, round);
+      } else if (type === 'request-read-index') {
+        const { view, nonce, number } = message;
+        const round = 1 + (lastRounds.get(view) ?? 0);
+        askedIn[replica] = view;
+        indexRequests.set(`${nonce} ${number}`, { serial: indexRequests.size + 1, replica, view, round });
+      } else if (type === 'read-index') onReadIndex(replica, message);
     },
     asked: (replica, connection, messages) => {
       for (const message of messages) {
@@ -85,7 +135,7 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
         const client = received.clientOf(connection) ?? '';
         const clients = (waiting[replica] ??= new Map());
         const list = clients.get(client);
-        const pending = { query: message.query.query, view, round };
+        const pending = { query: message.query.query, view, round, requestsBefore: indexRequests.size, floor: shownOp };
         if (list === undefined) clients.set(client, [pending]);
         else list.push(pending);
       }
@@ -93,7 +143,9 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
     told: (replica, connection, messages) => {
       const client = received.clientOf(connection) ?? '';
       for (const message of messages) {
-        if (message.type === 'reply' && message.reply.type === 'answer') onAnswer(replica, client, message.reply.query);
+        if (message.type !== 'reply') continue;
+        if (message.reply.type === 'outcome') shownOp = Math.max(shownOp, message.reply.op);
+        if (message.reply.type === 'answer') onAnswer(replica, client, message.reply);
       }
     },
     down: (replica) => {

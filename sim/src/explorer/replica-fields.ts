@@ -191,6 +191,8 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'reading.confirmedRound': state,
   'reading.rounds': state,
   'reading.roundSeen': state,
+  'reading.indexRequests': same('no world reads at a backup'),
+  'reading.backup': same('no world reads at a backup'),
   'reading.queries': state,
   'reading.querySequence': state,
   'reading.queriesAfter': state,

@@ -327,6 +327,8 @@ function claimedLogView(message: Message): number {
     case 'start-view':
     case 'heartbeat':
     case 'heartbeat-ok':
+    case 'request-read-index':
+    case 'read-index':
       return message.view;
     case 'ping':
     case 'pong':

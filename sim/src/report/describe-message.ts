@@ -59,6 +59,10 @@ export function describePeerMessage(message: Message): MessageSummary {
       const detail = `number ${message.number}, commit ${message.commit}, round ${message.round}`;
       return summary('heartbeat', type, { view: message.view, detail });
     }
+    case 'request-read-index':
+      return summary('heartbeat', type, { view: message.view, detail: `number ${message.number}` });
+    case 'read-index':
+      return summary('heartbeat', type, { op: message.op, view: message.view, detail: `number ${message.number}` });
     case 'ping':
     case 'pong':
       return summary('clock', type, { detail: `sent at ${message.sentAtUs} us` });

@@ -54,6 +54,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   thinkUs: number,
   plenty: whole,
   readRate: number,
+  readBackRate: optional(number),
   sharedRate: number,
   bursts: optional(flag),
   readerPauses: optional(number),

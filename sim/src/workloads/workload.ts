@@ -28,6 +28,8 @@ export interface WorkloadOptions {
   /** After this many acknowledged commands the clients slow down, because calls dominate the cost of a run. */
   readonly plenty: number;
   readonly readRate: number;
+  /** The share of acknowledged writes whose row is then read at random replicas. @default 0 */
+  readonly readBackRate?: number;
   /** The share of writes with an idempotency key that a later call, by any client, reuses for the same command. */
   readonly sharedRate: number;
   /** Whether all clients call at the same moments instead of independently. @default false */
@@ -101,6 +103,9 @@ const documentRate = 0.35;
 /** The share of maintenance steps that erase a tenant. */
 const erasureRate = 0.25;
 
+/** A row is read back several times, so that reads meet at one backup. */
+const readsBack = 3;
+
 /** Multiplies the pause between calls once `plenty` commands are acknowledged. */
 const slowdown = 4;
 
@@ -143,6 +148,8 @@ export class Workload {
   private readonly documents: Documents | null;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
+  private readonly readAnywhere: StockPorts['readAnywhere'] | undefined;
+  private readonly readBackRandom: RandomState;
   private shared: Shared[] = [];
   private markers = 0;
   private lastTenant = simTenant;
@@ -170,6 +177,8 @@ export class Workload {
     this.called = options.called ?? (() => {});
     this.returned = options.returned;
     this.random = options.scheduler.random('workload');
+    this.readAnywhere = options.stock?.readAnywhere;
+    this.readBackRandom = options.scheduler.random('read back');
     this.epochs = options.clients.map(() => 0);
     const { scheduler, fail } = options;
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
@@ -422,7 +431,15 @@ export class Workload {
   private finish(call: Call, end: CallEnd, epoch: number): void {
     this.history.finish(call, end);
     this.returned(call);
+    if (end.type === 'ok' && call.type !== 'get') this.readBack(call);
     this.continueLane(call.client, epoch);
+  }
+
+  /** The checkers of read confirmation and of queries judge these reads at the replica. */
+  private readBack({ table, key }: Call): void {
+    if (!this.running || !randomChance(this.readBackRandom, this.options.readBackRate ?? 0)) return;
+    const query = { tenantId: simTenant, table, where: { id: key }, select: ['value'] };
+    for (let i = 0; i < readsBack; i++) this.readAnywhere?.(query, { type: 'linearizable' }, () => {});
   }
 
   private continueLane(index: number, epoch: number): void {

@@ -36,6 +36,7 @@ export function hostOptionsOf(
     stateMachine: chooseStateMachine(program, node.functions.runner, {
       heapLimitBytes: node.heap.limitBytes,
       mayPause: () => node.pauses.announce(Number.POSITIVE_INFINITY),
+      codeId: () => String(program?.machine.version ?? node.functions.describe().functionsHash ?? ''),
       peerVersions: () =>
         [...connectionsOf(node)].map(([peer, isUp]) => (isUp && node.peers.hellos()[peer]?.machine?.version) || null),
       warn: (message) => node.logger.write('warn', message, { alert: 'MachineFailed' }),

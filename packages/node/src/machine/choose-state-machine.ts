@@ -17,15 +17,16 @@ export function chooseStateMachine(
   {
     heapLimitBytes,
     mayPause,
+    codeId,
     ...custom
-  }: CustomOptions & { readonly heapLimitBytes: number; readonly mayPause: () => void },
+  }: CustomOptions & { readonly heapLimitBytes: number; readonly mayPause: () => void; readonly codeId: () => string },
 ): OpaqueStateMachine {
-  if (program !== null) return opaque(createCustomStateMachine(program, custom));
+  if (program !== null) return opaque({ codeId, ...createCustomStateMachine(program, custom) });
   const kernel = createKernelStateMachine({
     decodeText: nodeDecodeText,
     heapLimitBytes,
     meter: runner.meter,
     mayPause,
   });
-  return opaque(withFunctions(kernel, runner));
+  return opaque({ codeId, ...withFunctions(kernel, runner) });
 }

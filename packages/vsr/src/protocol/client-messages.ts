@@ -32,8 +32,8 @@ export interface ClientRequest {
 }
 
 /**
- * `linearizable`: the primary confirms its view with a quorum. `at-least`: any replica answers once it has applied the
- * position. `local`: any replica answers at once and reports its staleness.
+ * `linearizable`: the primary confirms its view with a quorum; a backup answers only a query without a session. `at-least`: any
+ * replica answers once it has applied the position. `local`: any replica answers at once and reports its staleness.
  */
 export type ReadLevel =
   | { readonly type: 'linearizable' }

@@ -53,6 +53,8 @@ export const replicaMarks = [
   'read-waits-for-state',
   'read-left-with-its-view',
   'read-expired',
+  'read-at-backup',
+  'backup-reads-suspended',
   // Client sessions (Table G).
   'session-told-again',
   'outcome-told-again',

@@ -107,6 +107,28 @@ export interface CheckpointSpace {
   readonly isFreeing: boolean;
 }
 
+/** A backup asks which op its waiting linearizable reads must include. Since protocol version 5. */
+export interface RequestReadIndexMessage extends Envelope {
+  readonly type: 'request-read-index';
+  /** Identifies the sender's boot. */
+  readonly nonce: string;
+  /** The request covers the reads that the sender has numbered below this. It never decreases within a boot. */
+  readonly number: number;
+}
+
+/** The primary's reply, once its view is confirmed. It echoes `nonce` and `number`. */
+export interface ReadIndexMessage extends Envelope {
+  readonly type: 'read-index';
+  readonly nonce: string;
+  readonly number: number;
+  /** The op that the reads must include. It exceeds `commit` while inherited ops are uncommitted. */
+  readonly op: Op;
+  readonly commit: Op;
+  readonly head: Op;
+  /** The primary's `StateMachine.codeId`. */
+  readonly codeId: string;
+}
+
 /** Samples a peer's clock and carries the sender's state reports, in any view and status. */
 export interface PingMessage {
   readonly type: 'ping';
@@ -257,6 +279,8 @@ export type Message =
   | PrepareOkMessage
   | HeartbeatMessage
   | HeartbeatOkMessage
+  | RequestReadIndexMessage
+  | ReadIndexMessage
   | PingMessage
   | PongMessage
   | StartViewChangeMessage

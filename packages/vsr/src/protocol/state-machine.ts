@@ -250,6 +250,13 @@ export interface StateMachine<State> {
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
   /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
   readonly startQuery?: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
+  /**
+   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only with the primary's.
+   * @default returns ''
+   */
+  readonly codeId?: () => string;
+  /** Whether the query may depend on what a replica keeps from earlier ones, so that they must all go to the primary. */
+  readonly needsPrimary?: (body: Uint8Array) => boolean;
   /** Position of the last command applied. */
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */

@@ -1,5 +1,6 @@
 import { type ClientId, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
+import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { mustRest, SenderHandlers, senderKey } from '../core/shares.ts';
 import { armTimer } from '../core/timers.ts';
@@ -114,6 +115,9 @@ function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
 /** Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the requests. */
 function pause<S>(r: Replica<S>, due: DueAnswer<S>, error: unknown): void {
   awaitSegment(r, error, false);
+  // A backup's read has no such place, and the primary probably has the segment.
+  if (due.query.level.type === 'linearizable' && due.query.session === 0 && !isNormalPrimary(r))
+    return refuseQuery(r, due.query, 'not-primary');
   const { paused } = r.reading.answering;
   if (paused.length >= queryQueueMax) return refuseQuery(r, due.query, 'overloaded');
   paused.push(due);

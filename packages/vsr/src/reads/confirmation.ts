@@ -1,9 +1,13 @@
-import { assert } from '@kimberlite/base';
+import { assert, op as toOp } from '@kimberlite/base';
 import { hasPeers, isNormalPrimary } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
 import { watchWaiting } from '../failure-detection/abdication.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
+import type { RequestReadIndexMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { answer, startFresh } from './answers.ts';
+import { renewQueries } from './state.ts';
 
 // Read confirmation (Table F). A query is linearizable without a log write if a replication quorum confirms the view in
 // a round that started after the query arrived.
@@ -34,6 +38,7 @@ function confirmRounds<S>(r: Replica<S>): void {
   assert(confirmed <= r.reading.startedRound, 'only a round that has started is confirmed');
   r.reading.confirmedRound = confirmed;
   if (r.detector.waitingSinceUs !== null) r.detector.waitingSinceUs = r.now;
+  answerIndexRequests(r);
   answerConfirmed(r);
   startFresh(r);
   startRound(r);
@@ -51,8 +56,31 @@ export function answerConfirmed<S>(r: Replica<S>): void {
     r.reading.queries.delete(key);
     answer(r, q.query, q.captured);
   }
-  // The discarded tables of a long-lived Map keep answered queries alive until a full collection. Copy it when that costs
-  // no more than the answers did.
-  const { queries } = r.reading;
-  if (before > 0 && 2 * queries.size <= before) r.reading.queries = new Map(queries);
+  renewQueries(r.reading, before);
+}
+
+/** The op that a read must include: all commits, and all inherited ops, which the previous primary may have committed. */
+export const readIndex = <S>(r: Replica<S>): number => Math.max(r.commit, r.replication.inherited);
+
+function answerIndexRequests<S>(r: Replica<S>): void {
+  const { indexRequests, confirmedRound } = r.reading;
+  if (indexRequests.length === 0) return;
+  for (const { request, round } of indexRequests) if (round <= confirmedRound) sendReadIndex(r, request);
+  r.reading.indexRequests = indexRequests.filter(({ round }) => round > confirmedRound);
+}
+
+/** A replication quorum must have confirmed the view since the request's reads arrived. */
+export function sendReadIndex<S>(r: Replica<S>, { from, view, nonce, number }: RequestReadIndexMessage): void {
+  if (mayHaveDiverged(r)) return;
+  send(r, from, {
+    type: 'read-index',
+    from: r.self,
+    view,
+    nonce,
+    number,
+    op: toOp(readIndex(r)),
+    commit: toOp(r.commit),
+    head: toOp(r.head),
+    codeId: r.machine.codeId?.() ?? '',
+  });
 }

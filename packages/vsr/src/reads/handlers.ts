@@ -9,7 +9,8 @@ import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
 import { advanceRunning, answer, startDeferred, startFresh } from './answers.ts';
-import { startRound } from './confirmation.ts';
+import { addBackupRead, isBackupRead, suspendBackupReads } from './backup-reads.ts';
+import { readIndex, startRound } from './confirmation.ts';
 import { wantRound } from './state.ts';
 import { captureState, orderOf, requestKey } from './waiting-queries.ts';
 
@@ -17,7 +18,7 @@ export function onClientQueries<S>(r: Replica<S>, queries: readonly ClientQuery[
   for (const query of queries) onClientQuery(r, query);
   startRound(r);
   startFresh(r);
-  if (r.reading.queries.size > 0) branchState(r);
+  if (r.reading.queries.size > 0 && isNormalPrimary(r)) branchState(r);
 }
 
 /** A full queue of queries this small stays within the byte limit. */
@@ -49,7 +50,7 @@ function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
     case 'at-least':
       return onPositionQuery(r, query, level.position);
     case 'linearizable':
-      return onLinearizableQuery(r, query);
+      return isBackupRead(r, query) ? addBackupRead(r, query) : onLinearizableQuery(r, query);
     default:
       return unreachable(level);
   }
@@ -74,8 +75,7 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   const order = orderOf(r, query);
   if (order === 'evicted') return notify(r, query.client, { type: 'evicted', session: query.session });
   const key = r.reading.querySequence++;
-  // The answer must include all commits and all inherited ops, which the previous primary may have committed.
-  const needed = Math.max(r.commit, r.replication.inherited);
+  const needed = readIndex(r);
   const ordered = order === 'applied';
   const captured = ordered && r.applied >= needed ? captureState(r) : null;
   r.reading.queries.set(key, { query, needed, round: r.reading.nextRound, deadlineUs: deadline(r), ordered, captured });
@@ -98,6 +98,10 @@ export function onReadRoundTimer<S>(r: Replica<S>): void {
   disarm(r, 'read-round');
   for (const [key, q] of r.reading.queries) {
     if (q.deadlineUs > r.now) break;
+    if (!isNormalPrimary(r)) {
+      suspendBackupReads(r);
+      break;
+    }
     r.mark('read-expired');
     r.reading.queries.delete(key);
     refuseQuery(r, q.query, 'unavailable');

@@ -1,6 +1,7 @@
 import { type ClientId, nextInTurns, replicasMax } from '@kimberlite/base';
 import { senderKey } from '../core/shares.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
+import type { ReadIndexMessage, RequestReadIndexMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { RunningAnswers } from './running/state.ts';
 
@@ -39,7 +40,7 @@ export interface Answering<S> {
   paused: DueAnswer<S>[];
 }
 
-/** A linearizable query that waits for its state or its confirmation round. */
+/** A linearizable query that waits for its state or its confirmation round. At a backup, `needed` and `round` are infinite. */
 export interface WaitingQuery<S> {
   readonly query: ClientQuery;
   /** The op that the answer must include: the commit number at arrival, or the last inherited op if higher. */
@@ -67,6 +68,27 @@ export interface WaitingIndex {
   readonly keys: Map<ClientId, Map<number, number[]>>;
 }
 
+/** A backup's requests for the read index. Each number is a `querySequence`, and covers the queries with lower keys. */
+export interface BackupReads {
+  wanted: number;
+  asked: number;
+  askedUs: number;
+  replied: number;
+  /** The replies whose ops are not applied yet, oldest first. */
+  indexes: readonly Pick<ReadIndexMessage, 'number' | 'op'>[];
+  /** While set, queries are refused at once. A reply that could be used without waiting clears it. */
+  isSuspended: boolean;
+}
+
+const createBackupReads = (sequence: number): BackupReads => ({
+  wanted: sequence,
+  asked: sequence,
+  askedUs: 0,
+  replied: sequence,
+  indexes: [],
+  isSuspended: false,
+});
+
 export interface ReadState<S> {
   nextRound: number;
   startedRound: number;
@@ -77,6 +99,9 @@ export interface ReadState<S> {
   rounds: number[];
   /** Greatest round seen in this view. */
   roundSeen: number;
+  /** The requests that wait at the primary for a round: at most one per backup and round. */
+  indexRequests: readonly { readonly request: RequestReadIndexMessage; readonly round: number }[];
+  backup: BackupReads;
   queries: Map<number, WaitingQuery<S>>;
   querySequence: number;
   /** Queries by the request they come after, `client/session/number`. */
@@ -106,6 +131,8 @@ export const createReadState = <S>(): ReadState<S> => ({
   confirmedRound: 0,
   rounds: Array.from({ length: replicasMax }, () => 0),
   roundSeen: 0,
+  indexRequests: [],
+  backup: createBackupReads(0),
   queries: new Map(),
   querySequence: 0,
   queriesAfter: new Map(),
@@ -127,6 +154,7 @@ function cloneAnswering<S>({ examined, turns, running, paused }: Answering<S>): 
 export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
   ...reading,
   rounds: [...reading.rounds],
+  backup: { ...reading.backup },
   queries: new Map(reading.queries),
   queriesAfter: new Map([...reading.queriesAfter].map(([key, numbers]) => [key, [...numbers]])),
   queriesBehind: new Set(reading.queriesBehind),
@@ -134,6 +162,14 @@ export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
   waitingIndex: null,
   answering: cloneAnswering(reading.answering),
 });
+
+/**
+ * The discarded tables of a long-lived Map keep answered queries alive until a full collection. This copies it when that costs no
+ * more than the answers did.
+ */
+export function renewQueries<S>(reading: ReadState<S>, sizeBefore: number): void {
+  if (sizeBefore > 0 && 2 * reading.queries.size <= sizeBefore) reading.queries = new Map(reading.queries);
+}
 
 /** Restarts round numbering for a new view. */
 export function resetRounds<S>(reading: ReadState<S>): void {
@@ -143,6 +179,8 @@ export function resetRounds<S>(reading: ReadState<S>): void {
   reading.wantedRound = 0;
   reading.confirmedRound = 0;
   reading.rounds.fill(0);
+  reading.indexRequests = [];
+  reading.backup = createBackupReads(reading.querySequence);
 }
 
 /**

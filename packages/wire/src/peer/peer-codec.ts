@@ -70,6 +70,8 @@ const codes: { readonly [Type in MessageType]: number } = {
   'new-epoch': 19,
   'request-segments': 20,
   segments: 21,
+  'request-read-index': 22,
+  'read-index': 23,
 };
 const typeOfCode = new Map(Object.entries(codes).map(([type, code]) => [code, type as MessageType]));
 
@@ -185,6 +187,15 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.checkpoint);
       if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals, version);
+      return [];
+    case 'request-read-index':
+      writer.u64(message.view).u64(message.number);
+      encodeText(writer, message.nonce);
+      return [];
+    case 'read-index':
+      writer.u64(message.view).u64(message.number).u64(message.op).u64(message.commit).u64(message.head);
+      encodeText(writer, message.nonce);
+      encodeText(writer, message.codeId);
       return [];
     case 'ping':
       writer.u64(message.sentAtUs);
@@ -452,6 +463,12 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
       const checkpoint = reader.checkpointMark();
       const answer = { type, from, view, number, round, commit, applied, newest, report, checkpoint };
       return fields.remaining === 0 ? answer : { vitals: reader.vitals(), ...answer };
+    }
+    case 'request-read-index':
+      return { type, from, view: reader.view(), number: fields.u64(), nonce: reader.text() };
+    case 'read-index': {
+      const [view, number, op, commit, head] = [reader.view(), fields.u64(), reader.op(), reader.op(), reader.op()];
+      return { type, from, view, number, op, commit, head, nonce: reader.text(), codeId: reader.text() };
     }
     case 'ping':
       return { type, from, sentAtUs: fields.u64(), checkpoint: reader.checkpointMark(), reports: reader.reports() };

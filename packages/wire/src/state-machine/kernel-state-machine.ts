@@ -79,6 +79,7 @@ import { type Logged, readLogged, wasExpanded } from './read-logged.ts';
 import { segmentedStates } from './segmented-states.ts';
 import { StaleRuns } from './stale-runs.ts';
 import { isExpandedBody } from '../compact/expanded-body.ts';
+import { mayReadHeldTable } from './held-tables.ts';
 import { fencedUntilUs, isServedElsewhere } from './moved-tenants.ts';
 
 // Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
@@ -413,6 +414,7 @@ export function createKernelStateMachine({
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     fencedUntilUs,
     isServedElsewhere,
+    needsPrimary: mayReadHeldTable,
     describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),
     restoreReply,
     isHaltedReply,

@@ -1,0 +1,77 @@
+import { isInForce, queryQueueMax, view as toView } from '@kimberlite/base';
+import { isNormalBackup, primaryOf } from '../core/role.ts';
+import { refuseQuery, send } from '../core/send.ts';
+import { armTimer } from '../core/timers.ts';
+import { trustedState } from '../divergence/state.ts';
+import type { ClientQuery } from '../protocol/client-messages.ts';
+import type { Replica } from '../replica.ts';
+import { answer, startFresh } from './answers.ts';
+import { renewQueries } from './state.ts';
+import { captureState } from './waiting-queries.ts';
+
+// Linearizable reads at a backup (Table F). The backup asks the primary for a read index after they have arrived, and answers once
+// it has applied that op. Time only decides when it gives up.
+
+/** Later reads wait this long for the reply to a request before they get their own. The primary may be far, or the request lost. */
+const askAgainUs = 10_000;
+/** A backup that has more replies to catch up with is lagging. */
+const indexesMax = 1_024;
+
+/** A query with a session needs a place among that session's requests, which only the primary knows. */
+export const isBackupRead = <S>(r: Replica<S>, { session, after }: Pick<ClientQuery, 'session' | 'after'>): boolean =>
+  session === 0 && after === 0 && isNormalBackup(r) && isInForce('backup-reads', r.versions.inForce);
+
+export function addBackupRead<S>(r: Replica<S>, query: ClientQuery): void {
+  if (r.machine.needsPrimary?.(query.body) === true) return refuseQuery(r, query, 'not-primary');
+  const { backup, queries } = r.reading;
+  const key = r.reading.querySequence++;
+  // Also for a refused query, because only a reply ends the suspension.
+  backup.wanted = key + 1;
+  if (backup.isSuspended || queries.size >= queryQueueMax) return refuseQuery(r, query, 'not-primary');
+  const deadlineUs = r.now + r.timing.heartbeatTimeoutFloorMs * 1000;
+  queries.set(key, { query, needed: Infinity, round: Infinity, deadlineUs, ordered: true, captured: null });
+  armTimer(r, 'read-round', r.timing.queryExpiryMs);
+}
+
+/** Refers the waiting reads to the primary, and further ones too, so that they do not each wait for a deadline. */
+export function suspendBackupReads<S>(r: Replica<S>): void {
+  const { backup, queries } = r.reading;
+  r.mark('backup-reads-suspended');
+  backup.isSuspended = true;
+  backup.indexes = [];
+  for (const { query } of queries.values()) refuseQuery(r, query, 'not-primary');
+  queries.clear();
+}
+
+/** Runs after every event, since ops are applied in many ways. */
+export function advanceBackupReads<S>(r: Replica<S>): void {
+  const { backup } = r.reading;
+  if (backup.wanted === backup.asked && backup.indexes.length === 0) return;
+  // As on the primary, nothing is answered once the epoch's last op is applied.
+  if (!isNormalBackup(r) || r.members.next !== null || trustedState(r) === null) return;
+  if (backup.wanted > backup.asked && (backup.replied === backup.asked || r.now - backup.askedUs >= askAgainUs)) {
+    backup.asked = backup.wanted;
+    backup.askedUs = r.now;
+    const [primary, view] = [primaryOf(r, r.view), toView(r.view)];
+    send(r, primary, { type: 'request-read-index', from: r.self, view, nonce: r.nonce, number: backup.asked });
+  }
+  answerApplied(r);
+  if (backup.indexes.length > indexesMax) suspendBackupReads(r);
+}
+
+function answerApplied<S>(r: Replica<S>): void {
+  const { backup, queries } = r.reading;
+  const reached = backup.indexes.findLast((index) => index.op <= r.applied);
+  if (reached === undefined) return;
+  backup.indexes = backup.indexes.filter(({ number }) => number > reached.number);
+  const captured = captureState(r);
+  const before = queries.size;
+  for (const [key, { query }] of queries) {
+    if (key >= reached.number) break;
+    r.mark('read-at-backup');
+    queries.delete(key);
+    answer(r, query, captured);
+  }
+  renewQueries(r.reading, before);
+  startFresh(r);
+}

@@ -1,0 +1,31 @@
+import { isMember, isNormalBackup, isNormalPrimary, isVoter, primaryOf } from '../core/role.ts';
+import type { ReadIndexMessage, RequestReadIndexMessage } from '../protocol/message.ts';
+import type { Replica } from '../replica.ts';
+import { commitByMessage } from '../replication/commit.ts';
+import { suspendBackupReads } from './backup-reads.ts';
+import { sendReadIndex, startRound } from './confirmation.ts';
+import { wantRound } from './state.ts';
+
+export function onRequestReadIndex<S>(r: Replica<S>, request: RequestReadIndexMessage): void {
+  if (!isNormalPrimary(r) || request.view !== r.view || !isMember(r, request.from)) return;
+  // Both replicas were in this view after the reads arrived. If they are a quorum, a round would prove nothing more.
+  const confirmations = isVoter(r, request.from) ? 2 : 1;
+  if (confirmations >= r.quorums.replication) return sendReadIndex(r, request);
+  const round = r.reading.nextRound;
+  const others = r.reading.indexRequests.filter((each) => each.round < round || each.request.from !== request.from);
+  r.reading.indexRequests = [...others, { request, round }];
+  wantRound(r);
+  startRound(r);
+}
+
+export function onReadIndex<S>(r: Replica<S>, m: ReadIndexMessage): void {
+  const { backup } = r.reading;
+  if (!isNormalBackup(r) || m.view !== r.view || m.from !== primaryOf(r, m.view)) return;
+  if (m.nonce !== r.nonce || m.number <= backup.replied || m.number > backup.asked) return;
+  backup.replied = m.number;
+  commitByMessage(r, m.commit);
+  // A read of a past time needs the uncommitted prepares too, because their timestamps bound the time that it may ask for.
+  if (r.head < m.head || m.codeId !== (r.machine.codeId?.() ?? '')) return suspendBackupReads(r);
+  if (backup.isSuspended) backup.isSuspended = r.applied < m.op;
+  else backup.indexes = [...backup.indexes, { number: m.number, op: m.op }];
+}

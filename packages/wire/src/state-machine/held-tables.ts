@@ -1,0 +1,12 @@
+import { encodeUtf8 } from '@kimberlite/base';
+
+const names = ['$timers', '$actions'].map((name) => encodeUtf8(name));
+/** Each name begins with `$`. */
+const dollar = 0x24;
+
+/** Whether a query may start or use a hold of `HeldTimers`. Every form of a query has its table's name, so this decodes nothing. */
+export function mayReadHeldTable(body: Uint8Array): boolean {
+  for (let at = body.indexOf(dollar); at >= 0; at = body.indexOf(dollar, at + 1))
+    if (names.some((name) => name.every((byte, i) => body[at + i] === byte))) return true;
+  return false;
+}
