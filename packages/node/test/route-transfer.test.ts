@@ -1,10 +1,7 @@
 import { PassThrough } from 'node:stream';
-import { Share } from '@kimberlite/base/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RouteExchange } from '../src/actions/child/route-exchange.ts';
 import { Channel } from '../src/actions/protocol/channel.ts';
-import { RouteMemory } from '../src/actions/route-memory.ts';
-import { WaitingRuns } from '../src/actions/shares.ts';
 import { readBody } from '../src/http-api/read-body.ts';
 
 it('messages share a write, and arrive however it is split', () => {
@@ -41,39 +38,6 @@ it('a body times out only on silence', async () => {
   expect(status).toBe(408);
 });
 
-const runOf = (tenant: number) => ({
-  account: { tenant, caller: 1 },
-  job: { name: 'page', input: { streamedBytes: 0 } },
-});
-
-it("unexpectedly large responses are dropped at the limit, but not another tenant's", () => {
-  const memory = new RouteMemory(100e6);
-  expect([1, 1, 1, 2].map((tenant) => memory.hold(runOf(tenant), 40e6, true))).toEqual([true, true, false, true]);
-  expect([memory.admits(runOf(1)), memory.admits(runOf(3))]).toEqual([false, true]);
-});
-
-it('long polls stop counting as large responses', () => {
-  const memory = new RouteMemory(100e6);
-  let begun = 0;
-  for (let check = 0; check < 12; check++) {
-    for (; begun < 1000 && memory.admits(runOf(1)); begun++) memory.begin(runOf(1));
-    memory.age();
-  }
-  expect(begun).toBe(1000);
-});
-
-it("large uploads wait for memory, and their caller's small requests pass them", () => {
-  const memory = new RouteMemory(100e6);
-  const upload = (tenant) => ({ ...runOf(tenant), job: { name: 'upload', input: { streamedBytes: 100e6 } } });
-  for (const tenant of [1, 2, 3, 4]) memory.begin(upload(tenant));
-  const [waiting, small] = [new WaitingRuns(memory.kindOf), runOf(5)];
-  for (let i = 0; i < 1000; i++) waiting.add(upload(5));
-  waiting.add(small);
-  const admits = vi.fn((run) => memory.admits(run));
-  expect(waiting.take(new Share(10), admits)).toBe(small);
-  expect(admits.mock.calls.length).toBeLessThan(10);
-});
-
 it.each([2, 17])('a stream may refill its buffer of %i MiB', async (mebibytes) => {
   const buffer = Buffer.alloc(mebibytes * 2 ** 20);
   const counts = [0, 0, 0];
@@ -101,4 +65,13 @@ it('an event stream that names no real encoding sends its head before its first 
 it('a request survives a change of its prototype', async () => {
   const { source } = new RouteExchange(1, { method: 'PUT', url: 'http://a/', headers: [] }, Buffer.from('x'));
   expect(await Object.setPrototypeOf(source.request(), class extends Request {}.prototype).text()).toBe('x');
+});
+
+it('a large chunk of a byte stream is sent without a copy', async () => {
+  const send = vi.fn();
+  const start = (controller) => controller.enqueue(new Uint8Array(new ArrayBuffer(100_008), 8));
+  const exchange = new RouteExchange(1, { method: 'GET' }, undefined, send);
+  void exchange.respond(new Response(new ReadableStream({ type: 'bytes', start })));
+  await vi.waitFor(() => expect(send).toHaveBeenCalled());
+  expect(send.mock.calls[0][0].payload.byteOffset).toBe(8);
 });

@@ -8,6 +8,7 @@ import type { ActionProcess, ProcessEvents } from './action-process.ts';
 import {
   actionMemoryBytesDefault,
   heldBytesMax,
+  paceMs,
   routeMemoryShare,
   runBytes,
   tokenCheckMs,
@@ -122,8 +123,9 @@ export class ActionRuns {
   private readonly tokenChecks = setInterval(() => {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
     this.memory.age();
-    this.schedule();
   }, tokenCheckMs).unref();
+  /** Time alone can admit a waiting run. */
+  private readonly retry = setTimeout(() => this.schedule(), paceMs.min).unref();
   private lastId = 0;
   private isScheduled = false;
   private isStopping = false;
@@ -180,6 +182,7 @@ export class ActionRuns {
       await Promise.race([new Promise<void>((resolve) => (this.drained = resolve)), expire(graceMs)]);
     for (const id of this.runs.keys()) this.abort(id, 'its node has stopped');
     clearInterval(this.tokenChecks);
+    clearTimeout(this.retry);
     this.supervisor.replace(null);
   }
 
@@ -192,7 +195,7 @@ export class ActionRuns {
         const run = this.supervisor.isReady
           ? this.queue.take(this.slots, (next) => this.memory.admits(next))
           : undefined;
-        if (run === undefined) return;
+        if (run === undefined) return void this.retry.refresh();
         this.begin(run);
       }
       this.schedule();

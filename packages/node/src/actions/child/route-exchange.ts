@@ -22,6 +22,9 @@ export class RouteExchange {
   private pulled: (() => void) | undefined;
   /** Set until the response's body has been read. */
   private reader: ReadableStreamDefaultReader<unknown> | undefined;
+  /** The response's body, until its first large chunk. */
+  private untested: ReadableStream | null = null;
+  private isByteStream = false;
   /** Set until it has been sent. */
   private head: ResponseHead | undefined;
   private unsent: Uint8Array[] = [];
@@ -77,6 +80,7 @@ export class RouteExchange {
   respond(response: unknown): Promise<void> {
     if (!(response instanceof Response) || response.type === 'error')
       throw new TypeError("a route must return a Response, such as new Response('ok')");
+    this.untested = response.body;
     this.reader = response.body?.getReader();
     this.head = headOf(response);
     if (this.isCancelled) this.cancel();
@@ -126,10 +130,27 @@ export class RouteExchange {
     if (done) return (this.reader = undefined);
     if (typeof value !== 'string' && !(value instanceof Uint8Array))
       throw new TypeError("a response's stream must yield bytes or text");
-    const bytes = typeof value === 'string' || value.length <= copiedBytesMax ? Buffer.from(value) : value;
-    this.isBorrowed = bytes === value;
+    const isOwn = value.length > chunkBytesMax && this.ownsChunks();
+    const bytes = typeof value === 'string' || (!isOwn && value.length <= copiedBytesMax) ? Buffer.from(value) : value;
+    this.isBorrowed = bytes === value && !isOwn;
     this.unsent.push(bytes);
     this.unsentBytes += bytes.length;
+  }
+
+  /** A byte stream, such as that of a body in memory, gives its chunks away. Only such a stream accepts this kind of reader. */
+  private ownsChunks(): boolean {
+    const { untested } = this;
+    if (untested === null) return this.isByteStream;
+    this.untested = null;
+    this.reader?.releaseLock();
+    try {
+      untested.getReader({ mode: 'byob' }).releaseLock();
+      this.isByteStream = true;
+    } catch {
+      this.isByteStream = false;
+    }
+    this.reader = untested.getReader();
+    return this.isByteStream;
   }
 
   private flush(): void {

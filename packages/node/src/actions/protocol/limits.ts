@@ -31,8 +31,10 @@ export const retiredMax = 2;
 export const callsPerRunMax = 128;
 /** The part of the child's memory for unread responses and large uploads. Their copies and garbage take as much again. */
 export const routeMemoryShare = 1 / 4;
-/** The assumed size of a route's responses until it has sent one. */
-export const firstResponseBytes = 4 * mebibyte;
+/** The size that any response of a route is assumed to be able to reach. */
+export const assumedResponseBytes = 4 * mebibyte;
+/** How long a route's run without a response holds back further ones. A narrow window has a short period. */
+export const paceMs = { min: 50, max: 200 } as const;
 /** Bytes of a route's request or response that cross in one message. A larger body streams. */
 export const chunkBytesMax = 65_536;
 /** Bytes of a response's headers. */

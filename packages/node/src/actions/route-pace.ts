@@ -1,0 +1,84 @@
+import { type Account, Share } from '@kimberlite/base/internal';
+import { assumedResponseBytes, paceMs } from './protocol/limits.ts';
+
+/** The narrowest window. With `paceMs.min`, it lets a visitor begin 120 slow runs a second. */
+const runsMin = 8;
+/** One caller's part of the window. */
+const callerShare = 3 / 4;
+/** The periods for which a new burst waits for its first responses, before and after its route has sent any. */
+const burstPeriods = { first: 10, later: 5 } as const;
+
+/**
+ * A window on the runs of one route that have just begun and not responded yet. The request decides the size of a response, so any
+ * burst may be one of downloads. Spread out, its first responses are charged before its other runs take memory.
+ */
+export class RoutePace<Run extends { readonly account: Account }> {
+  private readonly capacity: number;
+  /** When each run in the window began, oldest first. */
+  private readonly recent = new Map<Run, number>();
+  private readonly counts = new Share();
+  private largestBytes = assumedResponseBytes;
+  /** Places that the window has gained, so that it does not limit a steady load. They do not raise a visitor's part. */
+  private gained = 0;
+  private firstPeriods: number = burstPeriods.first;
+  /** Set while runs have to wait. */
+  private burstSinceMs: number | null = null;
+  /** Since the last `narrow`: the most runs in the window, and whether one had to wait. */
+  private peak = 0;
+  private wasFull = false;
+
+  /** `capacity` is the memory for responses, in bytes. */
+  constructor(capacity: number) {
+    this.capacity = capacity;
+  }
+
+  get runs(): Iterable<Run> {
+    return this.recent.keys();
+  }
+
+  private get fitting(): number {
+    return Math.max(runsMin, Math.floor(this.capacity / this.largestBytes));
+  }
+
+  admits({ account }: Run, nowMs: number): boolean {
+    const { fitting, firstPeriods } = this;
+    const periodMs = Math.min(paceMs.max, (paceMs.min * fitting) / runsMin);
+    const isNew = nowMs - (this.burstSinceMs ?? nowMs) < firstPeriods * periodMs;
+    for (const [run, atMs] of this.recent) {
+      if (nowMs - atMs < (isNew ? firstPeriods : 1) * periodMs) break;
+      this.leave(run);
+    }
+    const width = fitting + this.gained;
+    const own = callerShare * (account.tenant === 'visitors' ? fitting : width);
+    if (this.recent.size < width && this.counts.ofCaller(account) < own) return true;
+    this.burstSinceMs ??= nowMs;
+    this.wasFull = true;
+    return false;
+  }
+
+  enter(run: Run, nowMs: number): void {
+    this.peak = Math.max(this.peak, this.recent.set(run, nowMs).size);
+    this.counts.add(run.account, 1);
+  }
+
+  /** `bytes` is the memory that the run's response holds. */
+  responded(run: Run, bytes: number): void {
+    this.largestBytes = Math.max(this.largestBytes, bytes);
+    this.firstPeriods = burstPeriods.later;
+    this.leave(run, bytes < assumedResponseBytes / 8);
+  }
+
+  leave(run: Run, mayWiden = true): void {
+    if (!this.recent.delete(run)) return;
+    this.counts.add(run.account, -1);
+    if (mayWiden && this.fitting + this.gained < 2 * this.peak) this.gained += 1;
+  }
+
+  /** Takes back the places that have not been needed since the last call. */
+  narrow(): void {
+    if (!this.wasFull) this.burstSinceMs = null;
+    this.gained = Math.max(0, Math.min(this.gained, 2 * this.peak - this.fitting));
+    this.peak = this.recent.size;
+    this.wasFull = false;
+  }
+}

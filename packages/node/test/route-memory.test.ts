@@ -1,0 +1,112 @@
+import { Share } from '@kimberlite/base/internal';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { RouteMemory } from '../src/actions/route-memory.ts';
+import { WaitingRuns } from '../src/actions/shares.ts';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+const runOf = (tenant, caller = 1) => ({
+  account: { tenant, caller },
+  job: { name: 'page', input: { streamedBytes: 0 } },
+});
+
+function beginAll(memory, tenant, caller = 1, most = 1000) {
+  const runs = [];
+  while (runs.length < most && memory.admits(runOf(tenant, caller))) {
+    runs.push(runOf(tenant, caller));
+    memory.begin(runs.at(-1));
+  }
+  return runs;
+}
+
+function pass(memory, ms) {
+  for (let passed = 0; passed < ms; passed += 50) {
+    vi.advanceTimersByTime(50);
+    if (performance.now() % 500 === 0) memory.age();
+  }
+}
+
+it("unexpectedly large responses are dropped at the limit, but not another tenant's", () => {
+  const memory = new RouteMemory(100e6);
+  expect([1, 1, 1, 2].map((tenant) => memory.hold(runOf(tenant), 45e6, true))).toEqual([true, true, false, true]);
+  expect([memory.admits(runOf(1)), memory.admits(runOf(3))]).toEqual([false, true]);
+});
+
+it('long polls stop holding up their route', () => {
+  const memory = new RouteMemory(100e6);
+  let begun = 0;
+  while (performance.now() < 4500) {
+    begun += beginAll(memory, 1, 1, 1000 - begun).length;
+    pass(memory, 50);
+  }
+  expect(begun).toBe(1000);
+});
+
+it("large uploads wait for memory, and their caller's small requests pass them", () => {
+  const memory = new RouteMemory(100e6);
+  const upload = (tenant) => ({ ...runOf(tenant), job: { name: 'upload', input: { streamedBytes: 100e6 } } });
+  for (const tenant of [1, 2, 3, 4]) memory.begin(upload(tenant));
+  const [waiting, small] = [new WaitingRuns(memory.kindOf), runOf(5)];
+  for (let i = 0; i < 1000; i++) waiting.add(upload(5));
+  waiting.add(small);
+  const admits = vi.fn((run) => memory.admits(run));
+  expect(waiting.take(new Share(10), admits)).toBe(small);
+  expect(admits.mock.calls.length).toBeLessThan(10);
+});
+
+function respond(memory, runs, bytes = 0) {
+  for (const run of runs) {
+    expect(memory.hold(run, bytes, true)).toBe(true);
+    if (bytes === 0) memory.end(run);
+  }
+}
+
+/** Its route has sent only small responses. */
+function usedMemory() {
+  const memory = new RouteMemory(128 * 2 ** 20);
+  respond(memory, beginAll(memory, 9, 1, 1));
+  return memory;
+}
+
+it.each(['visitors', 1])(
+  'a burst of downloads from a route of small responses delays only its caller: %s',
+  (tenant) => {
+    const memory = usedMemory();
+    const [first, ...others] = beginAll(memory, tenant);
+    expect(others).toHaveLength(23);
+    respond(memory, [first], 4e6);
+    expect(beginAll(memory, tenant)).toEqual([]);
+    respond(memory, others, 4e6);
+    for (let i = 0; i < 20; i++) {
+      const small = beginAll(memory, tenant, 2, 1);
+      expect(small).toHaveLength(1);
+      respond(memory, small);
+      pass(memory, 500);
+    }
+    expect(beginAll(memory, tenant)).toEqual([]);
+  },
+);
+
+it("small responses widen the window while it is used, but not a visitor's part", () => {
+  const memory = usedMemory();
+  for (let round = 0; round < 12; round++) respond(memory, beginAll(memory, 1));
+  const runs = [beginAll(memory, 1), beginAll(memory, 'visitors')];
+  expect(runs.map(({ length }) => length)).toEqual([1000, 24]);
+  respond(memory, runs.flat());
+  pass(memory, 1000);
+  expect(beginAll(memory, 1)).toHaveLength(24);
+});
+
+it.each([0, 60e6])('a visitor begins 120 slow runs a second on a route that once sent %i bytes', (bytes) => {
+  const memory = usedMemory();
+  const once = beginAll(memory, 9, 9, 1);
+  respond(memory, once, bytes);
+  for (let i = 0; i < 20; i++) respond(memory, once);
+  const perSecond = [0, 0, 0];
+  for (let ms = 0; ms < 3000; ms += 50) {
+    perSecond[Math.floor(ms / 1000)] += beginAll(memory, 'visitors').length;
+    pass(memory, 50);
+  }
+  expect(perSecond.slice(1)).toEqual([120, 120]);
+});
