@@ -7,6 +7,7 @@ import { heartbeatMs } from '../protocol/limits.ts';
 import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
+import { deferResponseStreams } from './lazy-response.ts';
 import { withFetchPrepared } from './prepare-fetch.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
@@ -42,6 +43,7 @@ async function load({ path, texts }: Load): Promise<void> {
   try {
     await guarded;
     executor = new Executor((await withFetchPrepared(() => loadFunctions(path, texts))).functions, send);
+    deferResponseStreams();
     setInterval(heartbeat, heartbeatMs);
     heartbeat();
   } catch (error) {

@@ -1,6 +1,7 @@
 import { chunkBytesMax } from '../protocol/limits.ts';
 import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../protocol/messages.ts';
 import { RequestSource } from './lazy-request.ts';
+import { unreadTextOf } from './lazy-response.ts';
 import { headOf, isTestedEncoding, mayBeEncoded } from './response-head.ts';
 
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
@@ -80,8 +81,9 @@ export class RouteExchange {
   respond(response: unknown): Promise<void> {
     if (!(response instanceof Response) || response.type === 'error')
       throw new TypeError("a route must return a Response, such as new Response('ok')");
-    this.untested = response.body;
-    this.reader = response.body?.getReader();
+    const text = unreadTextOf(response);
+    if (text === undefined) this.reader = (this.untested = response.body)?.getReader();
+    else this.keep({ done: false, value: text });
     this.head = headOf(response);
     if (this.isCancelled) this.cancel();
     return this.pump();

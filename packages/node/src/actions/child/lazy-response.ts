@@ -1,0 +1,74 @@
+// The stream of a `Response` takes a third of a small route's time in this process. Up to Node 22, a `Response` keeps its body in a
+// record under a symbol. A real response with a text can therefore get a record that makes its stream when something reads it.
+
+type State = { body: unknown } | undefined;
+
+const withoutBody = [204, 205, 304];
+
+/** Has the members of the Fetch standard's body. */
+class TextBody {
+  readonly source: string;
+  made: ReadableStream | null = null;
+  private readonly Native: typeof Response;
+
+  constructor(source: string, Native: typeof Response) {
+    this.source = source;
+    this.Native = Native;
+  }
+
+  get length(): number {
+    return Buffer.byteLength(this.source);
+  }
+
+  get stream(): ReadableStream | null {
+    return (this.made ??= new this.Native(this.source).body);
+  }
+
+  set stream(stream: ReadableStream | null) {
+    this.made = stream;
+  }
+}
+
+let stateKey: symbol | undefined;
+
+const stateOf = (response: Response, key = stateKey): State => key && (Reflect.get(response, key) as State);
+
+/** The body of a response, if it is a text whose stream nothing has used. */
+export function unreadTextOf(response: Response): string | undefined {
+  const body = Object.hasOwn(response, 'body') ? undefined : stateOf(response)?.body;
+  return body instanceof TextBody && body.made === null ? body.source : undefined;
+}
+
+/** Changes the global `Response`, so only the child may call it. It leaves a class that keeps its body elsewhere as it is. */
+export function deferResponseStreams(): void {
+  const Native = Response;
+  const probe = new Native('probe');
+  stateKey = Object.getOwnPropertySymbols(probe).find(
+    (key) => Object.keys(stateOf(probe, key)?.body ?? {}).join() === 'stream,source,length',
+  );
+  if (stateKey === undefined || Object.getPrototypeOf(Native.prototype) !== Object.prototype) return;
+
+  function withText(text: string, type: string, init: ResponseInit | undefined): Response {
+    const response = new Native(null, init);
+    const state = stateOf(response);
+    if (state === undefined || withoutBody.includes(response.status)) return new Native(text, init);
+    state.body = new TextBody(text, Native);
+    if (!response.headers.has('content-type')) response.headers.set('content-type', type);
+    return response;
+  }
+
+  const Deferring: typeof Response = new Proxy(Native, {
+    construct: (_, args: [unknown, ResponseInit?], target) =>
+      typeof args[0] === 'string' && target === Deferring
+        ? withText(args[0], 'text/plain;charset=UTF-8', args[1])
+        : Reflect.construct(Native, args, target === Deferring ? Native : target),
+  });
+  const { json } = Native;
+  const deferringJson: typeof json = (data, init) => {
+    const text: string | undefined = JSON.stringify(data);
+    return text === undefined ? json(data, init) : withText(text, 'application/json', init);
+  };
+  // An application may have frozen these, or may have its own `json`, which is then no method of the class.
+  if (/^json\(/.test(String(json))) Reflect.set(Native, 'json', deferringJson);
+  if (Reflect.set(globalThis, 'Response', Deferring)) Reflect.set(Native.prototype, 'constructor', Deferring);
+}
