@@ -26,6 +26,20 @@ function valueOf(reply: Reply): CallReply | string {
   throw new KimberliteError(reply.error);
 }
 
+const getSignal = Symbol('getSignal');
+
+/** All contexts share it. V8 puts accessors into the old generation, where those of a run would keep the whole run alive. */
+const lazySignal: PropertyDescriptor & ThisType<{ [getSignal]: () => AbortSignal }> = {
+  enumerable: true,
+  configurable: true,
+  get(): AbortSignal {
+    return this[getSignal]();
+  },
+  set(own: AbortSignal): void {
+    this[getSignal] = () => own;
+  },
+};
+
 /** What a handler can do during one run. */
 export class RunContext {
   readonly context: ActionContext;
@@ -54,22 +68,17 @@ export class RunContext {
     this.functions = functions;
     this.send = send;
     const { tenantId, caller, runId, attempt } = job;
-    let signal = (): AbortSignal => this.control().signal;
-    this.context = {
+    const context: Omit<ActionContext, 'signal'> = {
       tenantId,
       caller,
       runId,
       attempt,
-      get signal() {
-        return signal();
-      },
-      set signal(own) {
-        signal = () => own;
-      },
       call: (name, input, options = {}) => this.call(name, input, options),
       signToken: async (options) =>
         valueOf((await this.ask({ type: 'sign', options: structuredClone(options) })) as Reply) as string,
     };
+    Object.defineProperty(context, getSignal, { value: () => this.control().signal, writable: true });
+    this.context = Object.defineProperty(context, 'signal', lazySignal) as ActionContext;
   }
 
   replied(question: number, reply: Reply | Returned): void {
