@@ -1,6 +1,7 @@
 import { ok, randomChance, randomFloat, seedRandom, visitorAt } from '@kimberlite/base';
 import { Flights } from '@kimberlite/client/embedded';
 import { runCaller } from '@kimberlite/functions/runtime';
+import { holdTimersQuery } from '@kimberlite/kernel';
 import { encodeCommand, encodeQuery } from '@kimberlite/wire/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -133,7 +134,7 @@ test('a silent member holds a call that has missed the primary only briefly', ()
   const { hosts, link, write, wait, read } = start();
   for (const call of [() => wait(write(insert(1))).type === 'outcome', () => read().length === 1]) {
     const [startedMs, sent] = [hosts.nowMs, link.targets.length];
-    link.fault = (to) => (to !== hosts.primary ? 'stuck' : link.targets.length === sent ? 'unsent' : null);
+    link.fault = (to) => (link.targets.length === sent ? 'unsent' : to !== hosts.primary ? 'stuck' : null);
     expect(call()).toBe(true);
     expect(link.targets[sent + 1]).not.toBe(hosts.primary);
     expect(hosts.nowMs - startedMs).toBeLessThan(1000);
@@ -165,6 +166,45 @@ test('a denied or invalid command fails alone', () => {
     'InvalidCommand',
     undefined,
   ]);
+});
+
+test('a backup reads for itself, and asks the primary while it is cut off or has another module', () => {
+  const { hosts, self, link, write, wait, read } = start();
+  let count = 0;
+  const readAfterWrite = (msMax) => {
+    wait(write(insert(++count)));
+    const [startedMs, sent] = [hosts.nowMs, link.targets.length];
+    expect(read()).toHaveLength(count);
+    expect(hosts.nowMs - startedMs).toBeLessThan(msMax);
+    return link.targets.slice(sent);
+  };
+  expect(readAfterWrite(20)).toEqual([self]);
+  hosts.drops = (_, to) => to === self;
+  for (const msMax of [350, 20]) expect(readAfterWrite(msMax)).toEqual([self, hosts.primary]);
+  hosts.drops = () => false;
+  hosts.run(500);
+  read();
+  expect(readAfterWrite(20)).toEqual([self]);
+  const replica = hosts.host(self).inspect();
+  replica.machine = { ...replica.machine, codeId: () => 'next' };
+  expect(readAfterWrite(20)).toEqual([self, hosts.primary]);
+});
+
+test('a backup that learns of a revocation during a read withholds the answer', () => {
+  const { hosts, self, link, flights, callOf, write, wait } = start();
+  const caller = { ...holder('read'), tokenId: 'stolen' };
+  expect(wait(write({ type: 'RevokeTokens', tokenId: 'stolen' })).failure).toBeUndefined();
+  expect(hosts.host(self).access.isRevoked(caller)).toBe(false);
+  const call = callOf(encodeQuery(table), 5_000);
+  flights.query({ caller }, { type: 'linearizable' }, call);
+  expect([wait(call).failure?.code, link.targets.at(-1)]).toEqual(['Unauthenticated', self]);
+});
+
+test('only the primary holds timers for an export', () => {
+  const { hosts, link, flights, callOf, wait } = start();
+  const call = callOf(encodeQuery(holdTimersQuery(1)), 5_000);
+  flights.query({}, { type: 'linearizable' }, call);
+  expect([wait(call).type, link.targets.at(-1)]).toEqual(['answer', hosts.primary]);
 });
 
 test('a weak read includes what the node has acknowledged, and needs no primary', () => {

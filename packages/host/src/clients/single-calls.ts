@@ -1,5 +1,5 @@
 import type { Caller, ClientId, Result } from '@kimberlite/base';
-import { type Replica, settledView } from '@kimberlite/vsr';
+import { isBackupRead, type Replica, settledView } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Credentials } from './access-guard.ts';
 import type { CallDenial } from './call-tokens.ts';
@@ -25,6 +25,7 @@ export function whyNotHere<State>(
 ): RefusalCause | null {
   if (replica?.shutdown.stopping === true) return { reason: 'stopping', retryAfterMs: 0 };
   if (message.type === 'query' && message.query.level.type !== 'linearizable') return null;
+  if (message.type === 'query' && replica?.view === view && isBackupRead(replica, message.query)) return null;
   // The refusal names the view, so a node whose own replica has stalled learns the primary.
   if (replica?.intake.serving !== true || view < settledView(replica).view)
     return { reason: 'not-primary', retryAfterMs: 0 };

@@ -72,6 +72,8 @@ export class Flight {
   /** Transmissions in a row without progress, and why the last made none. */
   misses = 0;
   obstacle: Refusal | string | null = null;
+  /** Whether the next transmission goes to this node's replica, whatever its role. */
+  readsHere: boolean;
   /** Set while the request may have been admitted. Its number and body must not change then. */
   private request: { readonly calls: Call[]; readonly message: Delivery['message']; wasLost: boolean } | null = null;
   private callsMax: number = commandsPerRequestMax;
@@ -79,6 +81,7 @@ export class Flight {
   constructor(sender: Sender, level: Flight['level'], session: Session) {
     this.sender = sender;
     this.level = level;
+    this.readsHere = level?.type === 'linearizable';
     this.session = session;
   }
 

@@ -49,6 +49,13 @@ const askMs = 500;
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
 
+/** A backup admits a read before it has caught up, so even its denial is not final. Its limits are, or a caller would get two nodes' shares. */
+function isLeftToPrimary(message: ServerMessage): boolean {
+  if (message.type !== 'reply' || message.reply.type !== 'query-refused') return false;
+  const { reason, code } = message.reply.refusal;
+  return reason !== 'overloaded' && code !== 'Overloaded';
+}
+
 /** Null if the command or query fits a request. */
 function sizeFailure({ length }: Uint8Array): CallFailure | null {
   const bytesMax = requestBodyBytesMax - batchOverheadBytes;
@@ -164,6 +171,7 @@ export class Flights {
     const { view, primary } = this.known as View;
     const cancel = deliverTo(to)({ client: session.client, sender, view, message }, (end) => this.ended(flight, end));
     flight.sent = { to, cancel };
+    flight.readsHere = false;
     if (to !== primary && to !== self) this.wait(flight, askMs);
     else if (level === null) this.wait(flight, resendMs);
     else if (level.type !== 'linearizable' && to !== self && flight.misses === 0)
@@ -178,9 +186,10 @@ export class Flights {
   }
 
   /** Every second attempt goes to another member, whose refusal names the primary if this node's view is outdated. */
-  private targetOf({ level, misses, obstacle }: Flight): ReplicaId {
+  private targetOf({ level, misses, obstacle, readsHere }: Flight): ReplicaId {
     const { self, members, hasApplied } = this.options;
     const { primary } = this.known as View;
+    if (readsHere) return self;
     if (level !== null && level.type !== 'linearizable') {
       const position = level.type === 'at-least' ? level.position : 0;
       if (misses % 4 === 1 || (misses === 0 && hasApplied(this.seenOp, position))) return self;
@@ -196,12 +205,17 @@ export class Flights {
   }
 
   private ended(flight: Flight, end: DeliveryEnd): void {
+    const { self } = this.options;
+    const wasAtBackup =
+      flight.level?.type === 'linearizable' && flight.sent?.to === self && this.known?.primary !== self;
     flight.sent = null;
+    if (wasAtBackup && end.type === 'replied' && end.messages.some(isLeftToPrimary)) return this.send(flight);
     if (end.type === 'lost') this.lost(flight);
     else if (end.type === 'unsent') flight.notAdmitted();
     let obstacle: Flight['obstacle'] = end.type === 'replied' ? null : end.why;
     if (end.type === 'replied') for (const message of end.messages) obstacle = this.take(flight, message);
     flight.obstacle = obstacle;
+    flight.readsHere = wasAtBackup && isBusy(obstacle);
     if (obstacle === null) {
       flight.misses = 0;
       return this.send(flight);
