@@ -38,6 +38,7 @@ import { prepareRows } from './relations/prepare-rows.ts';
 import { searchRelated } from './relations/related-search.ts';
 import { RelatedTables } from './relations/related-tables.ts';
 import { WithRows } from './relations/with-rows.ts';
+import { type PlannedQuery, withFixedPlan } from './scan/fixed-plan.ts';
 import type { Groups } from './scan/groups.ts';
 import { type Offer, Scan, type Sink } from './scan/scan.ts';
 import { advanceScan, describeRoute, fetchRow, type Found, plan, type Source } from './scan/search.ts';
@@ -51,7 +52,7 @@ export type Answered = Result<QueryAnswer, KernelError>;
 /** The answer with the page of a finished selection. */
 function answerFrom(
   state: QueryState,
-  related: RelatedTables,
+  related: RelatedTables | null,
   prepared: Prepared,
   selection: Selection,
   fetch: (key: string) => StoredRow,
@@ -66,9 +67,23 @@ function answerFrom(
       ? { rows, position, timestamp }
       : { rows, cursor: cursorAfter(prepared, state, fetch(lastKey), score), position, timestamp };
   if (prepared.query.explain !== true) return ok(answer);
-  const { names } = related;
+  const names = related?.names ?? [];
   answer.plan = Object.assign(describeRoute(route), { sorted, examined }, names.length > 0 && { related: names });
   return ok(answer);
+}
+
+/** The page's limit keeps this scan within the limits of the log. */
+function* answerPlanned(state: QueryState, source: Source, { prepared, route, work }: PlannedQuery): Steps<Answered> {
+  const { table, effort } = source;
+  effort.chargePlanning(work);
+  effort.route = route;
+  const selection = new Selection(prepared, route.orderedColumns, effort);
+  const scan = new Scan(table, route, selection, effort);
+  yield* advanceScan(scan, effort);
+  effort.examined += scan.examined;
+  if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
+  const fetch = (key: string): StoredRow => fetchRow(source, key);
+  return answerFrom(state, null, prepared, selection, fetch, { route }, { sorted: false, examined: effort.examined });
 }
 
 function* answerRows(
@@ -215,6 +230,8 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const then =
     past === undefined ? state : { ...state, position: past.value.position, timestamp: past.value.timestamp };
   const source = { table, accesses: past?.value.accesses ?? accessesOf(state, table), effort };
+  const planned = isSystemTable(table.name) ? null : withFixedPlan(state, source, asked);
+  if (planned !== null) return yield* answerPlanned(state, source, planned);
   const related = yield* RelatedTables.open(state, table, asked, latestUs, effort);
   if (!related.ok) return related;
   const words = past?.value.words

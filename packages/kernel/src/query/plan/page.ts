@@ -1,18 +1,14 @@
 import { utf8Length } from '@kimberlite/base';
 import { type Cell, type Column, queryReplyBytesMax, type Row, type StoredRow, type Value } from '@kimberlite/language';
-import { cellEnd, RowView } from '@kimberlite/language/packed';
+import { cellEnd, readCell, RowView } from '@kimberlite/language/packed';
 import { showCell } from '@kimberlite/language/values';
 import { cellAt } from '../../rows/columns.ts';
 import type { Prepared } from './prepare-query.ts';
 
 /** Text counts with its packed size. A packed row has that at hand, which spares a pass over the text. */
-function cellBytes(cell: Cell, row: StoredRow, place: number): number {
-  if (typeof cell !== 'string') return cell instanceof Uint8Array ? cell.length + 5 : 9;
-  if (row instanceof RowView) {
-    const at = row.locate(place);
-    if (at >= 0) return cellEnd(row.memory.data, at) - at;
-  }
-  return utf8Length(cell) + 5;
+function cellBytes(cell: Cell, row: StoredRow, at: number): number {
+  if (typeof cell !== 'string') return typeof cell === 'object' && cell !== null ? cell.length + 5 : 9;
+  return at < 0 ? utf8Length(cell) + 5 : cellEnd((row as RowView).memory.data, at) - at;
 }
 
 /** The rows of one answer, up to its limits on rows and bytes. */
@@ -47,8 +43,9 @@ export class Page {
         continue;
       }
       const { name, type } = table.columns[place] as Column;
-      const cell = cellAt(table, row, place);
-      this.bytes += name.length + 1 + cellBytes(cell, row, place);
+      const at = row instanceof RowView ? row.locate(place) : -1;
+      const cell = at < 0 ? cellAt(table, row, place) : readCell((row as RowView).memory, at);
+      this.bytes += name.length + 1 + cellBytes(cell, row, at);
       shape[name] = showCell(type, cell);
     }
     if (this.isFull) return false;

@@ -32,9 +32,16 @@ function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {
   return true;
 }
 
-type Resolve<Member extends keyof Query, T> = (table: QueryTable, query: Pick<Query, Member>) => Result<T, KernelError>;
+type Resolve<Member extends keyof Query, T> = (
+  table: QueryTable,
+  query: Pick<Query, Member>,
+  form?: unknown[],
+) => Result<T, KernelError>;
 
-/** Remembers the results of `resolve`, which may depend only on these members of a valid query, and on the table's schema. */
+/**
+ * Remembers the results of `resolve`, which may depend only on these members of a valid query, and on the table's schema. A caller
+ * may begin the `form` with other values that tell results apart.
+ */
 export function oncePerForm<Member extends keyof Query, T>(
   members: readonly Member[],
   resolve: Resolve<Member, T>,
@@ -42,8 +49,8 @@ export function oncePerForm<Member extends keyof Query, T>(
   // A change to a table's columns replaces their list.
   let known = new WeakMap<readonly Column[], readonly { form: unknown[]; resolved: Result<T, KernelError> }[]>();
   let added = 0;
-  return (table, query) => {
-    const form: unknown[] = [table.tenantId, table.name, table.places, table.keyPlaces];
+  return (table, query, form = []) => {
+    form.push(table.tenantId, table.name, table.places, table.keyPlaces);
     for (const member of members) flatten(query[member], form);
     for (const entry of known.get(table.columns) ?? []) if (isSame(entry.form, form)) return entry.resolved;
     const resolved = resolve(table, query);

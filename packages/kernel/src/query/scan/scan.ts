@@ -147,11 +147,12 @@ export class Scan implements Offer {
       if (end !== undefined && compareKey(memory.data, at, end, 0) < 0 === descending) break;
       if (this.pausesBeforeRow(isFirst)) return keyAt(memory.data, at);
       if (this.sink === null) this.count(rowCost);
+      else if (this.endsEarly(this.sink)) break;
       else {
         if (isIndex) this.lookUp(readRowKey(memory, at));
         else this.load(memory, at);
         if (this.offer(this.sink, leg, rowCost)) continue;
-        return this.isDone ? undefined : keyAt(memory.data, at);
+        return keyAt(memory.data, at);
       }
     }
     return undefined;
@@ -169,7 +170,7 @@ export class Scan implements Offer {
         this.object = [at.key, at.value];
         this.cells.load(this.object[1]);
         this.effort.work += lookupWork;
-        if (!this.offer(this.sink, leg, 1)) break;
+        if (this.endsEarly(this.sink) || !this.offer(this.sink, leg, 1)) break;
       }
     }
     return undefined;
@@ -197,15 +198,15 @@ export class Scan implements Offer {
     else this.cells.load(this.row());
   }
 
-  /** Returns false if the sink needs no more rows, or if the scan must pause and offer this row again. */
+  private endsEarly(sink: Sink): boolean {
+    return (this.isDone = sink.isSatisfied?.() === true);
+  }
+
+  /** Returns false if the scan must pause and offer this row again. */
   private offer(sink: Sink, { filter }: Leg, rowCost: number): boolean {
     const matcher = this.matcher as Matcher;
     const { cells } = matcher;
     const { effort } = this;
-    if (sink.isSatisfied?.() === true) {
-      this.isDone = true;
-      return false;
-    }
     this.examined += 1;
     this.cost += rowCost;
     effort.work += rowCost + matcher.extraWork;

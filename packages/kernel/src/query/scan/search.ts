@@ -64,12 +64,16 @@ export interface Found<S> {
 /** Work to derive one range or one column's values from a condition. */
 const rangeWork = 4;
 
+export function planningWork(accesses: readonly Access[], routes: readonly Route[], { predicate }: Wanted): number {
+  let ranges = 0;
+  for (const { legs } of routes) for (const leg of legs) ranges += leg.ranges.length;
+  return rangeWork * (ranges + accesses.length * comparisonsIn(predicate));
+}
+
 /** The routes to the rows, with the work of deriving them charged. */
 export function plan({ accesses, effort }: Source, wanted: Wanted): readonly Route[] {
   const routes = routesFor(accesses, wanted);
-  let ranges = 0;
-  for (const { legs } of routes) for (const leg of legs) ranges += leg.ranges.length;
-  effort.chargePlanning(rangeWork * (ranges + accesses.length * comparisonsIn(wanted.predicate)));
+  effort.chargePlanning(planningWork(accesses, routes, wanted));
   return routes;
 }
 
@@ -133,12 +137,29 @@ function least<T>(items: readonly T[], measure: (item: T) => number): T | undefi
   return best;
 }
 
-function* choose<S extends Sink>(candidates: readonly Candidate<S>[], effort: Effort): Steps<Candidate<S> | undefined> {
-  const early = least(
-    candidates.filter(({ route }) => route.orderedColumns > 0),
-    ({ route, isOrdered }) => -2 * route.score - (isOrdered ? 1 : 0),
+/** The narrowest route that can end early. */
+const earlyRoute = (routes: readonly Route[], { order }: Wanted): Route | undefined =>
+  least(
+    routes.filter(({ orderedColumns }) => orderedColumns > 0),
+    ({ score, orderedColumns }) => -2 * score - (orderedColumns === order.length ? 1 : 0),
   );
-  if (early?.isOrdered === true && early.route.legs[0]?.filter === null) return early;
+
+/** The route that is taken without counting keys, because it finds only matching rows, and in order. */
+export function obviousRoute(routes: readonly Route[], wanted: Wanted): Route | undefined {
+  const early = earlyRoute(routes, wanted);
+  return early?.orderedColumns === wanted.order.length && early.legs[0]?.filter === null ? early : undefined;
+}
+
+function* choose<S extends Sink>(
+  candidates: readonly Candidate<S>[],
+  wanted: Wanted,
+  effort: Effort,
+): Steps<Candidate<S> | undefined> {
+  const routes = candidates.map(({ route }) => route);
+  const obvious = obviousRoute(routes, wanted);
+  const first = obvious ?? earlyRoute(routes, wanted);
+  const early = candidates.find(({ route }) => route === first);
+  if (obvious !== undefined) return early;
   for (let budget = (fewRows + 1) * lookupWork; ; budget *= growth) {
     for (const { keys } of candidates) yield* advanceScan(keys, effort, budget);
     const counted = candidates.filter(({ fits }) => fits);
@@ -190,7 +211,7 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
   let chosen: Candidate<S>;
   let isComplete: boolean;
   try {
-    chosen = (candidates.length > 1 ? yield* choose(candidates, effort) : undefined) ?? primary;
+    chosen = (candidates.length > 1 ? yield* choose(candidates, wanted, effort) : undefined) ?? primary;
     // A query that never gets its answer has a plan too.
     if (table.name === effort.query?.table) effort.route = chosen.route;
     isComplete = yield* chosen.follow();
