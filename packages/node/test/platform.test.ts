@@ -32,6 +32,7 @@ describe('native text decoding', () => {
     `${'é'.repeat(30)}\ufeff`,
     `\ufeff${'a'.repeat(60)}`,
     '🦜'.repeat(40),
+    '\ufffd'.repeat(40),
   ];
   it.each(texts)('equals the portable decoder: %s', (text) => {
     const bytes = encodeUtf8(`<${text}>`);
@@ -72,7 +73,7 @@ describe('native text decoding', () => {
     const native = vi.spyOn(longText, 'decode');
     for (const text of texts) expect(decodeUtf8(encodeUtf8(`<${text}`), 1)).toBe(text);
     expect(decodeUtf8(Uint8Array.from({ length: 200 }, (_, i) => (i === 150 ? 0xff : 0x61)))).toBe(undefined);
-    expect(native).toHaveBeenCalledTimes(3);
+    expect(native).toHaveBeenCalledTimes(8);
   });
   it('equals the portable decoder on random bytes', () => {
     let seed = 7;

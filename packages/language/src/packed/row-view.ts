@@ -53,8 +53,9 @@ export class RowView implements StoredRow {
 
   /** Decodes every cell. Use `cell` where only some are needed. */
   get cells(): readonly Cell[] {
+    const { memory, to } = this;
     const cells: Cell[] = [];
-    for (let cell = this.cell(0); cell !== undefined; cell = this.cell(cells.length)) cells.push(cell);
+    for (let at = this.locate(0); at >= 0 && at < to; at = cellEnd(memory.data, at)) cells.push(readCell(memory, at));
     return cells;
   }
 
@@ -72,7 +73,7 @@ export class RowView implements StoredRow {
   }
 
   /** Undefined if the row is older than the column. Text and bytes may be cut anywhere after `lengthMin` units. */
-  cell(place: number, lengthMin = Number.POSITIVE_INFINITY): Cell | undefined {
+  cell(place: number, lengthMin?: number): Cell | undefined {
     const at = this.locate(place);
     return at < 0 ? undefined : readCell(this.memory, at, lengthMin);
   }
@@ -80,9 +81,16 @@ export class RowView implements StoredRow {
 
 export type Packed = Pick<Memory, 'bytes' | 'data'>;
 
-export function readCell({ bytes, data }: Packed, at: number, lengthMin = Number.POSITIVE_INFINITY): Cell {
+export function readCell(packed: Packed, at: number, lengthMin?: number): Cell {
+  const { data } = packed;
+  if (data.getUint8(at) !== tags.safeInt) return readOtherCell(packed, at, lengthMin);
+  const low = data.getInt32(at + 5);
+  // V8 would box the result of a floating-point sum, and every object that holds it would keep that field boxed.
+  return data.getInt32(at + 1) === low >> 31 ? low : int64At(data, at + 1);
+}
+
+function readOtherCell({ bytes, data }: Packed, at: number, lengthMin = Number.POSITIVE_INFINITY): Cell {
   const tag = data.getUint8(at);
-  if (tag === tags.safeInt) return int64At(data, at + 1);
   if (tag <= tags.true) return tag === tags.null ? null : tag === tags.true;
   if (tag === tags.largeInt) return data.getBigInt64(at + 1);
   if (tag === tags.float) return data.getFloat64(at + 1);

@@ -32,11 +32,17 @@ export const nodeCrc32: Crc32 =
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Below this many bytes, a native call costs more than the decoding. */
-const decodedAtOnceMin = 48;
+const decodedAtOnceMin = 32;
+
+/** What `Buffer.toString` calls. It takes a range of any byte array, and a view of that range would cost more than the decoding. */
+const utf8Slice: ((this: Uint8Array, start: number, end: number) => string) | undefined = Buffer.prototype.utf8Slice;
 
 /** Decodes a range of UTF-8 bytes. Returns undefined if they are invalid. */
 export const nodeDecodeText: DecodeText = (bytes, start, end) => {
   if (end - start < decodedAtOnceMin) return decodeUtf8(bytes, start, end);
+  const lenient = end <= bytes.length ? utf8Slice?.call(bytes, start, end) : undefined;
+  // Invalid bytes become this character, but valid text may have it too.
+  if (lenient?.includes('\uFFFD') === false) return lenient;
   try {
     return utf8.decode(bytes.subarray(start, end));
   } catch {
@@ -47,5 +53,5 @@ export const nodeDecodeText: DecodeText = (bytes, start, end) => {
 /** Makes this process read the long texts of rows with `nodeDecodeText`. */
 export function decodeNatively(): void {
   longText.decode = nodeDecodeText;
-  longText.bytesMin = 2 * decodedAtOnceMin;
+  longText.bytesMin = decodedAtOnceMin;
 }

@@ -60,7 +60,7 @@ export type Node<V> = Leaf<V> | Branch<V>;
 
 const two32 = 0x1_0000_0000;
 
-/** The ints of a composite key that can affect its head, and the int that gives half of a fraction. */
+/** The ints of a composite key that can affect its head, and the int that gives the middle one of their fractions. */
 const headIntsMax = 4;
 const fractionScale = 4_096;
 
@@ -82,15 +82,17 @@ function headFrom(key: string, at: number): number {
   const high = wordAt(key, at) ^ 0x80000000;
   const head = high * two32 + (wordAt(key, at + 4) >>> 0);
   const next = at + 8;
-  if (high !== 0 || next >= key.length || next === 8 * headIntsMax || key.charCodeAt(next) < 0x80) return head;
+  if (high !== 0 || next >= key.length || next === 8 * headIntsMax) return head;
+  // Text and negative ints get the lower half of the fractions.
+  if (key.charCodeAt(next) < 0x80) return head + wordAt(key, next) / two32;
   // The rest is not negative. Each operation keeps or reverses order despite rounding, and the fraction is at most 1.
-  return head + (1 - fractionScale / (headFrom(key, next) + fractionScale));
+  return head + (1 - fractionScale / 2 / (headFrom(key, next) + fractionScale));
 }
 
 /**
  * The start of a key as a number that never reverses key order. A search compares these numbers, which avoids a cache miss per
- * string. The head of an int key within 2^53 is the int itself. Many composite keys share a small first int, so the following ones
- * add a fraction. Keys with equal heads are compared as strings.
+ * string. The head of an int key within 2^53 is the int itself. Many composite keys share a small first int, so the rest
+ * adds a fraction. Keys with equal heads are compared as strings.
  */
 export const headOf = (key: string): number => headFrom(key, 0);
 

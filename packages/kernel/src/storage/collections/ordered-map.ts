@@ -133,9 +133,13 @@ export class OrderedMap<V> {
       node = node.children[childIndex(node, head, key)] as Node<V>;
     }
     assert(node.leaf, 'the tree exceeds the maximum depth');
-    const at = lowerBound(node, head, key);
-    if (isAt(node, at, head, key)) return node.values[at] as V;
-    return at > 0 ? (node.values[at - 1] as V) : this.descend(key).value;
+    // These cache misses overlap with those of the search.
+    const { values } = node;
+    const middle = values.length >> 1;
+    const fetched = values[middle];
+    const above = lowerBound(node, head, key);
+    const at = isAt(node, above, head, key) ? above : above - 1;
+    return at < 0 ? this.descend(key).value : ((at === middle ? fetched : values[at]) as V);
   }
 
   has(key: string): boolean {

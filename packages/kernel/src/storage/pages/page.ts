@@ -98,6 +98,8 @@ export class Page implements KeyRange {
   /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
   private firstHead = 0;
   private headSpan = 0;
+  /** Where the last binary search ended. Any value is safe. */
+  private lastSlot = 0;
   /** The generation in which keys before the first record were deleted, or 0. */
   private startCleared: number;
   private forgottenBefore: number;
@@ -198,6 +200,7 @@ export class Page implements KeyRange {
       if (compareKey(data, this.offset(guessed), key, this.skip) === 0) return guessed;
     }
     const index = this.bisect(key, head);
+    this.lastSlot = index < 0 ? ~index : index;
     if (index >= 0) this.learnSpacing(head, index);
     return index;
   }
@@ -220,10 +223,19 @@ export class Page implements KeyRange {
     const { data, firstSlot, skip } = this;
     let low = 0;
     let high = this.count;
-    if (skip === 0 && high > 0) {
-      // In the first and last page heads rarely differ, and keys that rise over time arrive and leave at the ends.
-      if (compareKey(data, this.offset(high - 1), key, 0) < 0) return ~high;
-      if (compareKey(data, this.offset(0), key, 0) === 0) return 0;
+    const near = Math.min(this.lastSlot, high - 1);
+    if (near >= 0 && data.getInt32(firstSlot - near * slotBytes, true) === head) {
+      // Heads seldom differ in a page where a run of rising keys ends, but such keys arrive and leave next to each other.
+      const order = compareKey(data, this.offset(near), key, skip);
+      if (order === 0) return near;
+      if (order < 0) low = near + 1;
+      else high = near;
+      if (low === high) return ~low;
+      const next = order < 0 ? low : high - 1;
+      const nextOrder = compareKey(data, this.offset(next), key, skip);
+      if (nextOrder === 0) return next;
+      if (nextOrder < 0) low = next + 1;
+      else high = next;
     } else this.prefetch();
     while (low < high) {
       const middle = (low + high) >> 1;
