@@ -175,6 +175,22 @@ describe('a pause notice', () => {
     expect(timeoutMs('heartbeat-timeout')).toBe(200);
   });
 
+  test('grows while one piece of work goes on, and then delays the timeout again', () => {
+    const { notices, sent, timeoutMs } = node();
+    const now = vi.spyOn(performance, 'now');
+    for (const atMs of [0, 100, 1_500, 3_000]) {
+      now.mockReturnValue(atMs);
+      notices.announce(Number.POSITIVE_INFINITY);
+    }
+    now.mockRestore();
+    expect(sent).toEqual([2_000, 3_500, 5_000]);
+    for (const [i, pauseMs] of [...sent, 2_000].entries())
+      setTimeout(() => notices.received(replicaId(0), pauseMs), i * 1_500);
+    expect(timeoutMs('heartbeat-timeout')).toBe(5_200);
+    notices.announce(Number.POSITIVE_INFINITY);
+    expect(sent.at(-1)).toBe(2_000);
+  });
+
   test("of a backup does not hide the primary's failure", () => {
     const { notices, timeoutMs } = node();
     notices.received(replicaId(2), 700);
@@ -186,7 +202,7 @@ describe('a pause notice', () => {
     for (const kibibytes of [1, 63, 128, 128, 64, 512, 4096]) notices.announceInput(kibibytes * 1024);
     expect(sent).toEqual([256, 1024, 2000]);
     const payloads = [encodePauseNotice(128), encodePauseNotice(1e6), '', 'pause -1', 'pause'];
-    expect(payloads.map(decodePauseNotice)).toEqual([128, 2000, null, null, null]);
+    expect(payloads.map(decodePauseNotice)).toEqual([128, 30_000, null, null, null]);
   });
 });
 

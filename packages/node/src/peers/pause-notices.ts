@@ -11,6 +11,8 @@ const announcedBytesMin = 65_536;
 const pauseMsPerByte = 2 / 1024;
 /** Below the three seconds after which a peer closes a silent connection. */
 const pauseMsMax = 2_000;
+/** Work that keeps sending notices may take this long in all. Release 0.4.0 allows only `pauseMsMax`. */
+const prolongedMsMax = 30_000;
 /** How long a notice holds. The request may wait in the queue before it is applied. */
 export const noticeMs = 3_000;
 /** A notice is repeated after this time, if large inputs still arrive. */
@@ -23,7 +25,7 @@ export const encodePauseNotice = (pauseMs: number): string => `${prefix}${pauseM
 /** The announced milliseconds, or null for any other ping. */
 export function decodePauseNotice(payload: string): number | null {
   const digits = payload.startsWith(prefix) ? payload.slice(prefix.length) : '';
-  return /^\d{1,9}$/.test(digits) ? Math.min(pauseMsMax, Number(digits)) : null;
+  return /^\d{1,9}$/.test(digits) ? Math.min(prolongedMsMax, Number(digits)) : null;
 }
 
 export interface PauseNoticesOptions {
@@ -37,6 +39,8 @@ export interface PauseNoticesOptions {
 export class PauseNotices {
   private readonly options: PauseNoticesOptions;
   private latest = { pauseMs: 0, atMs: 0 };
+  /** The time of the first call in this iteration of the event loop. */
+  private busySinceMs: number | null = null;
 
   constructor(options: PauseNoticesOptions) {
     this.options = options;
@@ -47,14 +51,20 @@ export class PauseNotices {
     if (bytes >= announcedBytesMin) this.announce(bytes * pauseMsPerByte);
   }
 
-  /** Call it before work that may block the event loop for this long. */
+  /** Call it before work that may block the event loop for this long. A later call in the same iteration prolongs the pause. */
   announce(blockedMs: number): void {
     const [pauseMs, nowMs] = [Math.min(pauseMsMax, Math.ceil(blockedMs)), performance.now()];
+    if (this.busySinceMs === null) {
+      this.busySinceMs = nowMs;
+      setImmediate(() => (this.busySinceMs = null));
+    }
     if (pauseMs <= this.latest.pauseMs && nowMs - this.latest.atMs < repeatMs) return;
     this.latest = { pauseMs, atMs: nowMs };
-    this.options.broadcast(pauseMs);
+    const busyMs = Math.floor((nowMs - this.busySinceMs) / repeatMs) * repeatMs;
+    const totalMs = Math.min(prolongedMsMax, busyMs + pauseMs);
+    this.options.broadcast(totalMs);
     // The backups will apply the same request, and cannot answer meanwhile.
-    this.options.timers.allowDelay('abdicate', pauseMs, noticeMs);
+    this.options.timers.allowDelay('abdicate', totalMs, noticeMs);
   }
 
   received(from: ReplicaId, pauseMs: number): void {

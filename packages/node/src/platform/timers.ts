@@ -17,8 +17,8 @@ interface Armed {
   dueMs: number;
   /** Whether it may wait `backgroundSlackMs` longer. */
   readonly hasSlack: boolean;
-  /** Set once `allowDelay` has postponed it. */
-  isDelayed?: true;
+  /** How long `allowDelay` has postponed it. Only a longer allowance postpones it again. */
+  delayedMs?: number;
 }
 
 /** A timer that is due before `untilMs` fires `delayMs` later. */
@@ -54,7 +54,7 @@ export class NodeTimers implements Timers {
     // Every heartbeat postpones a timeout. Keep the platform's timer until it comes close enough to wake the process.
     if (
       before !== undefined &&
-      before.isDelayed !== true &&
+      before.delayedMs === undefined &&
       before.wakeMs < dueMs &&
       before.wakeMs > nowMs + delayMs / 2
     ) {
@@ -110,12 +110,13 @@ export class NodeTimers implements Timers {
   /** Postpones a due timer and returns true if an allowance says so. */
   private delay(timer: HostTimer, armed: Armed): boolean {
     const delayMs = this.allowances.get(timer)?.find(({ untilMs }) => untilMs > armed.dueMs)?.delayMs;
-    if (delayMs === undefined || armed.isDelayed === true) {
+    const { delayedMs = 0 } = armed;
+    if (delayMs === undefined || delayMs <= delayedMs) {
       this.allowances.delete(timer);
       return false;
     }
-    armed.isDelayed = true;
-    armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs);
+    armed.delayedMs = delayMs;
+    armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs - delayedMs);
     return true;
   }
 
