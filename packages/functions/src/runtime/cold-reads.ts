@@ -7,7 +7,7 @@ import type { Call } from './runner.ts';
 // has read, so that each attempt gets further however small the cache is.
 
 /** How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait so far. */
-const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4 } as const;
+const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4, shareMin: 1 / 16 } as const;
 /** A call fails once its attempts have waited this long, which is also the limit of a query. */
 export const diskWaitMsMax = 60_000;
 /** The segments that all stopped calls keep. Beyond that they rely on the cache. */
@@ -20,6 +20,8 @@ interface Stopped {
   readonly segments: Map<Checksum, Uint8Array>;
   bytes: number;
   waitedMs: number;
+  /** The time of its last attempt apart from reads, which the next one repeats. */
+  repeatedMs: number;
   atMs: number;
 }
 
@@ -38,6 +40,8 @@ export class ColdReads {
   private call: Call | null = null;
   private earlier: Stopped | undefined;
   private hasEnded = false;
+  /** When the current attempt began, unless it is the first. */
+  private resumedMs = 0;
   /** The time of its reads that have returned, and the start of one that has not. */
   private waitedMs = 0;
   private readingSinceMs: number | null = null;
@@ -104,12 +108,20 @@ export class ColdReads {
   }
 
   private noteStopped(waitedMs: number): void {
-    const stopped = this.earlier ?? { call: this.call, segments: new Map(), bytes: 0, waitedMs: 0, atMs: 0 };
+    const stopped = this.earlier ?? {
+      call: this.call,
+      segments: new Map(),
+      bytes: 0,
+      waitedMs: 0,
+      repeatedMs: 0,
+      atMs: 0,
+    };
     this.hasEnded = false;
     stopped.atMs = this.nowMs();
     // No wait for a lost segment may make the call fail.
     if (this.unavailable?.reason === 'lost') return;
     stopped.waitedMs += waitedMs;
+    if (this.earlier !== undefined) stopped.repeatedMs = stopped.atMs - this.resumedMs - waitedMs;
     if (this.earlier === undefined) this.stopped.push(stopped);
   }
 
@@ -119,6 +131,7 @@ export class ColdReads {
     this.waitedMs = 0;
     this.readingSinceMs = null;
     this.earlier = this.stopped.length === 0 ? undefined : this.find(call);
+    if (this.earlier !== undefined) this.resumedMs = this.nowMs();
     this.call = call;
   }
 
@@ -133,7 +146,7 @@ export class ColdReads {
   private read(source: SegmentSource, name: Checksum): Uint8Array {
     const kept = this.earlier?.segments.get(name);
     if (kept !== undefined) return kept;
-    if (this.waitedMs >= allowedMs(this.earlier)) this.unavailable ??= new SegmentUnavailable(name, 'slow');
+    if (this.waitedMs >= this.waitMsMax()) this.unavailable ??= new SegmentUnavailable(name, 'slow');
     if (this.unavailable !== null) throw this.unavailable;
     const beforeMs = this.readClockMs();
     this.readingSinceMs = this.nowMs();
@@ -148,14 +161,28 @@ export class ColdReads {
     }
   }
 
+  /** While a mutation keeps all that it reads, waiting for longer than it takes to repeat its work would save little. */
+  private waitMsMax(): number {
+    const { earlier } = this;
+    if (earlier?.call?.kind !== 'mutation' || this.isFull) return allowedMs(earlier);
+    return Math.min(
+      allowedMs(earlier),
+      Math.max(allowance.msMin, allowance.shareMin * earlier.waitedMs, earlier.repeatedMs),
+    );
+  }
+
+  private get isFull(): boolean {
+    return this.stopped.reduce((sum, each) => sum + each.bytes, 0) >= keptBytesMax;
+  }
+
   private readClockMs(): number {
     return this.reads === undefined ? this.nowMs() : this.reads().readUs / 1000;
   }
 
   /** A first attempt keeps nothing, because nearly all calls need no second one. The work between calls only gets more time. */
   private keep(name: Checksum, bytes: Uint8Array): Uint8Array {
-    const { earlier, stopped } = this;
-    if (earlier?.call == null || stopped.reduce((sum, each) => sum + each.bytes, 0) >= keptBytesMax) return bytes;
+    const { earlier } = this;
+    if (earlier?.call == null || this.isFull) return bytes;
     earlier.bytes += bytes.length;
     earlier.segments.set(name, new Uint8Array(bytes));
     return bytes;
