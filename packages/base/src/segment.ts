@@ -87,3 +87,19 @@ export function rootOfContent(firstPart: Uint8Array): Checksum | null {
   const [form, root] = [reader.u32(), reader.hex128() as Checksum];
   return form === segmentedContentForm && !reader.failed ? root : null;
 }
+
+/**
+ * A small part of reading a request's data before it is applied. It changes no state, so it can be repeated after
+ * `SegmentUnavailable`, on a later state.
+ */
+export interface PrefetchStep<State> {
+  /**
+   * - `row`: one of many alike, so a sample shows whether they wait for the disk.
+   * - `lookup`: may lead to any amount of work.
+   * - `serial`: runs after all earlier steps and cannot be repeated, so its few reads block.
+   * - `search`: the same, and takes about a millisecond.
+   */
+  readonly kind: 'row' | 'lookup' | 'serial' | 'search';
+  /** Returns the steps that follow from what it has read. */
+  readonly run: (state: State) => readonly PrefetchStep<State>[];
+}

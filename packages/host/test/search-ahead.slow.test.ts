@@ -102,7 +102,7 @@ test.each(['the primary', 'a backup'])('the view can change while %s searches', 
 test.each(['a checkpoint', 'a power cut'])('an op that a backup has deferred applies once, despite %s', (event) => {
   const hosts = stored();
   const { position } = hosts.host().status();
-  const isDeferred = () => hosts.host(hosts.backups[0]).inspect().execution.partial?.search !== undefined;
+  const isDeferred = () => hosts.host(hosts.backups[0]).inspect().execution.partial !== null;
   hosts.send([insert(2, 1), { ...scan, assign: { n: { add: ['n', 1_000] } } }]);
   hosts.send([{ type: 'Checkpoint' }]);
   for (let ms = 0; ms < 200 && !isDeferred(); ms++) hosts.run(1);

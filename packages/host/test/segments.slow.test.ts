@@ -1,6 +1,6 @@
 import { type Checksum, frameBytesMax, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { listPack } from '@kimberlite/log';
-import { decodeOutcomes } from '@kimberlite/wire';
+import { createKernelStateMachine, decodeOutcomes } from '@kimberlite/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { geometry } from '../../../sim/src/environment/format-machines.ts';
 import { hasher } from '../../log/test/harness.ts';
@@ -74,8 +74,12 @@ describe('hosts with segments on disk', () => {
     expect(host.statusRow().warnings).toMatchObject([{ message: expect.stringContaining('give the node 1168 MiB') }]);
   });
 
-  test('all replicas keep in contact within an op of slow reads', () => {
-    const hosts = stored(3);
+  test('all replicas keep in contact within an op of slow reads that was not prefetched', () => {
+    const stateMachine = () => {
+      const machine = createKernelStateMachine();
+      return { ...machine, segmented: (options) => ({ ...machine.segmented(options), prefetch: undefined }) };
+    };
+    const hosts = stored(3, { stateMachine });
     hosts.usPerRead = 5_000;
     hosts.send(deletions);
     hosts.run(100);

@@ -127,6 +127,7 @@ export { hasReclaimableHistory } from './commands/tenants/reclaim.ts';
 export { budgetGrowthBytes, heapGrowthBytes, WorkEstimate } from './cost/estimate.ts';
 export { pendingBudgetBytes, pendingHeapBytes } from './cost/build-estimate.ts';
 export { keepsSize } from './cost/keeps-size.ts';
+export { prefetchSteps } from './prefetch/prefetch.ts';
 export { readAhead } from './cost/read-ahead.ts';
 export { eraseOutcome } from './draft/erase-outcomes.ts';
 export { nextExpiry } from './draft/expiry.ts';

@@ -44,6 +44,8 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
       port: null,
       states: null,
       encoding: null,
+      prefetches: r.segments.prefetches.size,
+      prefetched: null,
       adoptable: r.segments.adoptable?.root,
       adopting: r.segments.adopting?.root,
     },

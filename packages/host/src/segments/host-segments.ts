@@ -10,7 +10,11 @@ const cacheBytesDefault = 268_435_456;
 const slowReadUs = 150;
 /** Reads count as slow once slow ones lead fast ones by this many. Fewer may only have met a garbage collection. */
 const slowLeadMin = 4;
-/** How long they then count as slow. Reading ahead hides the delay that it was started for. */
+/** What a fast read takes from that lead. A disk is slow even if the system's page cache answers most reads. */
+const fastReadLead = 1 / 4;
+/** Background reads are not timed, so one read blocks this often to show whether the disk is still slow. */
+const sampleEveryUs = 100_000;
+/** How long reads then count as slow. Reading ahead hides the delay that it was started for. */
 const slowForUs = 10_000_000;
 /** How long after a read further misses are expected. */
 const coldForUs = 10_000_000;
@@ -43,14 +47,24 @@ export class HostSegments<State> implements SegmentSource {
   private awaitsIterationEnd = false;
   private slowLead = 0;
   private slowUntilUs = 0;
-  private coldUntilUs = 0;
+  private lastReadUs = Number.NEGATIVE_INFINITY;
+  /** See `ReplicaSegments.limitWait`. */
+  private untilReadUs: number | null = null;
+  /** Whether a prefetch waits for a background read. */
+  private isAwaited = false;
   private isConfined = false;
   private lost: Checksum | null = null;
 
   constructor(options: HostSegmentsOptions<State>) {
     this.options = options;
     this.cacheBytes = this.cacheBytesBeside(0);
-    this.ahead = new ReadAhead((name, done) => options.reader()?.read(name, done));
+    this.ahead = new ReadAhead((name, done) =>
+      options.reader()?.read(name, (bytes) => {
+        done(bytes);
+        if (this.isAwaited) options.host.ports.timers.set('search', 0);
+        this.isAwaited = false;
+      }),
+    );
     const { metrics } = options.host.ports;
     metrics.watchGauge?.('cache_bytes', () => this.status().cachedBytes);
     metrics.watchGauge?.('cache_changed_bytes', () => this.status().changedBytes);
@@ -67,6 +81,14 @@ export class HostSegments<State> implements SegmentSource {
       create: () => segmented.call(stateMachine, { source: this, hasher, cacheBytes: this.cacheBytes }),
       readUs: () => this.readUs,
       isSlow: () => (this.options.replica()?.now ?? 0) < this.slowUntilUs,
+      limitWait: (untilReadUs) => {
+        this.untilReadUs = untilReadUs;
+      },
+      isReading: (name) => {
+        const isPending = this.ahead.isPending(name);
+        this.isAwaited ||= isPending;
+        return isPending;
+      },
       expectPause: () => {
         const { network, clock } = this.options.host.ports;
         network.expectPause?.();
@@ -77,6 +99,11 @@ export class HostSegments<State> implements SegmentSource {
 
   read(name: Checksum): Uint8Array {
     this.silentSinceUs ??= this.options.host.ports.clock.read().monotonicUs;
+    if (this.mustNotWait() && this.ahead.request(name)) {
+      this.isAwaited = true;
+      this.ahead.start();
+      throw new SegmentUnavailable(name, 'slow');
+    }
     const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
     this.reads += 1;
     if (bytes === null) this.lost = name;
@@ -105,7 +132,8 @@ export class HostSegments<State> implements SegmentSource {
   /** Whether this primary has prepared an op after `head` that may have thousands of misses. */
   expectsLongOp({ now, intake }: ReplicaState<State>, head: number): boolean {
     return (
-      now < this.coldUntilUs && intake.prepared.some(({ op, bulkGroups }) => op > head && bulkGroups !== undefined)
+      now < this.lastReadUs + coldForUs &&
+      intake.prepared.some(({ op, bulkGroups }) => op > head && bulkGroups !== undefined)
     );
   }
 
@@ -121,10 +149,11 @@ export class HostSegments<State> implements SegmentSource {
     return { cacheBytes: this.cacheBytes, cachedBytes: 0, changedBytes: 0, misses: 0, ...status };
   }
 
-  /** Updates the counters, which is too costly to do for each read. */
+  /** Updates the counters, which is too costly to do for each read, and frees the kept segments once reads are no longer slow. */
   countReads(): void {
     const { readUs, reads, readBytes, counted } = this;
     const { metrics } = this.options.host.ports;
+    if ((this.options.replica()?.now ?? 0) > this.slowUntilUs) this.ahead.clear();
     if (reads === counted.reads) return;
     metrics.count('segment_reads_total', reads - counted.reads);
     metrics.count('segment_read_bytes_total', readBytes - counted.readBytes);
@@ -137,15 +166,30 @@ export class HostSegments<State> implements SegmentSource {
     return typeof cacheBytes === 'number' ? cacheBytes : cacheBytes(tableBytes);
   }
 
+  private get isSlowNow(): boolean {
+    return this.slowLead > slowLeadMin - 1;
+  }
+
+  private mustNotWait(): boolean {
+    if (this.untilReadUs === null || this.readUs < this.untilReadUs || !this.isSlowNow) return false;
+    return this.options.host.ports.clock.read().monotonicUs < this.lastReadUs + sampleEveryUs;
+  }
+
   private readFromDisk(name: Checksum): Uint8Array | null {
     const { clock } = this.options.host.ports;
     const startUs = clock.read().monotonicUs;
     const bytes = this.options.reader()?.readNow(name) ?? null;
     const endUs = clock.read().monotonicUs;
     this.readUs += endUs - startUs;
-    this.coldUntilUs = endUs + coldForUs;
-    this.slowLead = Math.max(0, Math.min(slowLeadMin, this.slowLead + (endUs - startUs >= slowReadUs ? 1 : -1)));
-    if (this.slowLead === slowLeadMin) this.slowUntilUs = endUs + slowForUs;
+    this.lastReadUs = endUs;
+    this.slowLead = Math.max(
+      0,
+      Math.min(slowLeadMin, this.slowLead + (endUs - startUs >= slowReadUs ? 1 : -fastReadLead)),
+    );
+    if (this.isSlowNow) this.slowUntilUs = endUs + slowForUs;
+    // A mutation's rows are read again when they are stored, and the cache may not hold them all.
+    if (bytes !== null && this.isSlowNow && (this.untilReadUs !== null || this.isConfined))
+      this.ahead.keep(name, new Uint8Array(bytes));
     return bytes;
   }
 

@@ -5,10 +5,10 @@ import type { SegmentReader } from '@kimberlite/log';
 const readingMax = 8;
 /** Announced reads that wait. Further ones are ignored. */
 const queuedMax = 4_096;
-/** Bytes of results that are kept. The system's page cache still holds the ones that are dropped. */
-const keptBytesMax = 8_388_608;
+/** Bytes of segments that are kept for the writes that will need them. The system's page cache still holds the ones that are dropped. */
+const keptBytesMax = 67_108_864;
 
-/** Reads announced segments in the background. `add` and `take` stay correct if their caller is terminated. */
+/** Reads announced segments in the background. `add`, `take` and `keep` stay correct if their caller is terminated. */
 export class ReadAhead {
   private readonly read: SegmentReader['read'];
   private readonly queued = new Set<Checksum>();
@@ -16,6 +16,8 @@ export class ReadAhead {
   /** Oldest first. */
   private readonly kept = new Map<Checksum, Uint8Array>();
   private keptBytes = 0;
+  /** The reads that have failed. Only a blocking read reports the loss. */
+  private readonly failed = new Set<Checksum>();
 
   constructor(read: SegmentReader['read']) {
     this.read = read;
@@ -23,6 +25,22 @@ export class ReadAhead {
 
   add(name: Checksum): void {
     if (this.queued.size < queuedMax && !this.reading.has(name) && !this.kept.has(name)) this.queued.add(name);
+  }
+
+  isPending(name: Checksum): boolean {
+    return this.queued.has(name) || this.reading.has(name);
+  }
+
+  /** Queues the read, and returns false if waiting for it would be of no use. */
+  request(name: Checksum): boolean {
+    if (!this.failed.has(name)) this.add(name);
+    return this.isPending(name);
+  }
+
+  clear(): void {
+    this.kept.clear();
+    this.failed.clear();
+    this.keptBytes = 0;
   }
 
   /** The segment if it has arrived. Otherwise the caller reads it, so it is no longer queued. */
@@ -39,12 +57,14 @@ export class ReadAhead {
       this.read(name, (bytes) => {
         this.reading.delete(name);
         if (bytes !== null) this.keep(name, bytes);
+        else if (this.failed.size < queuedMax) this.failed.add(name);
         this.start();
       });
     }
   }
 
-  private keep(name: Checksum, bytes: Uint8Array): void {
+  keep(name: Checksum, bytes: Uint8Array): void {
+    if (this.kept.has(name)) return;
     this.kept.set(name, bytes);
     this.keptBytes += bytes.length;
     for (const [oldest, { length }] of this.kept) {

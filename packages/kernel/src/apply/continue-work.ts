@@ -26,7 +26,7 @@ function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void
 }
 
 /** The oldest build of the next tenant that has any. A tenant's builds keep their order, because an alteration relies on it. */
-function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
+export function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
   const after = queue.ascend(`${tenantKey(tenantId)}\u00ff`);
   return (after.key === undefined ? queue.ascend() : after).value;
 }

@@ -32,7 +32,11 @@ import { timersTable } from '../rows/internal-tables.ts';
 import { applyTransaction } from './transaction.ts';
 
 /** Undefined only if memory is damaged, which must not stop the replica before the comparison with its peers. */
-function transactionOf(draft: Draft, tenantId: number, packed: Uint8Array): Transaction | undefined {
+export function transactionOf(
+  draft: Pick<Draft, 'version'>,
+  tenantId: number,
+  packed: Uint8Array,
+): Transaction | undefined {
   const stored = unpack(packed);
   if (!stored.ok || !isRecord(stored.value)) return undefined;
   const checked = checkTransaction({ tenantId, ...stored.value }, {}, draft.version);
@@ -169,7 +173,10 @@ export function runScheduled(
 }
 
 /** Undefined if the run is malformed. */
-function calledTransaction({ rules }: Draft, { transaction, run: encoded }: TimerRun): Transaction | undefined {
+export function calledTransaction(
+  { rules }: Pick<Draft, 'rules'>,
+  { transaction, run: encoded }: TimerRun,
+): Transaction | undefined {
   if (encoded === undefined || !rules.logsMutationChanges) return transaction;
   const decoded = decodeRun(encoded);
   return decoded && guardedBy(decoded, transaction);

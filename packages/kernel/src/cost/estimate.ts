@@ -1,6 +1,6 @@
 import type { ClientCommand, MoveTenant, TransactionPart, UpdateWhere, WriteCommand } from '@kimberlite/language';
 import { bulkRowsMax, bulkWork, scheduledBytesMax, timerWork } from '@kimberlite/language';
-import type { CreateIndex, CreateProjection, DeleteWhere, Query, Where } from '@kimberlite/language';
+import type { AlterTable, CreateIndex, CreateProjection, DeleteWhere, Query, Where } from '@kimberlite/language';
 import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax } from '@kimberlite/language';
 import { bulkWorkMax, rowsExaminedMax } from '@kimberlite/language';
 import { addsData, type CommandWith } from '@kimberlite/language/commands';
@@ -13,6 +13,7 @@ import { compileWhere } from '../conditions/compile-where.ts';
 import { rowsWork } from '../draft/write-limits.ts';
 import { entryCount } from '../indexes/index-runs.ts';
 import { textIndexKeys } from '../indexes/text-index.ts';
+import { mayMiss } from '../prefetch/paged-tables.ts';
 import { Effort, lookupWork } from '../query/plan/effort.ts';
 import { accessesOf } from '../query/plan/prepare-query.ts';
 import { relatedTablesOf } from '../query/plan/query-tables.ts';
@@ -33,6 +34,9 @@ const smallTableRowsMax = 1_000;
 const fewRowsMax = 64;
 /** Searches of one request that are tried, each for one slice. */
 const trialsMax = 4;
+/** Less work has too few misses to be worth a prefetch, unless writes are already waiting for the disk. */
+const prefetchedWorkMin = fewRowsMax * bulkWork.row;
+const fewWordsBytesMax = 1_024;
 
 /** The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row. */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
@@ -63,6 +67,10 @@ class WorkSum {
   isBulk = false;
   /** Whether a write may have many misses while it finds its rows. */
   needsSearch = false;
+  /** Whether a cascade, a search, a build or a row's words may lead to many more misses than the work suggests. */
+  fansOut = false;
+  private hasText = false;
+  private readonly tables: TableState[] = [];
   private trialsLeft = trialsMax;
   private readonly state: KernelState;
   /** The table of the latest command: requests mostly stay with one. */
@@ -75,6 +83,7 @@ class WorkSum {
   table({ tenantId, table }: { readonly tenantId: number; readonly table: string }): TableState | undefined {
     if (this.last?.tenantId !== tenantId || this.last.name !== table) {
       this.last = this.state.tables.get(namedKey(tenantId, table));
+      if (this.last !== undefined) this.tables.push(this.last);
     }
     return this.last;
   }
@@ -85,12 +94,24 @@ class WorkSum {
     for (const key of textIndexKeys(this.state, table)) {
       const entriesPerRow = entryCount(this.state.indexes.get(key) as IndexState) / (table.rows.size || 1);
       this.work += Math.ceil(rows * entriesPerRow * bulkWork.derived);
+      this.hasText = true;
+      this.fansOut ||= rows * entriesPerRow > fewRowsMax;
     }
+  }
+
+  noteDelete(table: TableState | undefined): void {
+    this.fansOut ||= table !== undefined && table.referrers.length > 0;
+  }
+
+  needsPrefetch(sentBytes: number): boolean {
+    if (this.work < prefetchedWorkMin && !this.fansOut && !(this.hasText && sentBytes > fewWordsBytesMax)) return false;
+    return [...new Set(this.tables)].some((table) => mayMiss(this.state, table));
   }
 
   addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
     const table = this.table(command);
     const rows = this.addSearch(table, command);
+    if (command.type === 'DeleteWhere') this.noteDelete(table);
     if (table !== undefined && rows > fewRowsMax && this.trialsLeft-- > 0)
       this.needsSearch ||= needsSearchAhead(this.state, table, command);
     this.addRows(table, Math.min(rows, command.limit ?? bulkRowsMax));
@@ -102,6 +123,9 @@ class WorkSum {
     const rows = Math.min(table?.rows.size ?? 0, isLarge ? this.examinedRows(table, search) : smallTableRowsMax);
     this.work += bulkWork.command + rows;
     this.isBulk ||= isLarge;
+    const related = table === undefined ? [] : relatedTablesOf(this.state, table, search);
+    this.tables.push(...related);
+    this.fansOut ||= rows > fewRowsMax || related.length > 0;
     return rows;
   }
 
@@ -206,6 +230,13 @@ interface Estimate<C = Estimated> {
 
 const addsNothing: Estimate = { work: (sum) => (sum.work += timerWork.part), heap: () => 0, bytes: () => 0 };
 const addsSchema: Estimate = { ...addsNothing, heap: () => schemaBytes, bytes: (_, __, sent) => Math.ceil(sent) };
+const startsBuild: Estimate<CreateIndex | CreateProjection | AlterTable> = {
+  ...addsSchema,
+  work(sum, command) {
+    sum.fansOut = sum.table(command) !== undefined || sum.fansOut;
+    addsSchema.work(sum, command);
+  },
+};
 const addsMessage: Estimate = { ...addsSchema, heap: () => writeBytes };
 const writesRow: Estimate<WriteCommand<Fields>> = {
   work: (sum, command) => sum.addRows(sum.table(command), 1),
@@ -221,7 +252,13 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
   Upsert: writesRow,
   Update: writesRow,
   Increment: writesRow,
-  Delete: { ...addsNothing, work: writesRow.work },
+  Delete: {
+    ...addsNothing,
+    work(sum, command) {
+      sum.noteDelete(sum.table(command));
+      writesRow.work(sum, command);
+    },
+  },
   InsertMany: {
     work(sum, command) {
       sum.isBulk ||= command.rows.length > smallTableRowsMax;
@@ -261,9 +298,9 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
   StartAction: { ...addsMessage, bytes: (_, __, sent) => actionBytes + Math.ceil(sent) },
   CreateTenant: addsSchema,
   CreateTable: addsSchema,
-  AlterTable: addsSchema,
-  CreateIndex: { ...addsSchema, bytes: indexBudgetBytes },
-  CreateProjection: { ...addsSchema, bytes: projectionBudgetBytes },
+  AlterTable: startsBuild,
+  CreateIndex: { ...startsBuild, bytes: indexBudgetBytes },
+  CreateProjection: { ...startsBuild, bytes: projectionBudgetBytes },
   MoveTenant: {
     // The small parts at the end of a move are no bulk work, so that they do not prolong its fence.
     work(sum, command) {
@@ -286,6 +323,11 @@ export class WorkEstimate {
 
   constructor(state: KernelState) {
     this.sum = new WorkSum(state);
+  }
+
+  /** Whether the commands, in a request of this size, may have many misses. */
+  needsPrefetch(sentBytes: number): boolean {
+    return this.sum.needsPrefetch(sentBytes);
   }
 
   add(command: Estimated): void {

@@ -33,6 +33,8 @@ export class CommandContext {
   result: CommandResult | undefined = undefined;
   /** Whether it has changed which row of some table expires first. A rollback restores it. */
   timerMoved = false;
+  /** Set in a rehearsal. It takes the entries that a row would change in a text index, which stays as it is. */
+  takeWords: ((indexKey: string, entries: readonly string[]) => void) | undefined = undefined;
   /** Receives each row's work in a text index, whichever limit that counts towards. A fork has none. */
   onTextWork: ((work: number) => void) | undefined = undefined;
 }

@@ -99,7 +99,8 @@ export function wordChanges(
 
 export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, growthBytes }: WordChanges): void {
   for (const [key, difference, fromRun] of byIndex) {
-    applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference, fromRun, noRun);
+    if (draft.context.takeWords) draft.context.takeWords(key, [...difference.removed, ...difference.added]);
+    else applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference, fromRun, noRun);
     draft.counters.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
   }
   draft.count(tenantId, growthBytes);

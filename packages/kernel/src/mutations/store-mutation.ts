@@ -19,8 +19,13 @@ export function isCurrent(draft: Draft, tenantId: number, { position, digest }: 
 export const outgrowsBudget = (draft: Draft, bytesBefore: number): boolean =>
   draft.usedBytes > bytesBefore && draft.usedBytes > effectiveBudgetBytes(draft);
 
+type Entry = Pick<
+  MutationReader,
+  'kind' | 'key' | 'value' | 'head' | 'tail' | 'expiresAt' | 'memory' | 'bytesAt' | 'at'
+>;
+
 /** Builds the entry's row in `record`. Null if it is not the row that the run wrote. */
-function buildRow(draft: Draft, entry: MutationReader, seed: Digest, old: RowView | null): RowView | null {
+function buildRow(draft: Draft, entry: Entry, seed: Digest, old: RowView | null): RowView | null {
   const { head, tail } = entry;
   if (head + tail > (old === null ? 0 : old.to - old.cellsAt)) return null;
   const writer = record.begin(draft.position, entry.expiresAt);
@@ -31,7 +36,7 @@ function buildRow(draft: Draft, entry: MutationReader, seed: Digest, old: RowVie
   return checkOf(row) === entry.value ? row : null;
 }
 
-function storeInTable(draft: Draft, table: TableState, entry: MutationReader): boolean {
+export function storeInTable(draft: Draft, table: TableState, entry: Entry): boolean {
   const { kind, key, value } = entry;
   if (kind === entryKinds.counter) {
     noteId(draft, table, value);

@@ -7,6 +7,7 @@ import {
   prepareBody,
   type PrepareHeader,
   SearchDeferred,
+  SegmentUnavailable,
   type SessionNumber,
   unreachable,
 } from '@kimberlite/base';
@@ -30,7 +31,8 @@ import { releaseRequest } from '../requests/admission.ts';
 import { createDue } from '../requests/state.ts';
 import { isBacklogged } from '../segments/adoption.ts';
 import { awaitSegment } from '../segments/fetch.ts';
-import { mayDefer, startSearch } from '../segments/search-ahead.ts';
+import { noteMiss } from '../segments/prefetch.ts';
+import { mayDefer, prefetchOp } from '../segments/read-ahead.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
@@ -50,30 +52,35 @@ const appliedBytesMax = 65_536;
 /** The same for the time that reads of segments take. */
 const readUsMax = 5_000;
 
+const isDeferral = (error: unknown): boolean =>
+  error instanceof SearchDeferred || (error instanceof SegmentUnavailable && error.reason === 'slow');
+
 /** Applies one slice of committed ops. Returns false if it stopped at an op that is not available or must wait. */
 export function applyReady<S>(r: Replica<S>): boolean {
-  if (r.execution.partial?.search !== undefined) return false;
   const last = Math.min(r.commit, r.applied + appliedAtOnceMax);
   const { port, states } = r.segments;
-  const readUntilUs = (port?.readUs() ?? 0) + readUsMax;
+  const readFromUs = port?.readUs() ?? 0;
   let bytes = 0;
   while (r.applied < last && r.wal.linkedLow <= r.applied + 1) {
     const prepare = r.wal.bodies.get(r.applied + 1);
     if (prepare === undefined || prepare.header.id !== r.wal.entries.get(r.applied + 1)?.id) return false;
     if (!r.intake.serving && (r.segments.unconfirmed !== null || isBacklogged(r))) return false;
+    const defers = mayDefer(r, prepare.header.timestamp);
+    if ((defers || r.execution.partial !== null) && r.segments.prefetches.has(r.applied + 1)) return false;
     try {
-      applyOp(r, prepare, mayDefer(r, prepare.header.timestamp));
+      applyOp(r, prepare, defers);
     } catch (error) {
-      if (error instanceof SearchDeferred) return false;
       // Only a request can be repeated.
       if (r.execution.partial === null) throw error;
-      awaitSegment(r, error, true);
+      if (!defers || !isDeferral(error)) awaitSegment(r, error, true);
       r.mark('op-waits-for-segment');
       return false;
     }
     states?.trim();
     bytes += prepare.header.bodyLengthBytes;
-    if (!r.intake.serving && (bytes >= appliedBytesMax || (port?.readUs() ?? 0) >= readUntilUs)) return true;
+    const readUs = (port?.readUs() ?? 0) - readFromUs;
+    if (readUs > 0) noteMiss(r);
+    if (!r.intake.serving && (bytes >= appliedBytesMax || readUs >= readUsMax)) return true;
   }
   return r.applied === last;
 }
@@ -126,25 +133,34 @@ function applyBatch<S>(
   if (partial !== null) r.state = partial.state;
   execution.partial = null;
   execution.appliedTimestamp = header.timestamp;
+  const port = defers ? r.segments.port : null;
+  const untilReadUs = (port?.readUs() ?? 0) + readUsMax;
   try {
     for (; progress.next < batch.length; progress.next++) {
       const request = batch[progress.next] as ClientRequest;
-      // A request is deferred only once, because its search may be of no use.
-      deferring?.deferSearches?.(progress.next !== partial?.next && request.client !== systemClient);
+      // A request is deferred only once, because its prefetch may be of no use.
+      const mayStop = progress.next !== partial?.next;
+      deferring?.deferSearches?.(mayStop);
+      if (mayStop) port?.limitWait?.(untilReadUs);
       if (applyRequest(r, header, request, progress)) progress.wantsCheckpoint = true;
+      port?.limitWait?.(null);
       releaseRequest(r, request);
       captureAfterRequest(r, header.op, request);
     }
   } catch (error) {
-    const { body } = batch[progress.next] as ClientRequest;
-    const search = error instanceof SearchDeferred ? startSearch(r, body) : undefined;
+    if (defers && isDeferral(error)) {
+      noteMiss(r);
+      prefetchOp(r, header, batch.slice(progress.next, progress.isPrefetched ? progress.next + 1 : undefined), false);
+      progress.isPrefetched = true;
+    }
     // The request has only raised its session's floor, which is safe to repeat.
-    execution.partial = { ...progress, state: r.state, search };
+    execution.partial = { ...progress, state: r.state };
     execution.appliedTimestamp = appliedTimestamp;
     r.state = state;
     throw error;
   } finally {
     deferring?.deferSearches?.(false);
+    port?.limitWait?.(null);
   }
   return progress;
 }

@@ -47,6 +47,7 @@ export function adoptContent<S>(
 export function replaceState<S>(r: Replica<S>, state: S): void {
   r.state = state;
   r.execution.partial = null;
+  r.segments.prefetches.clear();
   r.checkpointing.compactedAt = 0;
   r.audit.report = null;
   forgetReports(r, r.self);

@@ -1,6 +1,5 @@
 import type { Checksum, PrepareHeader } from '@kimberlite/base';
 import type { DurableState } from '../protocol/durable-state.ts';
-import type { SearchSteps } from '../protocol/segmented-states.ts';
 
 /** The progress within one op. */
 export interface OpProgress {
@@ -12,14 +11,16 @@ export interface OpProgress {
   /** Set by a `limit` in the op. */
   rowsMax?: number;
   wantsCheckpoint: boolean;
+  /** Set once the rest of the op has had a prefetch. */
+  isPrefetched?: boolean;
 }
 
 export interface ExecutionState<S> {
   /**
-   * The op after the applied one, if a lost segment or a search has interrupted it. The sessions include its finished requests.
-   * The replica's state does not, so that no reader sees part of an op. It waits while `search` is set.
+   * The op after the applied one, if a lost segment or a prefetch has interrupted it. The sessions include its finished requests.
+   * The replica's state does not, so that no reader sees part of an op.
    */
-  partial: Readonly<OpProgress & { state: S; search?: SearchSteps | undefined }> | null;
+  partial: Readonly<OpProgress & { state: S }> | null;
   /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */
   stateLoaded: boolean;
   /** Id and timestamp of the applied op: the next one must link to it. */

@@ -1,4 +1,4 @@
-import type { Checksum, Hasher, Result, SegmentSource, SegmentSteps } from '@kimberlite/base';
+import type { Checksum, Hasher, PrefetchStep, Result, SegmentSource, SegmentSteps } from '@kimberlite/base';
 import type { Applied, AppliedRequest } from './state-machine.ts';
 
 export interface SegmentOptions {
@@ -47,9 +47,14 @@ export interface SegmentedStates<State> {
   verify?(state: State): Generator<undefined, Result<void, string>, undefined>;
   /** Announces the segments that a request will probably need. It does not throw. */
   readAhead(state: State, body: Uint8Array): void;
-  /** Finds the rows that a request will write, so that applying it need not. No outcome depends on whether it has run. */
+  /** The first step of reading what a request will need. No outcome depends on which steps have run. */
+  prefetch?(
+    request: Pick<AppliedRequest, 'client' | 'checksum' | 'body'>,
+    op: { readonly version: number; readonly timestamp: () => number },
+  ): PrefetchStep<State>;
+  /** @deprecated The replica uses `prefetch`. */
   searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
-  /** While it is on, applying a request that would gain from `searchAhead` throws `SearchDeferred`. */
+  /** While it is on, applying a request whose search has many misses throws `SearchDeferred`. */
   deferSearches?(isOn: boolean): void;
   /** Applies a request whose result will be discarded, so nothing else may record it. It lists each command's changed and rewritten bytes. */
   dryRun?(state: State, request: AppliedRequest): Applied<State> & { readonly commandBytes: readonly number[] };
@@ -73,6 +78,13 @@ export interface ReplicaSegments<State> {
   readUs(): number;
   /** Whether reads have lately waited for the device, so that reading ahead is worth its cost. */
   isSlow(): boolean;
+  /**
+   * Once `readUs` has reached this value, a read that would wait for a slow disk continues in the background and throws
+   * `SegmentUnavailable`. Under any limit, the host keeps what it reads from such a disk for a while. Null ends the limit.
+   */
+  limitWait?(untilReadUs: number | null): void;
+  /** Whether a background read is unfinished. The host fires the `search` timer when one ends. */
+  isReading?(name: Checksum): boolean;
   /** Called within a step, before work that may block for longer than the peers' failure timeouts. */
   expectPause?(): void;
 }

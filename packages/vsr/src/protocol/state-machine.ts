@@ -96,8 +96,10 @@ export interface RequestLoad {
   readonly isBulk: boolean;
   /** Whether it must be expanded. Its group then waits until the applied state has that group's ordinary ops. */
   readonly needsExpansion?: boolean;
-  /** Whether `SegmentedStates.searchAhead` should run before it is prepared. Its group waits meanwhile. */
+  /** Whether it needs a prefetch with a long search. Its group waits meanwhile. */
   readonly needsSearch?: boolean;
+  /** Whether it may have many misses, so that `SegmentedStates.prefetch` should run before it is prepared. */
+  readonly needsPrefetch?: boolean;
 }
 
 /** Decodes a state incrementally. Damaged input returns an error and never throws. */

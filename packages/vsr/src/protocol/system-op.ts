@@ -86,3 +86,10 @@ export function systemOpIn(prepare: Prepare): SystemOp | null {
   const [request] = batch.ok ? batch.value : [];
   return request === undefined ? null : decodeSystemOp(request.body);
 }
+
+/** The request as the state machine gets it. Null if it does not. */
+export function commandOf(hasher: Hasher, request: ClientRequest): ClientRequest | null {
+  if (request.client !== systemClient) return request.number === 0 ? null : request;
+  const system = decodeSystemOp(request.body);
+  return system?.type === 'command' ? { ...request, checksum: hasher(system.body), body: system.body } : null;
+}

@@ -8,7 +8,7 @@ import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts'
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
-import { withoutSearching } from '../segments/search-ahead.ts';
+import { withoutPrefetching } from '../segments/prefetch-queue.ts';
 import { type Excess, fitOp, withWaitingFirst } from '../space/fit-op.ts';
 import { checkpointBytes } from '../space/state.ts';
 import { postponeDue } from './due-commands.ts';
@@ -156,8 +156,8 @@ export function takeBatch<S>(
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
   const { ready: rested, resting } = withoutResting(r, r.intake.queue, timestamp);
-  const { ready: searched, searching } = withoutSearching(r, rested);
-  const { ready, passed } = withWaitingFirst(r, searched);
+  const { ready: fetched, waiting } = withoutPrefetching(r, rested, timestamp);
+  const { ready, passed } = withWaitingFirst(r, fetched);
   load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);
   const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
@@ -172,9 +172,9 @@ export function takeBatch<S>(
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   for (const tenant of load.largeTenants) r.shares.startBulk(tenant, r.now / 1000);
   r.intake.queue =
-    taken === batch.length && passed.length + searching.length + resting.length === 0
+    taken === batch.length && passed.length + waiting.length + resting.length === 0
       ? rest
-      : [...batch.slice(taken), ...rest, ...passed, ...searching, ...resting];
+      : [...batch.slice(taken), ...rest, ...passed, ...waiting, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);

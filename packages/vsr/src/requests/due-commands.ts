@@ -1,10 +1,11 @@
 import { agreedClockUs, nextTimestamp } from '../clock/agreement.ts';
 import { shouldRecordTime } from '../clock/log-time.ts';
 import { armTimer, cancelTimer, setTimer } from '../core/timers.ts';
-import type { SystemOp } from '../protocol/system-op.ts';
+import { type SystemOp, systemClient } from '../protocol/system-op.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { awaitSegment } from '../segments/fetch.ts';
+import { newSlice, startPrefetch } from '../segments/prefetch.ts';
 import { canExpand } from './expansion.ts';
 import { whyNotServing } from './serving.ts';
 import { createDue } from './state.ts';
@@ -21,11 +22,28 @@ const withoutSpaceMs = 10_000;
 export function considerDue<S>(r: Replica<S>): void {
   if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
   if ((r.space.wantedBytes ?? r.space.waitingClient) !== null || r.now < r.space.dueAfterUs) return;
+  if (r.segments.prefetches.has(r.intake.due)) return;
   const first = r.machine.firstCommand?.(r.state) ?? null;
   const command = first === null ? (dueNow(r) ?? commandOf(backgroundCommand(r))) : commandOf(withClock(r, first));
+  if (first === null && awaitsPrefetch(r, command)) return;
   if (command === null) return recordTime(r);
   r.intake.due.proposed = true;
   r.members.queue = [...r.members.queue, command];
+}
+
+/** Whether a scheduled command must wait for its prefetch, which this starts. The caller asks again when that has ended. */
+function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
+  const { due } = r.intake;
+  const s = r.segments;
+  const { prefetchedCommand } = s;
+  s.prefetchedCommand = null;
+  if (s.base === null || command?.type !== 'command') return false;
+  const request = { client: systemClient, checksum: r.hasher(command.body), body: command.body };
+  if (request.checksum === prefetchedCommand) return false;
+  if (!startPrefetch(r, due, [request], { timestamp: nextTimestamp(r) ?? 0, slice: newSlice(r) })) return false;
+  s.prefetchedCommand = request.checksum;
+  due.changed = true;
+  return true;
 }
 
 /** Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. */

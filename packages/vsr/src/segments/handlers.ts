@@ -29,7 +29,8 @@ import {
   want,
 } from './fetch.ts';
 import { freeSpaceForSync, releaseRetired, updateHeld } from './retention.ts';
-import { continueSearch } from './search-ahead.ts';
+import { forgetUnqueued } from './prefetch-queue.ts';
+import { continuePrefetches } from './prefetch.ts';
 import type { Rooted, Walk } from './state.ts';
 
 /** Steps of an adoption per slice: a few milliseconds of work. */
@@ -61,7 +62,8 @@ export function onAdoptTimer<S>(r: Replica<S>): void {
 
 export function onSearchTimer<S>(r: Replica<S>): void {
   disarm(r, 'search');
-  if (continueSearch(r)) advanceApply(r);
+  forgetUnqueued(r);
+  if (continuePrefetches(r)) advanceApply(r);
 }
 
 export function onSegmentsDamaged<S>(r: Replica<S>, checkpoint: Rooted): void {

@@ -1,7 +1,7 @@
-import type { CheckpointRef, Checksum } from '@kimberlite/base';
+import type { CheckpointRef, Checksum, PrefetchStep } from '@kimberlite/base';
 import type { ReplicaSet } from '../protocol/replica-set.ts';
-import type { ReplicaSegments, SearchSteps, SegmentedStates, StoredState } from '../protocol/segmented-states.ts';
-import type { WeighedRequest } from '../requests/state.ts';
+import type { ReplicaSegments, SegmentedStates, StoredState } from '../protocol/segmented-states.ts';
+import type { Due, WeighedRequest } from '../requests/state.ts';
 import type { TimesUs } from '../retransmission/state.ts';
 
 /** A checkpoint whose state is in segments. */
@@ -96,6 +96,18 @@ export interface SegmentFetch {
   incomplete: readonly Checksum[];
 }
 
+/** What a prefetch is for: a queued request, the next scheduled command, or the op with this number. */
+export type PrefetchOwner = WeighedRequest | Due | number;
+
+export interface Prefetch<S> {
+  /** The next step is last. */
+  readonly steps: PrefetchStep<S>[];
+  readonly waiting: { readonly step: PrefetchStep<S>; readonly segment: Checksum; readonly attempts: number }[];
+  /** The rows to skip before the next sample. */
+  skips: number;
+  readonly isEarly: boolean;
+}
+
 export interface SegmentState<S> {
   /** Null if the host stores no segments. Checkpoints then hold the whole state. */
   readonly port: ReplicaSegments<S> | null;
@@ -119,8 +131,15 @@ export interface SegmentState<S> {
   /** The bytes that the checkpoint schedule has counted since the boot, and how many of them the base covers. */
   appliedBytes: number;
   adoptedBytes: number;
-  /** The queued requests that search ahead, at most one of each tenant. A finished search has no steps. */
-  searches: readonly { readonly request: WeighedRequest; readonly steps: SearchSteps | undefined }[];
+  /** The queued requests that search ahead, at most one of each tenant. */
+  searches: readonly WeighedRequest[];
+  /** The unfinished prefetches, in the order of their turns. */
+  readonly prefetches: Map<PrefetchOwner, Prefetch<S>>;
+  /** The queued requests and the scheduled command whose prefetch has begun. */
+  readonly prefetched: WeakSet<WeighedRequest>;
+  prefetchedCommand: Checksum | null;
+  /** The rows and requests that are still prefetched in full, because a write has lately waited for a slow disk. */
+  alertRows: number;
   /** An expansion has met a lost segment, so nothing is prepared until the next attempt. */
   isExpansionPaused: boolean;
   /** Replay waits for the peers to confirm the base: until this time, or for the state sync that replaces it. */
@@ -147,6 +166,10 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
   appliedBytes: 0,
   adoptedBytes: 0,
   searches: [],
+  prefetches: new Map(),
+  prefetched: new WeakSet(),
+  prefetchedCommand: null,
+  alertRows: 0,
   isExpansionPaused: false,
   unconfirmed: null,
   unobtainable: null,
@@ -177,5 +200,6 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
 export const cloneSegmentState = <S>({ fetch, ...segments }: SegmentState<S>): SegmentState<S> => ({
   ...segments,
   hostHolds: new Set(),
+  prefetches: new Map(),
   fetch: { ...fetch, needs: new Map(fetch.needs), wanted: new Map(fetch.wanted) },
 });

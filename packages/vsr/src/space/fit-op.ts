@@ -1,7 +1,7 @@
 import { isInForce, op as toOp, prepareBodyBytesMax, type Timestamp } from '@kimberlite/base';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
-import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-op.ts';
+import { commandOf, systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
 import { writesSegments } from '../segments/encode.ts';
 import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
@@ -65,7 +65,7 @@ function measure<S>(r: Replica<S>, timestamp: number, requests: readonly ClientR
   let state = machine.branch?.(r.state) ?? r.state;
   let addedBytes = 0;
   for (const [count, request] of requests.entries()) {
-    const command = commandOf(r, request);
+    const command = commandOf(r.hasher, request);
     const before = rewrittenSoFar(r);
     const applied = command && segments.states?.dryRun?.(state, { ...command, ...op });
     if (!applied) continue;
@@ -95,13 +95,6 @@ function blamed(commandBytes: readonly number[], freeBytes: number): readonly nu
   let sum = 0;
   const first = commandBytes.findIndex((bytes) => (sum += bytes) > freeBytes);
   return indexes.slice(first);
-}
-
-/** The request as the state machine gets it. Null if it does not. */
-function commandOf<S>(r: Replica<S>, request: ClientRequest): ClientRequest | null {
-  if (request.client !== systemClient) return request.number === 0 ? null : request;
-  const system = decodeSystemOp(request.body);
-  return system?.type === 'command' ? { ...request, checksum: r.hasher(system.body), body: system.body } : null;
 }
 
 /** The first request under the highest limit with which it fits, or null. While space is being freed, no write is cut short. */

@@ -428,7 +428,7 @@ export function createKernelStateMachine({
     unfinished: ({ work }) => (work.size > 0 ? continueWork : null),
     encode: encodeChunks,
     decoder: () => decoder(decodeText),
-    segmented: (options) => segmentedStates(options, dryRun, meter),
+    segmented: (options) => segmentedStates(options, dryRun, admitted, meter),
     auditor: () => new Auditor(),
     refounded: (state, cluster) =>
       cluster === undefined ? refounded(state) : beginRestore(withLeavingFrozen(state), cluster),

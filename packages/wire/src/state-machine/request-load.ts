@@ -41,7 +41,7 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
       : estimate.needsSearch
         ? { group, work, isBulk, needsSearch: true }
         : { group, work, isBulk };
-  return withFences(state, commands, load);
+  return withFences(state, commands, estimate.needsPrefetch(bytes) ? { needsPrefetch: true, ...load } : load);
 }
 
 /** The group of revocations while a fence may hold them. In group 0 they would use up the queue share of the movers' steps. */

@@ -5,15 +5,18 @@ import {
   moveTableBytes,
   openState,
   PageCache,
+  type ParsedCommand,
+  prefetchSteps,
   readAhead,
   rewritten,
-  searchAhead,
   StateStore,
   verifyState,
 } from '@kimberlite/kernel';
 import type { SegmentedStates, SegmentOptions } from '@kimberlite/vsr';
 import type { UsageMeter } from '../usage/usage-meter.ts';
+import type { AdmittedCommands } from './admitted-commands.ts';
 import { readLogged } from './read-logged.ts';
+import { tenantOf } from './request-load.ts';
 
 /** Requests that are read ahead after a miss. That decodes them once more, which is wasted while all data is cached. */
 const requestsPerMiss = 16;
@@ -24,9 +27,14 @@ const storedPerCountedByte = 1.125;
 /** Any but the system's, whose commands name no rows. */
 const client = '1'.repeat(32) as ClientId;
 
-type States = Required<SegmentedStates<KernelState>>;
+type States = Required<Omit<SegmentedStates<KernelState>, 'searchAhead'>>;
 
-export function segmentedStates(options: SegmentOptions, dryRun: States['dryRun'], meter?: UsageMeter): States {
+export function segmentedStates(
+  options: SegmentOptions,
+  dryRun: States['dryRun'],
+  admitted: AdmittedCommands,
+  meter?: UsageMeter,
+): States {
   const cache = new PageCache(options);
   const store = new StateStore(cache);
   let seenMisses = 0;
@@ -43,15 +51,15 @@ export function segmentedStates(options: SegmentOptions, dryRun: States['dryRun'
       const logged = readLogged({ body, client }, protocolVersion, undefined);
       for (const command of logged.ok ? logged.value.commands : []) if (command.ok) readAhead(state, command.value);
     },
-    searchAhead: (current, body, version) => {
-      const logged = readLogged({ body, client }, version, undefined);
-      const commands = (logged.ok ? logged.value.commands : []).flatMap((each) => (each.ok ? [each.value] : []));
-      const steps = searchAhead(current, commands, version);
-      const first = commands.find(
-        (each) => each.type === 'UpdateWhere' || each.type === 'DeleteWhere' || each.type === 'Transaction',
-      );
-      return meter?.searching(first?.tenantId ?? 0, steps) ?? steps;
-    },
+    prefetch: (request, op) => ({
+      kind: 'lookup',
+      run: (state) => {
+        const logged = readLogged(request, op.version, admitted.cached(request.checksum));
+        const commands = (logged.ok ? logged.value.commands : []).flatMap((each) => (each.ok ? [each.value] : []));
+        const steps = prefetchSteps(state, commands, op);
+        return meter?.prefetching(tenantOf(commands[0] as ParsedCommand | undefined), steps) ?? steps;
+      },
+    }),
     deferSearches: (isOn) => {
       cache.defersSearches = isOn;
     },

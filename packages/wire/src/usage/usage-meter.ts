@@ -1,4 +1,4 @@
-import type { ClientId } from '@kimberlite/base';
+import type { ClientId, PrefetchStep } from '@kimberlite/base';
 import {
   isCrowdedOut,
   type KernelError,
@@ -127,7 +127,20 @@ export class UsageMeter implements Tracer {
     ports.slow(work);
   }
 
-  /** Times the search that precedes a write. The tenant's next write continues its work. */
+  /** Times the prefetch that precedes a write. The tenant's next write continues its work. */
+  prefetching<S>(tenantId: number, steps: readonly PrefetchStep<S>[]): readonly PrefetchStep<S>[] {
+    if (tenantId === 0) return steps;
+    const work = new Work('write', tenantId);
+    if (this.searches.size >= searchesMax) this.searches.clear();
+    this.searches.set(tenantId, work);
+    const timed = ({ kind, run }: PrefetchStep<S>): PrefetchStep<S> => ({
+      kind,
+      run: (state) => this.during(work, () => run(state)).map(timed),
+    });
+    return steps.map(timed);
+  }
+
+  /** @deprecated Use `prefetching`. */
   *searching(tenantId: number, steps: Iterator<undefined, void>): Generator<undefined, void, undefined> {
     const work = new Work('write', tenantId);
     while (this.during(work, () => steps.next()).done !== true) yield;

@@ -63,7 +63,7 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedF
   return failure;
 }
 
-function foundKey({ keyPlaces, columns }: TableState, row: Row): string {
+export function foundKey({ keyPlaces, columns }: TableState, row: Row): string {
   let key = '';
   for (const place of keyPlaces) {
     const { name, type } = columns[place] as Column;

@@ -10,7 +10,7 @@ import { type Child, firstChild, keyPartsOf, linkedTable } from '../../schema/re
 import { allReferences } from '../../schema/schema.ts';
 import type { StoredReference } from '../../state/schema-records.ts';
 import type { TableState } from '../../state/state.ts';
-import { postponeExpiry, removeRow, setColumns } from './write-row.ts';
+import { type Existing, postponeExpiry, removeRow, setColumns } from './write-row.ts';
 
 type Failure = KernelError | undefined;
 
@@ -106,11 +106,21 @@ export class Cascade {
         this.removeOne(queue, child, key, old);
         continue;
       }
-      const nulls = reference.places.map((place) => [(child.columns[place] as Column).name, null] as const);
-      const failure = setColumns(draft, child, { key, old }, Object.fromEntries(nulls), old.expiresAt);
+      const failure = unlinkRow(draft, child, { key, old }, reference);
       if (failure !== undefined) return failure;
     }
   }
+}
+
+/** Sets the columns of a row's reference to null. */
+export function unlinkRow(
+  draft: Draft,
+  child: TableState,
+  { key, old }: Existing,
+  reference: StoredReference,
+): Failure {
+  const nulls = reference.places.map((place) => [(child.columns[place] as Column).name, null] as const);
+  return setColumns(draft, child, { key, old }, Object.fromEntries(nulls), old.expiresAt);
 }
 
 /** Enough for `cascadeRowsMax` rows of a kilobyte, with several indexes and references to them. */

@@ -15,7 +15,7 @@ import { newValues } from './assigned-columns.ts';
 // A command cannot pause, but its search can run beforehand, in slices. The command takes that result only if the search had the
 // very same table and indexes, which no later command changes in place. Its outcome is therefore the same either way.
 
-/** Searches of one command whose table keeps changing. After the last, the command searches by itself. */
+/** Searches of one command whose table keeps changing. The last one only loads the rows, and the command searches by itself. */
 const attemptsMax = 3;
 
 interface Kept {
@@ -57,20 +57,31 @@ export const needsSearchAhead = (state: KernelState, table: TableState, choice: 
   canSearchAhead(state, table, choice) &&
   findMatches({ version: protocolVersion, ...state }, table, choice, pausing).next().done !== true;
 
-/** Returns false if the table changed meanwhile. */
-function* searchTable(current: () => KernelState, key: string, choice: Choice, version: number): Steps<boolean> {
-  const state = { version, ...current() };
-  const table = state.tables.get(key);
-  if (table === undefined || !canSearchAhead(state, table, choice)) return true;
-  const indexes = indexesOf(state, table);
-  const steps = findMatches(state, table, choice, pausing);
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) {
-    yield;
-    if (current().tables.get(key) !== table) return false;
+/** Searches in slices, and keeps the result if the command `mayTake` it. Undefined if the table is missing. */
+export function* searchTable(
+  current: () => KernelState,
+  key: string,
+  choice: Choice,
+  version: number,
+  mayTake: boolean,
+): Steps<(Searched & { readonly table: TableState }) | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    const state = { version, ...current() };
+    const table = state.tables.get(key);
+    if (table === undefined) return undefined;
+    const keeps = mayTake && relatedTablesOf(state, table, queryFor(table, choice)).length === 0;
+    const indexes = indexesOf(state, table);
+    const steps = findMatches(state, table, choice, pausing);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      yield;
+      if (keeps && attempt < attemptsMax && current().tables.get(key) !== table) break;
+    }
+    if (step.done !== true) continue;
+    if (keeps && current().tables.get(key) === table)
+      kept.set(table, { indexes, asked: askedBy(table, choice, version), searched: step.value });
+    return { table, ...step.value };
   }
-  kept.set(table, { indexes, asked: askedBy(table, choice, version), searched: step.value });
-  return true;
 }
 
 /** Searches for the first UpdateWhere or DeleteWhere on each table. `current` must not return a draft. */
@@ -82,7 +93,7 @@ export function* searchAhead(current: () => KernelState, commands: readonly Pars
       const key = namedKey(part.tenantId, part.table);
       if (seen.has(key)) continue;
       seen.add(key);
-      for (let left = attemptsMax; left > 0; left--) if (yield* searchTable(current, key, part, version)) break;
+      yield* searchTable(current, key, part, version, true);
       yield;
     }
   }
