@@ -12,6 +12,17 @@ it('keeps a pinned root after its checkpoint, but not through an erasure', () =>
   expect([p.erase(), p.placesOf(first.root)]).toEqual([true, []]);
 });
 
+it('frees a dropped state once its pin ends, although nothing more is written', () => {
+  const p = new PackBench();
+  const large = tree(range(2_000, 1_000), 2_000);
+  p.checkpoint(large);
+  p.log.pinRoots([large.root]);
+  p.checkpoint(first);
+  p.log.pinRoots([]);
+  p.b.clockwork.run();
+  expect(p.placesOf(large.root)).toEqual([]);
+});
+
 it('keeps reclaiming while an unknown root is pinned', () => {
   const p = new PackBench();
   p.log.pinRoots([third.root]);

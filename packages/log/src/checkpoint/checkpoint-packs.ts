@@ -121,7 +121,8 @@ export class CheckpointPacks {
   pin(roots: readonly Checksum[]): void {
     const isReleasing = this.pinned.some((root) => !roots.includes(root) && this.roots.isTrimmed(root));
     this.pinned = roots;
-    if (isReleasing) this.trimmed();
+    // The round that followed a large deletion may have freed nothing because of the pin.
+    if (isReleasing) this.reclaim();
     // A root must be read while its checkpoint file exists.
     this.packs.jobs.run(this.roots.current(), () => {});
   }
