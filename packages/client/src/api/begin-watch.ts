@@ -63,10 +63,21 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 
+/** Plans a query without searching for a match: beside an empty condition, the first row is one. */
+async function explain(ask: Ask, query: Query): Promise<QueryResult> {
+  try {
+    return await ask({ ...query, where: { or: [{}, query.where ?? {}] }, explain: true });
+  } catch (error) {
+    if (!(error instanceof KimberliteError) || error.retryable) throw error;
+    // The `or` may exceed a limit, or the protocol version in force.
+    return ask({ ...query, explain: true });
+  }
+}
+
 /** Reports a condition on a missing column or on related rows, which would never match. */
 async function checkWhere(ask: Ask, query: Query): Promise<void> {
   try {
-    const { plan } = await ask({ ...query, explain: true });
+    const { plan } = await explain(ask, query);
     if (plan?.related === undefined) return;
     const rule = "a watch tests only its table's own columns; to follow relations, use a live query";
     throw new KimberliteError(invalidOption(`where: ${rule}`));
