@@ -33,7 +33,8 @@ export async function checkpoint(db, cluster) {
   await waitFor('the checkpoint', isDone, patient);
 }
 
-export function diskMiB(dataDir) {
-  const sizes = readdirSync(dataDir).map((file) => statSync(join(dataDir, file), { throwIfNoEntry: false })?.size ?? 0);
+export function diskMiB(dataDir, prefix = '') {
+  const files = readdirSync(dataDir).filter((file) => file.startsWith(prefix));
+  const sizes = files.map((file) => statSync(join(dataDir, file), { throwIfNoEntry: false })?.size ?? 0);
   return Math.round(sizes.reduce((sum, size) => sum + size, 0) / 2 ** 20);
 }
