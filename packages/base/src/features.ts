@@ -128,6 +128,8 @@ export const features = {
   'retry-rejected': 5,
   /** Background builds advance in slices of one size, and tenants take turns. */
   'build-turns': 5,
+  /** A large index is built in sorted runs, which are then merged. */
+  'index-runs': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

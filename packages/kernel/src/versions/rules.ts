@@ -35,7 +35,7 @@ function rulesOf(version: number) {
     acceptsLooseTimestamps: since('loose-timestamps'),
     hasBackoffJitter: since('backoff-jitter'),
     buildsInTurns: since('build-turns'),
-    buildsInRuns: since('build-turns'),
+    buildsInRuns: since('index-runs'),
   });
 }
 
