@@ -26,6 +26,7 @@ export { schemaMapping } from './schema/schema-mapping.ts';
 export { layoutOf } from './schema/table-layout.ts';
 export { type Defined, performWrite, TableWrites, type Untyped } from './schema/table-writes.ts';
 export { timestampOf } from './schema/time-conditions.ts';
+export { BackupReads, type BackupReadsOption } from './session/backup-reads.ts';
 export { KimberliteError } from './session/failure.ts';
 export { rejection } from './session/rejection.ts';
 export { createRouter, type Router, type RouterInput, type RouterOutput } from './session/router.ts';

@@ -8,6 +8,7 @@ import {
   type ServerMessage,
 } from '@kimberlite/wire';
 import { createClientSession, type SessionOutput, type WatchOutput, WatchSession } from '../src/index.ts';
+import { BackupReads } from '../src/session/backup-reads.ts';
 import type { Level, SessionInput } from '../src/session/session-types.ts';
 import type { SocketInput } from '../src/transport/sockets.ts';
 import { codec, type Query, type Reply, statusOf } from './scripted-server.ts';
@@ -28,6 +29,7 @@ export class DistantCluster {
   nowMs = 0;
   /** Its primary is replica `view % 3`. A replica that is cut off stays in view 0. */
   view = 0;
+  isBusy = false;
   readonly conditions: Condition[] = ['healthy', 'healthy', 'healthy'];
   /** The op that each replica has applied. A write raises that of the primary only. */
   readonly applied = [1, 1, 1];
@@ -57,7 +59,11 @@ export class DistantCluster {
 
   /** Starts a call session. `read` returns the replica that answered, or the code of the failure. */
   connect() {
-    const session = createClientSession({ ...this.options, hasher: sha256Hasher });
+    const session = createClientSession({
+      ...this.options,
+      hasher: sha256Hasher,
+      backupReads: (state) => new BackupReads(state),
+    });
     this.client = session;
     const input = (event: SessionInput): void => this.execute(session.step(event, this.nowMs));
     const issue = (level: Level, isPinned = false): number => {
@@ -168,7 +174,7 @@ export class DistantCluster {
       const status = condition === 'recovering' || condition === 'quarantined' ? condition : 'normal';
       const [hasQuorum, isCaughtUp] = [condition !== 'cut-off', condition !== 'lagging'];
       const health = { contacts: [], lag: 0, writes: null, hasQuorum, isCaughtUp };
-      this.deliver(connection, { type: 'status', row: { ...healthy.row, status, health } });
+      this.deliver(connection, { type: 'status', row: { ...healthy.row, status, health }, isBusy: this.isBusy });
     } else if (message.type === 'request') {
       this.deliver(connection, { type: 'reply', reply: this.apply(replica, message.request) });
     } else if (message.type === 'query') {

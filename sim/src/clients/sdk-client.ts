@@ -1,6 +1,12 @@
 import { assert, type ClientId, features, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
-import { createRouter, type RouterInput, type RouterOutput } from '@kimberlite/client/internal';
+import {
+  BackupReads,
+  type BackupReadsOption,
+  createRouter,
+  type RouterInput,
+  type RouterOutput,
+} from '@kimberlite/client/internal';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
 import {
@@ -44,9 +50,13 @@ export interface SdkClientOptions {
   readonly site?: number;
   readonly index: number;
   readonly giveUpUs: number;
+  readonly readsAtBackups?: boolean;
   readonly settled?: (call: SettledCall) => void;
   readonly rerouted?: (reroute: Reroute) => void;
 }
+
+/** Simulated clients read far less often than a real one must before it leaves the primary. */
+const eagerly: BackupReadsOption = { backupReads: (state) => new BackupReads(state, 1) };
 
 /** Error codes that the client itself produces. Every other code is a rejection by the state machine. */
 const clientCodes: ReadonlySet<string> = new Set([
@@ -90,7 +100,15 @@ export class SdkClient implements ClusterClient {
     const everyone = Array.from({ length: nodes }, (_, node) => endpointOf(node, site));
     const hex = Array.from({ length: 4 }, () => randomU32(random).toString(16).padStart(8, '0')).join('');
     const endpoints = shuffled(random, everyone);
-    const options = { endpoints, client: hex as ClientId, codec, hasher, random, nearest: true };
+    const options = {
+      endpoints,
+      client: hex as ClientId,
+      codec,
+      hasher,
+      random,
+      nearest: true,
+      ...(this.options.readsAtBackups && eagerly),
+    };
     this.router = site === undefined && Array.isArray(this.options.links) ? createRouter(options) : null;
     this.session = this.router ?? createClientSession(options);
     this.input({ type: 'tick' });

@@ -346,6 +346,7 @@ export class Cluster {
           },
           scrubSeconds: this.setup.scrubSeconds ?? scrubSecondsDefault,
           members: () => this.members,
+          isBusy: () => seed % 2 === 0,
           describe: () => ({
             endpoint: this.endpointOf(index),
             adminUrl: null,

@@ -117,7 +117,7 @@ export class Harness {
         cluster.notifyCallSettled(call);
         live?.settled(call);
       };
-      return new SdkClient({ ...shared, settled });
+      return new SdkClient({ ...shared, settled, readsAtBackups: plan.workload.readBackRate !== undefined });
     });
     const feeds = feedsOf(plan);
     this.watchers = feeds.map((feed, i) => {

@@ -28,7 +28,7 @@ export interface WorkloadOptions {
   /** After this many acknowledged commands the clients slow down, because calls dominate the cost of a run. */
   readonly plenty: number;
   readonly readRate: number;
-  /** The share of acknowledged writes whose row is then read at random replicas. @default 0 */
+  /** The share of acknowledged writes whose row is then read at random replicas. If set, SDK clients read at backups too. */
   readonly readBackRate?: number;
   /** The share of writes with an idempotency key that a later call, by any client, reuses for the same command. */
   readonly sharedRate: number;

@@ -47,7 +47,7 @@ export interface RowWriteOptions extends InsertOptions {
 export interface ReadOptions extends CallOptions {
   /**
    * How current the result must be:
-   * - `'linearizable'`: the primary answers, and the result includes every acknowledged write.
+   * - `'linearizable'`: the result includes every acknowledged write.
    * - `{ atLeast: position }`: any replica answers once it has applied that position.
    * - `'local'`: any replica answers from its own state, which may be stale.
    * @default 'linearizable'

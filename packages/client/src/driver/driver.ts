@@ -107,6 +107,7 @@ export class Driver {
       forwarding: true,
       isDialQueued: platform.isDialQueued,
       nearest: true,
+      backupReads: platform.backupReads,
       credentials: tokens,
       requiresTls,
     });

@@ -103,7 +103,7 @@ export class QueryInFlight {
   declare readonly seenOp: number;
   /** It is awaited on the active link. */
   onWire = false;
-  /** The link to a nearer replica on which it is awaited instead. */
+  /** The link to a nearer or less busy replica on which it is awaited instead. */
   near: MeasuredLink | null = null;
   attempts = 0;
   sentMs = 0;

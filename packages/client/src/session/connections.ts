@@ -31,6 +31,8 @@ export class Link extends MeasuredLink {
   unansweredMs: number = Infinity;
   /** When its node last confirmed that it is the primary, if it has sent no reply to a call since. */
   leadingMs: number = -Infinity;
+  /** Whether its latest status asked for linearizable reads to go to a backup. */
+  declare isBusy: boolean | undefined;
   /** When it stopped taking new calls because a newer token arrived. */
   outdatedMs?: number;
 }

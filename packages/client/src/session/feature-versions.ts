@@ -14,3 +14,4 @@ export const watchProgressVersion: Since['watch-progress'] = 3;
 export const definitionsVersion: Since['definitions'] = 4;
 export const leadingStatusVersion: Since['leading-status'] = 4;
 export const liveRoundsVersion: Since['live-rounds'] = 4;
+export const backupReadsVersion: Since['backup-reads'] = 5;

@@ -97,7 +97,10 @@ export class NearReads {
     const { flight } = this.#state;
     const beforeMs = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
     if (link.isAsked && nowMs - Math.max(link.askedMs, link.receivedMs) > timing.deadLinkMs) this.#leave();
-    else if (link.repliedMs < beforeMs && flight.queries.values().some(({ near, sentMs }) => near && sentMs < beforeMs))
+    else if (
+      link.repliedMs < beforeMs &&
+      flight.queries.values().some(({ near, sentMs }) => near === link && sentMs < beforeMs)
+    )
       this.#doubt(link, nowMs);
   }
 
@@ -152,7 +155,7 @@ export class NearReads {
   #recall(): void {
     const { flight } = this.#state;
     for (const query of flight.queries.values()) {
-      if (query.near === null) continue;
+      if (query.near === null || query.near !== this.#link) continue;
       query.near = null;
       flight.resendWanted = true;
     }
@@ -160,8 +163,8 @@ export class NearReads {
 
   #leave(): void {
     this.#link?.close();
-    this.#link = null;
     this.#recall();
+    this.#link = null;
   }
 
   close(): void {

@@ -1,4 +1,4 @@
-import { backoffMs, clientId, type ClusterId, randomFloat, randomInt, speaks } from '@kimberlite/base';
+import { backoffMs, type ClientId, clientId, type ClusterId, randomFloat, randomInt, speaks } from '@kimberlite/base';
 import type { MeasuredLink } from './measured-link.ts';
 import type { ReconnectPolicy } from './reconnect-policy.ts';
 import type { SessionInput, SessionOptions } from './session-types.ts';
@@ -23,9 +23,10 @@ const confirmMs = 30_000;
 /** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
 const scanMs = 250;
 
-const isNearer = (candidateMs: number, currentMs: number): boolean => candidateMs * marginFactor + marginMs < currentMs;
+export const isNearer = (candidateMs: number, currentMs: number): boolean =>
+  candidateMs * marginFactor + marginMs < currentMs;
 
-const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
+export const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
 
 /**
  * A link's distance, or 0 while its round trips vary too much to tell. A busy node seems far away, but probes would add to the
@@ -47,6 +48,10 @@ export function check(link: MeasuredLink, checkMs: number, nowMs: number): void 
 /** Whether a link is not worth keeping beside another. Half the margin keeps noise from reversing a move. */
 export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
   other.strikes === 0 && other.roundTripMs < (link.roundTripMs * (1 + marginFactor) + marginMs) / 2;
+
+/** A node replies to a client id on one connection, and a further link may reach a node that the session is using. */
+export const sideClient = (link: MeasuredLink, client: ClientId): ClientId =>
+  clientId(link.number.toString(16).padStart(8, '0').slice(-8) + client.slice(8));
 
 /** What the probes of one endpoint have found. */
 interface History {
@@ -93,13 +98,10 @@ export class Nearest<Link extends MeasuredLink> {
   /** Handles an event of the probe's connection. Returns false for any other connection. */
   take(input: LinkInput, cluster: ClusterId | null, nowMs: number): boolean {
     const { probe } = this;
-    const options = this.#options;
     if (probe?.number !== input.connection) return false;
-    // A node replies to a client id on one connection, and the probe may reach a node that the session is using.
-    const client = clientId(probe.number.toString(16).padStart(8, '0').slice(-8) + options.client.slice(8));
     if (input.type === 'disconnected') this.probe = null;
     else if (input.type === 'frame') this.#onFrame(probe, input.frame, nowMs);
-    else if (!probe.sendHello(client, cluster, nowMs)) this.stop();
+    else if (!probe.sendHello(sideClient(probe, this.#options.client), cluster, nowMs)) this.stop();
     return true;
   }
 

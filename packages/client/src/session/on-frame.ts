@@ -54,6 +54,7 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
       return onNotice(state, message);
     case 'status':
       if (message.isLeading) link.leadingMs = nowMs;
+      link.isBusy = message.isBusy;
       state.links.onStatus(link, message.row, nowMs);
       if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);
       return state.policy.learn(message.row.epoch, message.row.members);

@@ -15,6 +15,9 @@ export const queryMessage = (session: SessionNumber, { query, after, call }: Que
   query: { session, query, after, level: call.level, body: call.packed },
 });
 
+/** `recalled`: earlier reads must go to the primary first. `sent`: the call has gone to a backup. `wait`: it stays queued, with all later calls. */
+export type Route = 'primary' | 'recalled' | 'sent' | 'wait';
+
 /**
  * Sends, in this order: a registration, the requests and queries that need resending, and calls from the queue. Owns
  * the session number under which they are sent.
@@ -24,6 +27,8 @@ export class Sender {
   session: SessionNumber = noSession;
   /** Null if no registration is in flight. */
   registrationSentMs: number | null = null;
+  /** Sees each call at its turn. */
+  declare route?: (call: Call, nowMs: number) => Route;
   #lastSession = 0;
   #outbox: ClientMessage[] = [];
   readonly #cancelled: number[] = [];
@@ -103,6 +108,10 @@ export class Sender {
     for (let call = queue.peek(); call !== undefined; call = queue.peek()) {
       if (call.isUndecided || (call.type === 'command' && this.#flight.isHeldBack())) break;
       if (call.level.type === 'linearizable' && this.#flight.awaitsLarge()) break;
+      const route = this.route?.(call, nowMs);
+      if (route === 'sent') continue;
+      if (route === 'wait') break;
+      if (route === 'recalled') this.#resend(nowMs);
       const went = call.type === 'query' ? this.#issueQuery(call, nowMs) : this.#issueRequest(nowMs);
       if (!went) break;
     }

@@ -1,4 +1,5 @@
 import { unreachable } from '@kimberlite/base';
+import type { BackupReads, BackupReadsOption } from './backup-reads.ts';
 import { abortedText, closedFailure, closedText } from './failure.ts';
 import { compactRequestsVersion, leadingStatusVersion, shapedCallsVersion } from './feature-versions.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
@@ -31,20 +32,23 @@ export class Session {
   declare isSpare?: boolean;
   readonly #versionRequests: VersionRequests | undefined;
   readonly #near: NearReads;
+  readonly #backupReads: BackupReads | undefined;
   #outputs: SessionOutput[] = [];
   #advancedMs = 0;
   #closed = false;
 
-  constructor(options: SessionOptions, dialect: Dialect, sizes?: ReturnedSizes) {
+  constructor(options: SessionOptions & BackupReadsOption, dialect: Dialect, sizes?: ReturnedSizes) {
     this.state = createSessionState(options, dialect, sizes, (output) => this.#outputs.push(output));
     this.#versionRequests = dialect.VersionRequests && new dialect.VersionRequests();
     this.#near = new NearReads(this.state);
+    this.#backupReads = options.backupReads?.(this.state);
   }
 
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
     if (this.#closed) return refuseClosed(input);
     this.#take(input, nowMs);
     this.state.sender.flush();
+    this.#backupReads?.flush();
     if (this.#outputs.length === 0) return empty;
     const outputs = this.#outputs;
     this.#outputs = [];
@@ -58,7 +62,7 @@ export class Session {
     if (calls.size > 0) return onlyAwaitsReplies(this.state, this.#advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
     const hasWork = links.lacksMembers() || links.seeksShortcut() || this.#near.needsTicks(this.#advancedMs);
-    return hasWork ? restTickMs : null;
+    return hasWork || this.#backupReads?.needsTicks ? restTickMs : null;
   }
 
   /** Whether the primary is connected, and has not fallen silent since a call. */
@@ -89,7 +93,8 @@ export class Session {
     const near = this.#near;
     const { links } = state;
     const isCall = input.type === 'query' || input.type === 'command';
-    if (!isCall && 'connection' in input && near.take(input, nowMs)) return this.#advance(nowMs);
+    if (!isCall && (this.#backupReads?.take(input, nowMs) || ('connection' in input && near.take(input, nowMs))))
+      return this.#advance(nowMs);
     if (input.type === 'query' && input.level.type !== 'linearizable' && !input.isPinned && state.options.nearest) {
       near.readMs = nowMs;
     }
@@ -158,6 +163,7 @@ export class Session {
     for (const call of state.calls.values()) giveUp(state, call, 'Closed', closedText);
     state.links.closeAll();
     this.#near.close();
+    this.#backupReads?.close();
     state.sender.discard();
     this.#closed = true;
   }

@@ -6,6 +6,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { crc32 } from 'node:zlib';
 import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } from '@kimberlite/base';
 import { WebSocket as NodeSocket } from 'ws';
+import { BackupReads } from '../session/backup-reads.ts';
 import { AuthoritySource, parseAuthorities } from './authority-source.ts';
 import { paceTlsDials } from './paced-dials.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
@@ -108,6 +109,7 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
     hasher: (bytes) => hash('sha256', bytes, 'hex').slice(0, 32) as ReturnType<Hasher>,
     crc32: (bytes, seed) => crc32(bytes, seed),
     origin: null,
+    backupReads: openStream === undefined ? (state) => new BackupReads(state) : undefined,
     parseAuthorities,
     followAuthorities: (read) => new AuthoritySource(read),
   };

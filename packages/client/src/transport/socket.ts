@@ -1,4 +1,5 @@
 import type { Crc32, Hasher, Result } from '@kimberlite/base';
+import type { BackupReadsOption } from '../session/backup-reads.ts';
 
 /** A WebSocket on Node or in a browser. */
 export interface Socket {
@@ -17,7 +18,7 @@ export interface SocketListener {
 }
 
 /** What the SDK needs from Node or the browser. */
-export interface Platform {
+export interface Platform extends BackupReadsOption {
   /** The caller sets the timeout and closes the socket. `ca` holds the trusted authorities in PEM format. */
   readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */

@@ -4,6 +4,7 @@ import {
   type ClientQuery,
   type ClientRequest,
   isLeading,
+  membersOf,
   type Replica,
   trustedState,
 } from '@kimberlite/vsr';
@@ -307,7 +308,15 @@ export class ClientIntake<State> {
     const row = this.access.visibleStatus(connection, this.intake.statusRow());
     const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));
     const leads = isUnderstood && replica !== undefined && isLeading(replica, this.ports.clock.read().monotonicUs);
-    this.responses.send(connection, { type: 'status', row, ...(leads && { isLeading: true }) });
+    const version = Math.min(this.connections.versionOf(connection), row.versionInForce);
+    const isBusy =
+      leads && isInForce('backup-reads', version) && membersOf(replica.group).length > 1 && this.options.isBusy?.();
+    this.responses.send(connection, {
+      type: 'status',
+      row,
+      ...(leads && { isLeading: true }),
+      ...(isBusy && { isBusy }),
+    });
   }
 
   private onHello(connection: ConnectionId, hello: Hello): void {

@@ -57,6 +57,8 @@ export interface HostOptions<State> {
   readonly subjectLimits?: () => SubjectLimits;
   /** Whether visitors may call the function, or with a null name any of the tenant's. Without it, they may call none. */
   readonly isPublic?: (tenantId: number, name: string | null) => boolean;
+  /** Whether the process has little time to spare. A primary then asks its clients to read at backups. */
+  readonly isBusy?: () => boolean;
   readonly ports: Ports;
   /** Called when the log is open, before any op is applied or written. Throwing stops the host. */
   readonly beforeBoot?: (log: { readonly isEmpty: boolean }) => void;

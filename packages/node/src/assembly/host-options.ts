@@ -7,6 +7,7 @@ import { failureTiming } from '../config/failure-timing.ts';
 import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
 import { claimForMachine } from '../storage/machine-marker.ts';
+import { createBusyMeter } from '../platform/busy-meter.ts';
 import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
 import { defaultCacheBytes } from '../platform/memory-limit.ts';
 import { createAppliedEffects } from './replica-effects.ts';
@@ -54,6 +55,7 @@ export function hostOptionsOf(
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,
     subjectLimits: () => node.settings.subjectLimits,
+    isBusy: createBusyMeter(),
     isPublic: (tenantId, name) =>
       node.visitors.admits(tenantId) && (name === null || node.functions.runner.isPublic(name)),
     // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).

@@ -216,8 +216,11 @@ export type ServerMessage =
   /** Ends a round: the last result that was sent for each live query of the set holds at `position`. Since protocol version 4. */
   | { readonly type: 'live-round'; readonly set: number; readonly position: number }
   | WatchEnded
-  /** `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been elected. */
-  | { readonly type: 'status'; readonly row: StatusRow; readonly isLeading?: boolean }
+  /**
+   * `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been elected.
+   * `isBusy`, from protocol version 5: linearizable reads should go to its backups.
+   */
+  | { readonly type: 'status'; readonly row: StatusRow; readonly isLeading?: boolean; readonly isBusy?: boolean }
   /** An unsolicited notice, delivered at most once. */
   | { readonly type: 'notice'; readonly position: number; readonly notice: string; readonly message: string }
   /** The last message before the node closes the connection. */

@@ -1,0 +1,151 @@
+import type { ClientMessage } from '@kimberlite/wire/client';
+import { BackupLink } from './backup-link.ts';
+import type { Call, QueryInFlight } from './call-records.ts';
+import type { Link } from './connections.ts';
+import { backupReadsVersion } from './feature-versions.ts';
+import { onReply } from './on-reply.ts';
+import { noSession, queryMessage, type Route } from './sender.ts';
+import type { SessionState } from './session-state.ts';
+import type { SessionInput } from './session-types.ts';
+
+/** The period in which reads are counted and the primary is asked once. Reads also stay with it for this long after a conflict. */
+const periodMs = 1_000;
+/** The reads in a period that are worth a second connection. */
+const readsMinDefault = 50;
+/** New reads wait for those at the primary until one of them is this old. The client then gives up moving. */
+const drainMs = 100;
+/** The periods with a refusal after which another backup is tried. */
+const refusalsMax = 3;
+
+/**
+ * Moves a client's linearizable reads from a busy primary to a backup.
+ *
+ * All ordered calls in flight are on one connection, which keeps their order. Reads therefore move only when the primary has none of
+ * the client's calls. Before any call goes to the primary again, the backup's unanswered reads are sent there and its answers ignored.
+ */
+export class BackupReads {
+  readonly #state: SessionState;
+  readonly #backup: BackupLink;
+  readonly #readsMin: number;
+  /** The link that has the ordered calls, or null for the primary's. */
+  #used: Link | null = null;
+  #outbox: ClientMessage[] = [];
+  #counted = { reads: 0, sinceMs: -Infinity };
+  #stayUntilMs = 0;
+
+  constructor(state: SessionState, readsMin = readsMinDefault) {
+    this.#state = state;
+    this.#backup = new BackupLink(state);
+    this.#readsMin = readsMin;
+    state.sender.route = (call, nowMs) => this.#route(call, nowMs);
+  }
+
+  get needsTicks(): boolean {
+    return this.#backup.isOpen;
+  }
+
+  /** Sees each input but calls. Returns whether it belonged to the backup's link. */
+  take(input: SessionInput, nowMs: number): boolean {
+    const used = this.#used;
+    if (input.type === 'tick' && used !== null && this.#isSilent(used, nowMs)) this.#backup.close();
+    const messages = 'connection' in input ? this.#backup.take(input, nowMs) : null;
+    for (const message of messages ?? []) {
+      if (used === null || message.type !== 'reply' || !('query' in message.reply)) continue;
+      if (this.#state.flight.queries.get(message.reply.query)?.near !== used) continue;
+      if (message.reply.type === 'answer') onReply(this.#state, used, message.reply, nowMs);
+      else if (++used.strikes < refusalsMax) this.#recall(nowMs);
+      else {
+        this.#backup.close();
+        break;
+      }
+    }
+    this.#maintain(nowMs);
+    return messages !== null;
+  }
+
+  /** Ends a step, and sends its reads. */
+  flush(): void {
+    // Such a session may get no more ticks.
+    if (this.#state.links.active === null && this.#state.calls.size === 0) this.close();
+    if (this.#outbox.length > 0) this.#used?.send(this.#outbox.splice(0));
+  }
+
+  close(): void {
+    this.#backup.close();
+  }
+
+  #route(call: Call, nowMs: number): Route {
+    const { flight, links } = this.#state;
+    const primary = links.toPrimary();
+    const isRead = call.type === 'query';
+    if (call.level.type !== 'linearizable' || primary === null || (isRead && !flight.hasQueryCapacity()))
+      return 'primary';
+    this.#maintain(nowMs);
+    if (isRead && flight.requests.size > 0) this.#stayUntilMs = nowMs + periodMs;
+    if (isRead && nowMs >= this.#stayUntilMs) {
+      const link = this.#backup.ready;
+      if (link === null) this.#countRead(primary, nowMs);
+      else if (this.#used === link || this.#ordered().length === 0) return this.#send(link, call, nowMs);
+      else if (nowMs - (this.#ordered()[0]?.sentMs ?? 0) < drainMs) return 'wait';
+      else this.#stayUntilMs = nowMs + periodMs;
+    }
+    this.#recall(nowMs);
+    return flight.resendWanted ? 'recalled' : 'primary';
+  }
+
+  #send(link: Link, call: Call, nowMs: number): Route {
+    const { flight, calls } = this.#state;
+    const query = flight.addQuery(call);
+    calls.place(call, query);
+    query.near = this.#used = link;
+    query.sentMs = nowMs;
+    this.#outbox.push(queryMessage(noSession, query));
+    return 'sent';
+  }
+
+  /** Only a client that reads often asks whether the primary is busy. */
+  #countRead(primary: Link, nowMs: number): void {
+    if (this.#backup.isOpen || primary.version < backupReadsVersion) return;
+    if (nowMs - this.#counted.sinceMs >= periodMs) this.#counted = { reads: 0, sinceMs: nowMs };
+    const reads = ++this.#counted.reads;
+    if (reads === this.#readsMin) {
+      primary.isBusy = false;
+      this.#state.links.askStatus(nowMs);
+    } else if (reads > this.#readsMin && primary.isBusy) this.#backup.dial(primary, nowMs);
+  }
+
+  #maintain(nowMs: number): void {
+    this.#backup.maintain(nowMs);
+    if (this.#used !== this.#backup.ready) this.#recall(nowMs);
+  }
+
+  /** Only a tick finds silence, because it comes after the sockets were read. */
+  #isSilent(link: Link, nowMs: number): boolean {
+    const { flight, timing } = this.#state;
+    const beforeMs = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
+    return link.receivedMs < beforeMs && this.#ordered().some(({ sentMs }) => sentMs < beforeMs);
+  }
+
+  #ordered(): readonly QueryInFlight[] {
+    return this.#state.flight.queries.values().filter(({ call }) => call.level.type === 'linearizable');
+  }
+
+  /** Hands the unanswered reads to the primary's link. */
+  #recall(nowMs: number): void {
+    const used = this.#used;
+    if (used === null) return;
+    this.#used = null;
+    this.#outbox = [];
+    const reads = this.#ordered();
+    if (reads.length === 0) return;
+    for (const read of reads) read.near = null;
+    if (used === this.#backup.ready) used.send(reads.map(({ query }) => ({ type: 'cancel-query', query })));
+    this.#state.flight.resendWanted = true;
+    this.#stayUntilMs = nowMs + periodMs;
+  }
+}
+
+/** A session gets the class through this, so that browser bundles can leave it out. */
+export interface BackupReadsOption {
+  readonly backupReads?: ((state: SessionState) => BackupReads) | undefined;
+}
