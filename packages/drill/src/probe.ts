@@ -34,12 +34,16 @@ interface StatusWaiter {
 /**
  * Sends linearizable register reads to one fixed node, whatever its role. This detects a deposed primary that still
  * answers queries (pitfall 41 in sim/PITFALLS.md). An SDK client would miss that, because it moves to the new
- * primary.
+ * primary. It also detects a backup that answers from an old state.
  */
 export class Probe {
   readonly history: Recorded[] = [];
   /** Protocol violations by the node. */
   readonly problems: string[] = [];
+  /** The reads in `history` that the node answered while it named another as the primary. */
+  backupReads = 0;
+  private replica: number | undefined;
+  private primary: number | undefined;
   private readonly endpoint: string;
   private readonly access: ClusterAccess;
   private readonly registers: number;
@@ -182,8 +186,10 @@ export class Probe {
   private onMessage(message: ServerMessage, returnedAt: number): void {
     if (message.type === 'welcome') {
       this.welcomed = true;
+      this.replica = message.replica;
       this.version = message.protocolVersion;
     }
+    if (message.type === 'welcome' || message.type === 'view') this.primary = message.primary;
     if (message.type === 'status') this.waiters.shift()?.resolve(message.row);
     if (message.type !== 'reply') return;
     const { reply } = message;
@@ -195,6 +201,7 @@ export class Probe {
     if (!answer.ok || !answer.value.ok) return;
     const [row] = answer.value.value.rows;
     const value = row === undefined ? null : Number(row['value']);
+    if (this.primary !== this.replica) this.backupReads++;
     this.history.push({ client: -1, kind: 'read', ...asked, value, returnedAt, outcome: 'ok' });
   }
 }

@@ -55,7 +55,7 @@ export function describeReport(report: CheckedReport, where?: string): string {
   return [
     `${report.scenario}: ${report.verdict.toUpperCase()} after ${report.faults.length} faults${where === undefined ? '' : ` ${where}`}`,
     `  acknowledged ${report.acknowledged} · lost ${report.lost} · duplicated ${report.duplicated} · unknown ${report.unknown} · not applied ${report.notApplied}`,
-    `  linearizable ${report.linearizable ? 'yes' : 'NO'} (including ${report.probeReads} direct reads from individual nodes)`,
+    `  linearizable ${report.linearizable ? 'yes' : 'NO'} (including ${report.probeReads} direct reads from individual nodes, ${report.backupReads ?? 0} of them at backups)`,
     `  write gap: median ${gap.p50.toFixed(0)} ms, worst ${gap.max.toFixed(0)} ms`,
     `  states: ${describeStates(report)}`,
     ...report.faults.slice(-1).map(({ evidence }) => `  evidence of the last fault: ${evidence}`),

@@ -99,6 +99,8 @@ export interface DrillReport extends Verdict {
   readonly stateHash: string;
   /** Number of reads answered to probes, which each query one node whatever its role. */
   readonly probeReads: number;
+  /** How many of those a backup answered. */
+  readonly backupReads?: number;
   /** One verdict per feature of the mixed workload, and one for stored data. Empty without either. */
   readonly kinds: readonly KindVerdict[];
 }
@@ -217,6 +219,7 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
     faults,
     stateHash: hashes.at(-1)?.hashes[0] ?? '',
     probeReads: probed.length,
+    backupReads: probes.reduce((sum, probe) => sum + probe.backupReads, 0),
     kinds,
   };
 }

@@ -17,7 +17,8 @@ it('acknowledged writes apply once and in one order through kills of the primary
   const report = await runScenario('kill-primary', options());
   expect(report).toMatchObject({ verdict: 'pass', lost: 0, duplicated: 0, linearizable: true });
   expect(report.acknowledged).toBeGreaterThan(1000);
-  expect(report.probeReads).toBeGreaterThan(0);
+  expect(report.backupReads).toBeGreaterThan(0);
+  expect(report.probeReads).toBeGreaterThan(report.backupReads);
 });
 
 it('the upgrade drill refuses to start from the same build, or from one that does not exist', async () => {
