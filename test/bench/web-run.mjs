@@ -1,4 +1,4 @@
-// The client of one system in the HTTP workloads of compare.mjs. Requests come from one address, as a backend's
+// The client of one system in the HTTP workloads of compare.mjs, and in reads.mjs. Requests come from one address, as a backend's
 // would. It answers each message of its parent: a load to measure, or 'check'.
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
@@ -10,9 +10,10 @@ import { clusterProcesses } from './cpu-time.mjs';
 import { host, range, servedProcesses, startKimberlite, startPostgres, untilNewestProtocol } from './servers.mjs';
 
 /**
- * @typedef {{ request: 'list' | 'add', prefix: string, warmUp: number, seconds: number }} Load
+ * @typedef {{ request: 'list' | 'add' | 'get', prefix?: string, warmUp: number, seconds: number }} Load Without `prefix`, it uses the SDK.
  * @typedef {object} System
- * @property {(load: Load) => Promise<URL>} url
+ * @property {(load: Load) => Promise<URL[]>} urls The callers are divided among them.
+ * @property {() => Promise<import('@kimberlite/client').Database>} [connect]
  * @property {{ token: string, ca: string }} [access] For a secure cluster.
  * @property {() => Promise<number>} count The number of posts.
  * @property {() => Promise<import('./cpu-time.mjs').Processes>} processes
@@ -32,7 +33,7 @@ let posts = authors * postsPerAuthor;
 const system = await { kimberlite, postgres }[options.system]();
 for await (const [message] of messages) {
   if (message === 'check') assert.equal(await system.count(), posts, 'the table has every acknowledged post');
-  process.send(message === 'check' ? failures : await measure(message));
+  process.send(message === 'check' ? failures : await (message.prefix === undefined ? measureSdk : measure)(message));
 }
 
 /** @returns {Promise<System>} */
@@ -47,9 +48,11 @@ async function kimberlite() {
   const table = db.tenant(1).table('posts');
   for (let i = 0; i < postsPerAuthor; i++) await table.insertMany(range(authors).map((author) => ({ author, body })));
   return {
-    async url({ prefix, request }) {
+    connect,
+    async urls({ prefix, request }) {
       const replica = ((await cluster.primary()) + Number(options.toBackup)) % cluster.members.length;
-      return new URL(`http://${host}:${cluster.member(replica).client}${prefix}/${request}?tenantId=1`);
+      const members = options.toAll ? cluster.members : [cluster.member(replica)];
+      return members.map(({ client }) => new URL(`http://${host}:${client}${prefix}/${request}?tenantId=1`));
     },
     access: options.secure ? { token: cluster.access.token(), ca: cluster.access.tls.ca() } : undefined,
     count: async () => Number((await table.query({ aggregates: { posts: { count: 'id' } } })).rows[0].posts),
@@ -69,7 +72,7 @@ async function postgres() {
   app.on('exit', () => process.exit(1));
   const [port] = await once(app, 'message');
   return {
-    url: async ({ request }) => new URL(`http://${host}:${port}/${request}`),
+    urls: async ({ request }) => [new URL(`http://${host}:${port}/${request}`)],
     count: async () => Number((await pool.query('select count(*) from posts')).rows[0].count),
     processes: async () => ({ ...servedProcesses(), app: [app.pid] }),
   };
@@ -77,10 +80,10 @@ async function postgres() {
 
 /** @type {(load: Load) => Promise<Record<string, number>>} */
 async function measure(load) {
-  const url = await system.url(load);
+  const urls = await system.urls(load);
   const isAdd = load.request === 'add';
   const input = () => JSON.stringify({ author: Math.floor(Math.random() * authors), body: isAdd ? body : undefined });
-  const connections = range(callers).map(() => openConnection(url, system.access));
+  const connections = range(callers).map((lane) => openConnection(urls[lane % urls.length], system.access));
   const sample = await connections[0].post(input());
   assert.equal(sample.match(/"id":[1-9]/g)?.length, isAdd ? 1 : 20, `wrong answer: ${sample}`);
   if (isAdd) posts++;
@@ -93,6 +96,25 @@ async function measure(load) {
   }
   const figures = await closedLoop(call, { callers, ...load }, system.processes);
   for (const { close } of connections) close();
+  return figures;
+}
+
+/** @type {(load: Load) => Promise<Record<string, number>>} */
+async function measureSdk(load) {
+  const clients = await Promise.all(range(options.clients).map(system.connect));
+  const below = (count) => Math.floor(Math.random() * count);
+  const { rows } = await clients[0]
+    .tenant(1)
+    .table('posts')
+    .query({ select: ['id'], limit: 1000 });
+  const reads = clients.map((db) => {
+    const [table, app] = [db.tenant(1).table('posts'), db.tenant(1).functions()];
+    return load.request === 'get'
+      ? async () => assert.ok(await table.get(rows[below(rows.length)]))
+      : async () => assert.equal((await app.list({ author: below(authors) })).length, 20);
+  });
+  const figures = await closedLoop((lane) => reads[lane % reads.length](), { callers, ...load }, system.processes);
+  await Promise.all(clients.map((db) => db.close()));
   return figures;
 }
 
