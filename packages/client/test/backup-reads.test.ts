@@ -24,22 +24,22 @@ function start(roundTripsMs = [2, 1, 40], seed = 1) {
 
 function moved() {
   const client = start();
-  expect(client.readOften(700)).toEqual([0, 1]);
+  expect(client.readOften(2_500)).toEqual([0, 1]);
   return client;
 }
 
 it('clients spread over the near backups, and weak reads stay', () => {
-  const chosen = [1, 2, 3, 4, 5, 6].map((seed) => start([2, 2, 2], seed).readOften(100).at(-1));
+  const chosen = [1, 2, 3, 4, 5, 6].map((seed) => start([2, 2, 2], seed).readOften(1_100).at(-1));
   expect(new Set(chosen)).toEqual(new Set([1, 2]));
   expect(moved().read({ type: 'at-least', position: 1 })).toBe(0);
-  expect(start([2, 40, 40]).readOften(1_000)).toEqual([0]);
+  expect(start([2, 40, 40]).readOften(2_500)).toEqual([0]);
 });
 
 it('a client dials no backup if it reads seldom, or if the primary is not busy', () => {
-  const { cluster, readFor, readOften } = start();
-  readFor(3_000, linearizable);
+  const { cluster, read, readOften } = start();
+  for (let i = 0; i < 120; i++, cluster.run(200)) read(linearizable);
   cluster.isBusy = false;
-  readOften(500);
+  readOften(2_500);
   expect(cluster.dials).toHaveLength(1);
 });
 
@@ -67,7 +67,7 @@ it.each(['cut-off', 'recovering', 'down', 'frozen'])('the primary answers for a 
   const beganMs = cluster.nowMs;
   expect([read(linearizable), cluster.nowMs - beganMs < 500]).toEqual([0, true]);
   cluster.set(1, 'healthy');
-  expect(readOften(2_000)).toEqual([0, 1]);
+  expect(readOften(4_000)).toEqual([0, 1]);
 });
 
 it('no read goes to the backup under an earlier token', () => {

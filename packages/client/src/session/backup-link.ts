@@ -68,8 +68,10 @@ export class BackupLink {
       link.send(link.askStatus(nowMs));
     } else if (message.type === 'status') {
       link.onStatus(message.row, nowMs);
+      // The backup competes with the primary as it is now, under load. One stall must not decide.
+      const primaryMs = Math.min(...(links.active?.samplesMs.slice(-2) ?? [0]));
       if (link.strikes > 0) this.close();
-      else if (!isNearer(links.active?.roundTripMs ?? 0, link.roundTripMs)) this.ready = link;
+      else if (!isNearer(primaryMs, link.roundTripMs)) this.ready = link;
       else if (isMeasured(link)) this.close();
       else link.send(link.askStatus(nowMs));
     }

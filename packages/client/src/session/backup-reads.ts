@@ -8,11 +8,12 @@ import { noSession, queryMessage, type Route } from './sender.ts';
 import type { SessionState } from './session-state.ts';
 import type { SessionInput } from './session-types.ts';
 
-/** The period in which reads are counted and the primary is asked once. Reads also stay with it for this long after a conflict. */
+/** The primary is asked at most once in this time. Reads also stay with it for this long after a conflict. */
 const periodMs = 1_000;
-/** The reads in a period that are worth a second connection. */
+/** This many reads within `countMs` are worth a status request and a second connection. */
 const readsMinDefault = 50;
-/** New reads wait for those at the primary until one of them is this old. The client then gives up moving. */
+const countMs = 5_000;
+/** New reads wait for those at the primary until one of them is this old, or more while replies are slow. The client then gives up moving. */
 const drainMs = 100;
 /** The periods with a refusal after which another backup is tried. */
 const refusalsMax = 3;
@@ -30,7 +31,10 @@ export class BackupReads {
   /** The link that has the ordered calls, or null for the primary's. */
   #used: Link | null = null;
   #outbox: ClientMessage[] = [];
-  #counted = { reads: 0, sinceMs: -Infinity };
+  /** The reads since `countedMs`. */
+  #reads = 0;
+  #countedMs: number | undefined;
+  #readsOften = false;
   #stayUntilMs = 0;
 
   constructor(state: SessionState, readsMin = readsMinDefault) {
@@ -86,7 +90,7 @@ export class BackupReads {
       const link = this.#backup.ready;
       if (link === null) this.#countRead(primary, nowMs);
       else if (this.#used === link || this.#ordered().length === 0) return this.#send(link, call, nowMs);
-      else if (nowMs - (this.#ordered()[0]?.sentMs ?? 0) < drainMs) return 'wait';
+      else if (nowMs - (this.#ordered()[0]?.sentMs ?? 0) < flight.adaptedMs(drainMs, nowMs)) return 'wait';
       else this.#stayUntilMs = nowMs + periodMs;
     }
     this.#recall(nowMs);
@@ -106,12 +110,16 @@ export class BackupReads {
   /** Only a client that reads often asks whether the primary is busy. */
   #countRead(primary: Link, nowMs: number): void {
     if (this.#backup.isOpen || primary.version < backupReadsVersion) return;
-    if (nowMs - this.#counted.sinceMs >= periodMs) this.#counted = { reads: 0, sinceMs: nowMs };
-    const reads = ++this.#counted.reads;
-    if (reads === this.#readsMin) {
+    if (primary.isBusy && nowMs - primary.askedMs < countMs) {
       primary.isBusy = false;
-      this.#state.links.askStatus(nowMs);
-    } else if (reads > this.#readsMin && primary.isBusy) this.#backup.dial(primary, nowMs);
+      if (this.#readsOften) this.#backup.dial(primary, nowMs);
+    }
+    this.#countedMs ??= nowMs;
+    if (++this.#reads < this.#readsMin || nowMs - this.#countedMs < periodMs) return;
+    this.#readsOften = nowMs - this.#countedMs < countMs;
+    if (this.#readsOften) this.#state.links.askStatus(nowMs);
+    this.#reads = 0;
+    this.#countedMs = nowMs;
   }
 
   #maintain(nowMs: number): void {
