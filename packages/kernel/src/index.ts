@@ -120,6 +120,7 @@ export { withLeavingFrozen, withoutMoves } from './checkpoint/restore/restored-m
 export * from './commands/due/action-queue.ts';
 export { findAction, type StartedAction } from './commands/due/action-rows.ts';
 export { HeldTimers, holdTimersQuery } from './commands/due/held-timers.ts';
+export { heldTables } from './rows/internal-tables.ts';
 export { type RetryingTimers, retryingTimers } from './commands/due/timer-retries.ts';
 export { findPackedRow, type PackedRowRead } from './commands/rows/point-read.ts';
 export { searchAhead } from './commands/rows/search-ahead.ts';

@@ -1,6 +1,7 @@
 import { encodeUtf8 } from '@kimberlite/base';
+import { heldTables } from '@kimberlite/kernel';
 
-const names = ['$timers', '$actions'].map((name) => encodeUtf8(name));
+const names = heldTables.map((name) => encodeUtf8(name));
 /** Each name begins with `$`. */
 const dollar = 0x24;
 
