@@ -28,7 +28,7 @@ import type { Message } from './protocol/message.ts';
 import { advanceBackupReads } from './reads/backup-reads.ts';
 import { cancelQueries } from './reads/cancellation.ts';
 import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
-import { onReadIndex, onRequestReadIndex } from './reads/read-index-handlers.ts';
+import { onReadIndex, onRequestReadIndex } from './replication/read-index-handlers.ts';
 import { onStart } from './recovery/handlers.ts';
 import {
   onHeaders,

@@ -1,10 +1,10 @@
 import { isMember, isNormalBackup, isNormalPrimary, isVoter, primaryOf } from '../core/role.ts';
 import type { ReadIndexMessage, RequestReadIndexMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
-import { commitByMessage } from '../replication/commit.ts';
-import { suspendBackupReads } from './backup-reads.ts';
-import { sendReadIndex, startRound } from './confirmation.ts';
-import { wantRound } from './state.ts';
+import { commitByMessage } from './commit.ts';
+import { suspendBackupReads } from '../reads/backup-reads.ts';
+import { sendReadIndex, startRound } from '../reads/confirmation.ts';
+import { wantRound } from '../reads/state.ts';
 
 export function onRequestReadIndex<S>(r: Replica<S>, request: RequestReadIndexMessage): void {
   if (!isNormalPrimary(r) || request.view !== r.view || !isMember(r, request.from)) return;
