@@ -252,6 +252,19 @@ test('the source counts its reads, notices slow ones, and does not block for wha
   expect(calls).toEqual(['read e', 'alive', ...counts]);
 });
 
+test('the source keeps prefetched segments until no prefetch has used them for a while', () => {
+  const { source, spend } = slowSource();
+  source.forReplica().limitWait(Number.POSITIVE_INFINITY);
+  for (const name of 'abcde') source.read(name);
+  const readUs = [9_000, 9_000, 11_000].map((ms) => {
+    spend(ms);
+    source.countReads();
+    source.read('e');
+    return source.readUs;
+  });
+  expect(readUs).toEqual([50_000, 50_000, 60_000]);
+});
+
 test('the source keeps the peers informed by the time that one iteration of the event loop has taken', () => {
   const { source, calls, endIteration, spend } = slowSource();
   for (const name of 'abcdefgh') {

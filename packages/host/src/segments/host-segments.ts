@@ -105,6 +105,9 @@ export class HostSegments<State> implements SegmentSource {
       throw new SegmentUnavailable(name, 'slow');
     }
     const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
+    // A segment that was kept for an earlier write must now last until this one is applied.
+    if (this.isKeeping) this.slowUntilUs = Math.max(this.slowUntilUs, (this.options.replica()?.now ?? 0) + slowForUs);
+    if (this.untilReadUs !== null) this.ahead.renew(name);
     this.reads += 1;
     if (bytes === null) this.lost = name;
     else this.readBytes += bytes.length;
@@ -170,6 +173,11 @@ export class HostSegments<State> implements SegmentSource {
     return this.slowLead > slowLeadMin - 1;
   }
 
+  /** A mutation's rows are read again when they are stored, and the cache may not hold them all. */
+  private get isKeeping(): boolean {
+    return this.isSlowNow && (this.untilReadUs !== null || this.isConfined);
+  }
+
   private mustNotWait(): boolean {
     if (this.untilReadUs === null || this.readUs < this.untilReadUs || !this.isSlowNow) return false;
     return this.options.host.ports.clock.read().monotonicUs < this.lastReadUs + sampleEveryUs;
@@ -187,9 +195,7 @@ export class HostSegments<State> implements SegmentSource {
       Math.min(slowLeadMin, this.slowLead + (endUs - startUs >= slowReadUs ? 1 : -fastReadLead)),
     );
     if (this.isSlowNow) this.slowUntilUs = endUs + slowForUs;
-    // A mutation's rows are read again when they are stored, and the cache may not hold them all.
-    if (bytes !== null && this.isSlowNow && (this.untilReadUs !== null || this.isConfined))
-      this.ahead.keep(name, new Uint8Array(bytes));
+    if (bytes !== null && this.isKeeping) this.ahead.keep(name, new Uint8Array(bytes));
     return bytes;
   }
 

@@ -37,6 +37,12 @@ export class ReadAhead {
     return this.isPending(name);
   }
 
+  /** Makes a kept segment the last to be dropped. */
+  renew(name: Checksum): void {
+    const bytes = this.kept.get(name);
+    if (bytes !== undefined && this.kept.delete(name)) this.kept.set(name, bytes);
+  }
+
   clear(): void {
     this.kept.clear();
     this.failed.clear();
