@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { applyBatch } from '../src/index.ts';
+import { applyBatch, workRowsMax } from '../src/index.ts';
+import { buildSteps } from '../src/prefetch/build-steps.ts';
 import { committed } from './arbitrary.ts';
 import { StoredReplica } from './catalog/stored-replica.ts';
 import { Draw } from './histories/draw.ts';
@@ -8,7 +9,7 @@ import { Kernel } from './kernel.ts';
 const target = { tenantId: 1, table: 't' } as const;
 const [batches, batchRows] = [32, 1_000];
 
-test('an index of several times the cache is built with few misses', () => {
+test('an index of several times the cache is built with few misses, most of which a prefetch takes', () => {
   const [kernel, draw] = [new Kernel(), new Draw(1)];
   kernel.version = 5;
   kernel.run(
@@ -26,12 +27,18 @@ test('an index of several times the cache is built with few misses', () => {
   kernel.run({ type: 'CreateIndex', ...target, index: 'i', columns: ['s'], unique: true });
   const replica = new StoredReplica(kernel.state, 8 * 2 ** 20);
   replica.restart();
+  let blocking = 0;
   for (let slices = 1; replica.state.work.size > 0; slices++) {
+    const steps = [...buildSteps(replica.state, workRowsMax)];
+    for (const step of steps) steps.push(...step.run(replica.state));
+    const prefetched = replica.reads.length;
     const [entry] = committed(replica.state, [{ type: 'ContinueWork' }]);
     replica.state = applyBatch(replica.state, [{ ...entry, op: replica.state.op + 1, version: 5 }]).state;
+    blocking += replica.reads.length - prefetched;
     replica.cache.trim();
     if (slices % 16 === 0) replica.checkpoint();
   }
   expect(replica.state.indexes.ascend().value.entries.size).toBe(batches * batchRows);
   expect(replica.reads.length).toBeLessThan((batches * batchRows) / 5);
+  expect(blocking).toBeLessThan(replica.reads.length / 20);
 });

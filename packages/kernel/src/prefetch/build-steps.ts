@@ -1,34 +1,62 @@
-import { workRowsMax } from '@kimberlite/language';
+import { indexRuns, workRowsMax } from '@kimberlite/language';
 import { intOfKey, namedKey } from '@kimberlite/language/packed';
 import { nextBuild } from '../apply/continue-work.ts';
-import type { Unfinished } from '../state/derived.ts';
-import type { KernelState } from '../state/state.ts';
+import type { IndexRuns, Unfinished } from '../state/derived.ts';
+import type { IndexState, KernelState } from '../state/state.ts';
+import type { ByteMap } from '../storage/pages/byte-map.ts';
 import { noSteps, type Step } from './rehearsal.ts';
 
 /** Rows that one step passes, and a miss repeats. */
 const passedMax = 8;
+/** A run can have more than its share of a slice's entries. */
+const mergeMargin = 1.25;
+/** Bounds the steps for an index that is far larger than its runs. */
+const earlierPerMergedMax = 8;
+
+type MapIn = (state: KernelState) => ByteMap<unknown> | undefined;
 
 /** Each step leads to the next, so the scan ends at the first that is skipped. */
-export const scanStep = (tableKey: string, from: string, rows: number): Step => ({
+const mapStep = (mapIn: MapIn, from: string, count: number): Step => ({
   kind: 'row',
   run: (state) => {
-    const table = state.tables.get(tableKey);
-    if (table?.rows.hasGaps !== true) return noSteps;
-    const at = table.rows.ascend(from);
+    const map = mapIn(state);
+    if (map?.hasGaps !== true) return noSteps;
+    const at = map.ascend(from);
     for (let i = 0; i < passedMax && at.key !== undefined; i++) at.next();
-    return at.key === undefined || rows <= passedMax ? noSteps : [scanStep(tableKey, at.key, rows - passedMax)];
+    return at.key === undefined || count <= passedMax ? noSteps : [mapStep(mapIn, at.key, count - passedMax)];
   },
 });
+
+export const scanStep = (tableKey: string, from: string, rows: number): Step =>
+  mapStep((state) => state.tables.get(tableKey)?.rows, from, rows);
+
+/** Assumes that a merge advances evenly through the runs and the index's earlier entries. */
+function mergeSteps(
+  { key, entries }: IndexState,
+  { maps, merged, unmerged }: IndexRuns,
+  rows: number,
+): readonly Step[] {
+  const size = maps.reduce((sum, map) => sum + map.size, 0);
+  const bytes = maps.reduce((sum, map) => sum + map.liveBytes, 0);
+  if (merged === null || size === 0) return noSteps;
+  const share = mergeMargin * rows * Math.min(indexRuns.mergedPerRow / size, indexRuns.mergedBytesPerRow / bytes);
+  const earlier = Math.min(entries.size - (size - unmerged), earlierPerMergedMax * size);
+  return [
+    mapStep((state) => state.indexes.get(key)?.entries, merged, share * earlier),
+    ...maps.map((map, run) => mapStep((state) => state.indexes.get(key)?.runs?.maps[run], merged, share * map.size)),
+  ];
+}
 
 function scanOf(state: KernelState, { kind, key }: Unfinished, rows: number): readonly Step[] {
   const index = kind === 'index' ? state.indexes.get(key) : undefined;
   const derived = kind === 'projection' ? state.projections.get(key) : index;
   const filled = (derived ?? state.tables.get(key)?.alteration)?.filled;
-  if (filled == null || index?.runs?.merged != null) return noSteps;
+  if (filled == null) return noSteps;
+  if (index?.runs?.merged != null) return mergeSteps(index, index.runs, rows);
   return [scanStep(derived === undefined ? key : namedKey(derived.tenantId, derived.table), filled, rows)];
 }
 
-/** Reads the rows that the background builds scan next, once commands have earned them this many. */
+/** Reads what the background builds scan or merge next, once commands have earned them this many rows. */
 export function buildSteps(state: KernelState, earnedRows: number): readonly Step[] {
   const shares = new Map<Unfinished, number>();
   const { queue, dueRows } = state.buildTurns;
