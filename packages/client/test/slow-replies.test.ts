@@ -37,10 +37,14 @@ it('one slow reply does not delay the detection of silence', () => {
   expect(bench.dials).toHaveLength(1);
 });
 
-it('slow replies are forgotten after a pause', () => {
+it.each([
+  [3_000, 300, false],
+  [3_000, 500, true],
+  [21_000, 350, true],
+])('slow replies fade: after a pause of %i ms, a probe within %i ms is %s', (pauseMs, waitMs, probes) => {
   const bench = afterReplies(12, 350);
-  bench.tick(3000);
-  expect(probesWithin(bench, 350)).toBe(true);
+  bench.tick(pauseMs);
+  expect(probesWithin(bench, waitMs)).toBe(probes);
 });
 
 it('a session that only awaits replies ticks less often, unless a deadline is near', () => {

@@ -5,6 +5,9 @@ import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInF
 import { NumberMap } from './number-map.ts';
 import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Sealer } from './request.ts';
 
+/** Slow replies are forgotten after this multiple of `deadLinkMs` without any. */
+const keptPauses = 10;
+
 export const noRequest = requestNumber(0);
 
 /** The numbered requests and queries, in ascending order, and which of them are on the active connection. */
@@ -173,8 +176,11 @@ export class RequestsInFlight {
     this.#repliedMs = nowMs;
   }
 
+  /** A pause leaves a little of it for a while. Otherwise each burst of many clients would start with their status requests. */
   #recentUsualMs(nowMs: number): number {
-    return nowMs - this.#repliedMs > this.#timing.deadLinkMs ? 0 : this.#usualMs;
+    const pauses = (nowMs - this.#repliedMs) / this.#timing.deadLinkMs;
+    if (pauses <= 1) return this.#usualMs;
+    return pauses > keptPauses ? 0 : Math.min(this.#usualMs, this.#timing.silenceMs / 2);
   }
 
   /**

@@ -78,7 +78,8 @@ export class Router {
     this.#follows = follows;
     this.#open = (cluster) =>
       this.#sessions.add((firstConnection) => {
-        const session = new Session({ ...options, ...cluster, firstConnection }, dialect, sizes);
+        // A spread would give the options of each session a shape of their own.
+        const session = new Session(Object.assign({}, options, cluster, { firstConnection }), dialect, sizes);
         session.state.calls.intercept = (call, result, isOldest) => this.#intercept(session, call, result, isOldest);
         return session;
       });
