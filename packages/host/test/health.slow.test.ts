@@ -1,6 +1,6 @@
 import { foundingGroup, type Replica } from '@kimberlite/vsr';
 import { clusterHealth, createCodec, stateAgreement } from '@kimberlite/wire';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Hosts } from './hosts.ts';
 
 const write = [{ type: 'SetBudget', budgetBytes: 1_000_000 }] as const;
@@ -168,4 +168,17 @@ test('only a primary with fresh replies from its quorum confirms its role, to cl
   hosts.drops = () => true;
   hosts.run(160);
   expect(leading()).toEqual([]);
+});
+
+test('status requests share a row until their replies are sent', () => {
+  const hosts = new Hosts();
+  const host = hosts.host(hosts.primary);
+  const built = vi.spyOn(host, 'statusRow');
+  const frame = createCodec().encodeClientFrame([{ type: 'status' }, { type: 'status' }], 1);
+  hosts.connect(4);
+  for (const rows of [1, 2]) {
+    host.receiveClient(1, frame);
+    hosts.run(1);
+    expect(built).toHaveBeenCalledTimes(rows);
+  }
 });

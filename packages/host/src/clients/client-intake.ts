@@ -87,6 +87,8 @@ export class ClientIntake<State> {
   });
   private arrived: Arrival[] = [];
   private queries: ClientQuery[] = [];
+  /** Shared until the next flush. It costs more than a write, and all clients ask for it at once when the node is slow. */
+  private statusRow: StatusRow | null = null;
 
   constructor(options: ClientIntakeOptions<State>) {
     const { host, replica, access } = options;
@@ -305,7 +307,8 @@ export class ClientIntake<State> {
 
   private onStatus(connection: ConnectionId): void {
     const { replica } = this;
-    const row = this.access.visibleStatus(connection, this.intake.statusRow());
+    this.statusRow ??= this.intake.statusRow();
+    const row = this.access.visibleStatus(connection, this.statusRow);
     const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));
     const leads = isUnderstood && replica !== undefined && isLeading(replica, this.ports.clock.read().monotonicUs);
     const version = Math.min(this.connections.versionOf(connection), row.versionInForce);
@@ -367,6 +370,7 @@ export class ClientIntake<State> {
 
   flush(): void {
     this.responses.isFlushScheduled = false;
+    this.statusRow = null;
     if (this.arrived.length > 0) {
       const requests = this.arrived.filter((arrival) => this.isStillAuthorized(arrival)).map(({ request }) => request);
       this.arrived = [];
