@@ -57,6 +57,13 @@ it('a session that only awaits replies ticks less often, unless a deadline is ne
   expect(bench.session.tickInMs()).toBe(tickMs);
 });
 
+it('a session ticks less often while replies are slow', () => {
+  const bench = afterReplies(12, 350);
+  bench.command('a');
+  bench.flush();
+  expect(bench.session.tickInMs()).toBe(3 * waitTickMs);
+});
+
 /** A client that writes now and then to a primary that has become slow. Returns the dials of each write. */
 function withSlowPrimary() {
   const cluster = new DistantCluster([1, 1, 1]);

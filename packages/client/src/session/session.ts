@@ -16,6 +16,8 @@ import type { VersionRequests } from './version-in-force.ts';
 const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
 const askShare = 0.6;
+/** The most that slow replies multiply `waitTickMs` by. */
+const slowdownMax = 3;
 
 /**
  * One client of a cluster as a state machine: it takes calls and frames, and returns frames and results.
@@ -59,7 +61,7 @@ export class Session {
     const { calls, links, welcomed } = this.state;
     if (this.#closed || this.#isResting()) return null;
     if (links.scout !== null || !welcomed) return tickMs;
-    if (calls.size > 0) return onlyAwaitsReplies(this.state, this.#advancedMs) ? waitTickMs : tickMs;
+    if (calls.size > 0) return pendingTickMs(this.state, this.#advancedMs);
     if (links.toPrimary() === null) return idleTickMs;
     const hasWork = links.lacksMembers() || links.seeksShortcut() || this.#near.needsTicks(this.#advancedMs);
     return hasWork || this.#backupReads?.needsTicks ? restTickMs : null;
@@ -169,9 +171,12 @@ export class Session {
   }
 }
 
-function onlyAwaitsReplies({ calls, links, refusals }: SessionState, nowMs: number): boolean {
-  if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return false;
-  return calls.nextDeadlineMs > nowMs + 2 * waitTickMs;
+/** While slow replies extend the timeouts, ticks are rarer too. Those of many sessions would otherwise slow their process further. */
+function pendingTickMs({ calls, links, refusals, flight, timing }: SessionState, nowMs: number): number {
+  if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return tickMs;
+  const slowdown = Math.floor(flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs) || 1;
+  const waitMs = waitTickMs * Math.min(slowdown, slowdownMax);
+  return calls.nextDeadlineMs > nowMs + 2 * waitMs ? waitMs : tickMs;
 }
 
 /** Probes a slow primary. Returns whether the active connection is missing, refuses calls, or is silent with calls in flight. */
