@@ -77,7 +77,7 @@ it.each(['visitors', 1])(
     expect(others).toHaveLength(23);
     respond(memory, [first], 4e6);
     expect(beginAll(memory, tenant)).toEqual([]);
-    respond(memory, others, 4e6);
+    respond(memory, others, 4.3e6);
     for (let i = 0; i < 20; i++) {
       const small = beginAll(memory, tenant, 2, 1);
       expect(small).toHaveLength(1);
@@ -109,4 +109,32 @@ it.each([0, 60e6])('a visitor begins 120 slow runs a second on a route that once
     pass(memory, 50);
   }
   expect(perSecond.slice(1)).toEqual([120, 120]);
+});
+
+it("a download among a visitor's long polls takes no more than its share", () => {
+  const memory = usedMemory();
+  const [download] = beginAll(memory, 'visitors');
+  respond(memory, [download], 7e6);
+  memory.end(download);
+  expect([runOf(2, 2), runOf('visitors', 3)].map((run) => memory.admits(run))).toEqual([true, true]);
+});
+
+it('visitors together leave places in the window for users', () => {
+  const memory = usedMemory();
+  for (const caller of [1, 2, 3]) beginAll(memory, 'visitors', caller);
+  expect(beginAll(memory, 1)).toHaveLength(4);
+});
+
+it("one large export neither locks its address out nor narrows its route's window for good", () => {
+  const memory = usedMemory();
+  const [download] = beginAll(memory, 'visitors', 1, 1);
+  respond(memory, [download], 75e6);
+  for (let i = 0; i < 20; i++) {
+    const pages = beginAll(memory, 'visitors');
+    expect(pages).toHaveLength(1);
+    respond(memory, pages);
+  }
+  memory.end(download);
+  pass(memory, 200_000);
+  expect(beginAll(memory, 'visitors')).toHaveLength(24);
 });

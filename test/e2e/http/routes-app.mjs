@@ -71,5 +71,12 @@ export default defineFunctions({
   small: route('POST /small', async (_, request) => new Response(await request.text()), { bodyBytesMax: 3 }),
   accept: route('POST /late', (_, request) => new Response(void (late = request), { status: 202 })),
   late: route('GET /late', async () => new Response(await late.text())),
-  download: route('GET /download', () => new Response(Buffer.alloc(6_000_000, 1))),
+  download: route('GET /download/:bytes', ({ params }) => new Response(Buffer.alloc(Number(params.bytes), 1))),
+  headFirst: route('GET /head-first/:bytes', ({ params }) => {
+    async function* chunks() {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      yield Buffer.alloc(Number(params.bytes), 1);
+    }
+    return new Response(ReadableStream.from(chunks()));
+  }),
 });

@@ -118,21 +118,26 @@ test('over HTTP/1.0, a wrong length is dropped too, and a broken stream resets t
   await expect(get('/exact/9')).rejects.toThrow('ECONNRESET');
 });
 
-test('unread downloads delay only their caller, and end no process', async () => {
-  const pid = async () => {
-    const [response] = await once(request(`${url}/about?tenantId=2`, { method: 'POST' }).end(), 'response');
-    return JSON.parse(Buffer.concat(await response.toArray())).pid;
-  };
-  const before = await pid();
-  const downloads = Array.from(
-    { length: 120 },
-    async () => (await once(request(`${url}/download`).end(), 'response'))[0],
-  );
-  let begun = 0;
-  for (const each of downloads) void each.then(() => begun++);
-  await Promise.race(downloads);
-  expect(await pid()).toBe(before);
-  expect(begun).toBeLessThan(downloads.length / 2);
-  const statuses = await Promise.all(downloads.map(async (each) => (await each).destroy().statusCode));
-  expect([new Set(statuses), await pid()]).toEqual([new Set([200]), before]);
-});
+test.for(['download', 'head-first'])(
+  'unread responses delay only their caller, and end no process: %s',
+  async (path) => {
+    const pid = async () => {
+      const [response] = await once(request(`${url}/about?tenantId=2`, { method: 'POST' }).end(), 'response');
+      return JSON.parse(Buffer.concat(await response.toArray())).pid;
+    };
+    const before = await pid();
+    await send(`GET /${path}/1`);
+    const downloads = Array.from({ length: 120 }, async () => {
+      const [response] = await once(request(`${url}/${path}/6000000`).end(), 'response');
+      await once(response, 'readable');
+      return response;
+    });
+    let begun = 0;
+    for (const each of downloads) void each.then(() => begun++);
+    await Promise.race(downloads);
+    expect(await pid()).toBe(before);
+    expect(begun).toBeLessThan(downloads.length / 2);
+    const statuses = await Promise.all(downloads.map(async (each) => (await each).destroy().statusCode));
+    expect([new Set(statuses), await pid()]).toEqual([new Set([200]), before]);
+  },
+);

@@ -67,6 +67,8 @@ interface Run extends RunRequest {
   timer: NodeJS.Timeout | undefined;
   /** Whether the handler waits for its request's body, which has a timeout of its own. */
   isPulling: boolean;
+  /** Whether its response's body has begun. A head alone does not show the size. */
+  hasBody: boolean;
   begun: { readonly process: ActionProcess; readonly atMs: number } | null;
 }
 
@@ -154,7 +156,7 @@ export class ActionRuns {
     const { account, job } = request;
     const ended = new Promise<RunEnd>((resolve) => {
       const fits = bytesOf(request) <= this.bytes.available(account);
-      const run: Run = { id, resolve, begun: null, timer: undefined, isPulling: false, ...request };
+      const run: Run = { id, resolve, begun: null, timer: undefined, isPulling: false, hasBody: false, ...request };
       this.runs.set(id, run);
       this.bytes.add(account, bytesOf(request));
       if (this.isStopping || !fits) return this.abort(id, this.isStopping ? stoppingMessage : tooManyRuns);
@@ -233,13 +235,15 @@ export class ActionRuns {
   }
 
   private respond(run: Run, part: ResponsePart): void {
-    if (!this.memory.hold(run, part.heldBytes, part.head !== undefined))
+    const isFirst = !run.hasBody && (part.isLast || part.payload.length > 0);
+    run.hasBody ||= isFirst;
+    if (run.hasBody && !this.memory.hold(run, part.heldBytes, isFirst))
       return run.route?.refuse(
         errorAnswer({ code: 'Overloaded', message: tooManyUnread, outcome: 'unknown', retryable: false }, 503),
       );
     run.route?.respond(part);
     if (part.end !== undefined) this.end(run.id, part.end);
-    else if (part.head !== undefined) this.schedule();
+    else if (isFirst) this.schedule();
   }
 
   private async pull(run: Run): Promise<void> {

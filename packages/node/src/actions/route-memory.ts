@@ -67,7 +67,7 @@ export class RouteMemory {
     if (bytes >= before / 2) route.downloaders.set(account.caller, { account, bytes, age: 0 });
     if (bytes > before)
       for (const other of route.pace.runs)
-        if (other.account.caller === account.caller) this.chargeEstimate(other, bytes);
+        if (other.account.caller === account.caller && held.available(account) > 0) this.chargeEstimate(other, bytes);
     const bytesMax = held.capacity * overflow[this.holdsMuch(account, bytes) ? 'much' : 'little'];
     const isFull = held.used - this.estimates.used > bytesMax;
     return !(isFull && held.ofTenant(account.tenant) - bytes > held.capacity / 2);
@@ -97,11 +97,16 @@ export class RouteMemory {
     this.charge(run, 0);
   }
 
-  /** A caller that holds nothing does not wait for others to read, because its own response may be small. */
+  /**
+   * Beyond its share, a caller can begin one run at a time, whose response may be small. One that holds nothing does not wait for
+   * others to read.
+   */
   private fits(run: Run): boolean {
-    const { held } = this;
+    const { held, estimates } = this;
     if (this.estimateOf(run) + this.uploadOf(run) === 0 || held.available(run.account) > 0) return true;
-    return this.uploadOf(run) === 0 && held.ofCaller(run.account) === 0 && this.estimates.used < held.capacity / 8;
+    if (this.uploadOf(run) > 0 || estimates.ofCaller(run.account) > 0) return false;
+    if (held.used < 0.75 * held.capacity) return true;
+    return held.ofCaller(run.account) === 0 && estimates.used < held.capacity / 8;
   }
 
   private holdsMuch(account: Account, exceptBytes: number): boolean {
@@ -128,7 +133,9 @@ export class RouteMemory {
     return Math.min(input.streamedBytes, Math.floor(this.held.capacity / 4));
   }
 
-  private chargeEstimate(run: Run, bytes: number): void {
+  /** An estimate far beyond its caller's share would hold up other callers. */
+  private chargeEstimate(run: Run, estimate: number): void {
+    const bytes = Math.min(estimate, Math.max(this.held.available(run.account), Math.floor(this.held.capacity / 8)));
     this.charge(run, bytes + this.uploadOf(run));
     if (bytes === 0) return;
     this.estimated.set(run, 0);

@@ -3,8 +3,10 @@ import { assumedResponseBytes, paceMs } from './protocol/limits.ts';
 
 /** The narrowest window. With `paceMs.min`, it lets a visitor begin 120 slow runs a second. */
 const runsMin = 8;
-/** One caller's part of the window. */
-const callerShare = 3 / 4;
+/** The part of the window that one caller and one tenant can take. */
+const share = { caller: 3 / 4, tenant: 7 / 8 } as const;
+/** What each `narrow` leaves of the largest response. */
+const decay = 0.99;
 /** The periods for which a new burst waits for its first responses, before and after its route has sent any. */
 const burstPeriods = { first: 10, later: 5 } as const;
 
@@ -48,9 +50,11 @@ export class RoutePace<Run extends { readonly account: Account }> {
       if (nowMs - atMs < (isNew ? firstPeriods : 1) * periodMs) break;
       this.leave(run);
     }
-    const width = fitting + this.gained;
-    const own = callerShare * (account.tenant === 'visitors' ? fitting : width);
-    if (this.recent.size < width && this.counts.ofCaller(account) < own) return true;
+    // A large response narrows only the callers' parts, or the runs that its caller has begun would fill the window.
+    const width = Math.max(runsMin, this.capacity / assumedResponseBytes) + this.gained;
+    const own = share.caller * (account.tenant === 'visitors' ? fitting : fitting + this.gained);
+    const hasPlace = this.recent.size < width && this.counts.ofTenant(account.tenant) < share.tenant * width;
+    if (hasPlace && this.counts.ofCaller(account) < own) return true;
     this.burstSinceMs ??= nowMs;
     this.wasFull = true;
     return false;
@@ -76,6 +80,7 @@ export class RoutePace<Run extends { readonly account: Account }> {
 
   /** Takes back the places that have not been needed since the last call. */
   narrow(): void {
+    this.largestBytes = Math.max(assumedResponseBytes, decay * this.largestBytes);
     if (!this.wasFull) this.burstSinceMs = null;
     this.gained = Math.max(0, Math.min(this.gained, 2 * this.peak - this.fitting));
     this.peak = this.recent.size;

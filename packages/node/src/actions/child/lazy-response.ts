@@ -69,6 +69,6 @@ export function deferResponseStreams(): void {
     return text === undefined ? json(data, init) : withText(text, 'application/json', init);
   };
   // An application may have frozen these, or may have its own `json`, which is then no method of the class.
-  if (/^json\(/.test(String(json))) Reflect.set(Native, 'json', deferringJson);
+  if (String(json).startsWith('json(')) Reflect.set(Native, 'json', deferringJson);
   if (Reflect.set(globalThis, 'Response', Deferring)) Reflect.set(Native.prototype, 'constructor', Deferring);
 }
