@@ -98,3 +98,12 @@ test('with a fast disk, the primary rehearses only a sample, and the backups not
   const misses = hosts.all.map(({ segments }, replica) => segments.reads - before[replica]);
   expect(misses[hosts.primary]).toBeLessThan(1.1 * misses[hosts.backups[0]]);
 });
+
+test('a primary whose disk hangs during a prefetch is replaced', () => {
+  const hosts = stored({});
+  hosts.hungDisk = hosts.primary;
+  hosts.send(deletions);
+  expect(hosts.replies(1_000)).toEqual([]);
+  expect(hosts.replies(7_000)).toMatchObject([{ type: 'outcome' }]);
+  expect(hosts.backups.map((replica) => hosts.host(replica).status().role)).toContain('primary');
+});

@@ -16,6 +16,8 @@ const searchSliceSteps = 64;
 const waitingMax = 16;
 /** A row's misses follow each other. After this many, the host must be dropping segments before they are used. */
 const attemptsMax = 128;
+/** A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its view. */
+const waitUsMax = 3_000_000;
 /** Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom hide. */
 const skippedRows = 30;
 /** Rows and requests that are all prefetched after a wait for a slow disk. */
@@ -93,7 +95,7 @@ function runStep<S>(r: Replica<S>, prefetch: Prefetch<S>, step: PrefetchStep<S>,
     // The log may reject a command before it gets as far as its rehearsal, so no error here may stop the replica. Applying the
     // request meets a lost segment again, and waits for it.
     if (!(error instanceof SegmentUnavailable) || error.reason === 'lost' || attempts === attemptsMax) return;
-    prefetch.waiting.push({ step, segment: error.segment, attempts: attempts + 1 });
+    prefetch.waiting.push({ step, segment: error.segment, attempts: attempts + 1, sinceUs: r.now });
     noteMiss(r);
   } finally {
     port?.limitWait?.(null);
@@ -129,6 +131,9 @@ function isWanted<S>({ intake, applied, execution }: Replica<S>, owner: Prefetch
   return intake.serving && ('client' in owner ? intake.queue.length > 0 : owner === intake.due);
 }
 
+const isStuck = <S>({ now, segments }: Replica<S>, { waiting }: Prefetch<S>): boolean =>
+  waiting.some(({ segment, sinceUs }) => now - sinceUs > waitUsMax && segments.port?.isReading?.(segment) === true);
+
 /** Runs one slice, in which the prefetches take turns. Returns whether any has ended. */
 export function continuePrefetches<S>(r: Replica<S>): boolean {
   const { prefetches } = r.segments;
@@ -137,7 +142,7 @@ export function continuePrefetches<S>(r: Replica<S>): boolean {
   for (const [owner, prefetch] of [...prefetches]) {
     if (isSpent(r, slice)) break;
     prefetches.delete(owner);
-    if (!isWanted(r, owner)) continue;
+    if (!isWanted(r, owner) || isStuck(r, prefetch)) continue;
     const { stepsLeft } = slice;
     advance(r, prefetch, slice);
     if (!isFinished(prefetch)) prefetches.set(owner, prefetch);

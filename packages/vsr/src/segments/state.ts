@@ -102,7 +102,12 @@ export type PrefetchOwner = WeighedRequest | Due | number;
 export interface Prefetch<S> {
   /** The next step is last. */
   readonly steps: PrefetchStep<S>[];
-  readonly waiting: { readonly step: PrefetchStep<S>; readonly segment: Checksum; readonly attempts: number }[];
+  readonly waiting: {
+    readonly step: PrefetchStep<S>;
+    readonly segment: Checksum;
+    readonly attempts: number;
+    readonly sinceUs: number;
+  }[];
   /** The rows to skip before the next sample. */
   skips: number;
   readonly isEarly: boolean;
