@@ -190,6 +190,21 @@ test('a backup reads for itself, and asks the primary while it is cut off or has
   expect(readAfterWrite(20)).toEqual([self, hosts.primary]);
 });
 
+test.each([20, 500])('while read indexes come too late, reads %i ms apart do not wait for them', (pauseMs) => {
+  const { hosts, self, link, read } = start();
+  const readMs = () => {
+    hosts.run(pauseMs);
+    const startedMs = hosts.nowMs;
+    read();
+    return hosts.nowMs - startedMs;
+  };
+  hosts.delayMs = (type) => (type === 'read-index' ? 350 : 1);
+  expect(Array.from({ length: 30 }, readMs).filter((ms) => ms > 20)).toHaveLength(1);
+  hosts.delayMs = () => 1;
+  for (let i = 0; i < 15; i++) readMs();
+  expect(link.targets.at(-1)).toBe(self);
+});
+
 test('a backup that learns of a revocation during a read withholds the answer', () => {
   const { hosts, self, link, flights, callOf, write, wait } = start();
   const caller = { ...holder('read'), tokenId: 'stolen' };

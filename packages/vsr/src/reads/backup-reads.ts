@@ -17,6 +17,9 @@ const askAgainUs = 10_000;
 /** A backup that has more replies to catch up with is lagging. */
 const indexesMax = 1_024;
 
+/** How long a read may wait at a backup. */
+export const backupReadTimeoutUs = <S>(r: Replica<S>): number => r.timing.heartbeatTimeoutFloorMs * 1000;
+
 /** A query with a session needs a place among that session's requests, which only the primary knows. */
 export const isBackupRead = <S>(r: Replica<S>, { session, after }: Pick<ClientQuery, 'session' | 'after'>): boolean =>
   session === 0 && after === 0 && isNormalBackup(r) && isInForce('backup-reads', r.versions.inForce);
@@ -28,7 +31,7 @@ export function addBackupRead<S>(r: Replica<S>, query: ClientQuery): void {
   // Also for a refused query, because only a reply ends the suspension.
   backup.wanted = key + 1;
   if (backup.isSuspended || queries.size >= queryQueueMax) return refuseQuery(r, query, 'not-primary');
-  const deadlineUs = r.now + r.timing.heartbeatTimeoutFloorMs * 1000;
+  const deadlineUs = r.now + backupReadTimeoutUs(r);
   queries.set(key, { query, needed: Infinity, round: Infinity, deadlineUs, ordered: true, captured: null });
   armTimer(r, 'read-round', r.timing.queryExpiryMs);
 }
@@ -49,7 +52,9 @@ export function advanceBackupReads<S>(r: Replica<S>): void {
   if (backup.wanted === backup.asked && backup.indexes.length === 0) return;
   // As on the primary, nothing is answered once the epoch's last op is applied.
   if (!isNormalBackup(r) || r.members.next !== null || trustedState(r) === null) return;
-  if (backup.wanted > backup.asked && (backup.replied === backup.asked || r.now - backup.askedUs >= askAgainUs)) {
+  // Only the latest request is timed, so a suspended backup gives it the full timeout.
+  const waitUs = backup.isSuspended ? backupReadTimeoutUs(r) : askAgainUs;
+  if (backup.wanted > backup.asked && (backup.replied === backup.asked || r.now - backup.askedUs >= waitUs)) {
     backup.asked = backup.wanted;
     backup.askedUs = r.now;
     const [primary, view] = [primaryOf(r, r.view), toView(r.view)];

@@ -76,7 +76,7 @@ export interface BackupReads {
   replied: number;
   /** The replies whose ops are not applied yet, oldest first. */
   indexes: readonly Pick<ReadIndexMessage, 'number' | 'op'>[];
-  /** While set, queries are refused at once. A reply that could be used without waiting clears it. */
+  /** While set, queries are refused at once. A timely reply that could be used without waiting clears it. */
   isSuspended: boolean;
 }
 

@@ -2,7 +2,7 @@ import { isMember, isNormalBackup, isNormalPrimary, isVoter, primaryOf } from '.
 import type { ReadIndexMessage, RequestReadIndexMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { commitByMessage } from './commit.ts';
-import { suspendBackupReads } from '../reads/backup-reads.ts';
+import { backupReadTimeoutUs, suspendBackupReads } from '../reads/backup-reads.ts';
 import { sendReadIndex, startRound } from '../reads/confirmation.ts';
 import { wantRound } from '../reads/state.ts';
 
@@ -26,6 +26,7 @@ export function onReadIndex<S>(r: Replica<S>, m: ReadIndexMessage): void {
   commitByMessage(r, m.commit);
   // A read of a past time needs the uncommitted prepares too, because their timestamps bound the time that it may ask for.
   if (r.head < m.head || m.codeId !== (r.machine.codeId?.() ?? '')) return suspendBackupReads(r);
-  if (backup.isSuspended) backup.isSuspended = r.applied < m.op;
+  const isTimely = m.number === backup.asked && r.now - backup.askedUs < backupReadTimeoutUs(r);
+  if (backup.isSuspended) backup.isSuspended = !isTimely || r.applied < m.op;
   else backup.indexes = [...backup.indexes, { number: m.number, op: m.op }];
 }
