@@ -242,7 +242,8 @@ function checkRows(state: KernelState, key: string, from: string, slice: Slice):
 function rowProblem(table: TableState, page: Page, slot: number, key: string, row: RowView): string | null {
   const isIntact = isIntactRow(table.seed, page.data, page.offset(slot)) && row.cellCount <= table.columns.length;
   if (!isIntact) return `a row of version ${row.version}`;
-  const isFound = table.rows.newestTree.pages.floor(key) === page && page.search(key) === slot;
+  const isFound =
+    table.rows.newestTree.pages.floor(key) === page && page.hasHead(slot, key) && page.search(key) === slot;
   return isFound ? null : `the tree position of a row of version ${row.version}`;
 }
 

@@ -138,6 +138,11 @@ export class Page implements KeyRange {
     return keyAt(this.data, this.offset(index));
   }
 
+  /** Whether the slot has this key's head. A search that follows a hint does not read it. */
+  hasHead(index: number, key: string): boolean {
+    return this.data.getInt32(this.firstSlot - index * slotBytes, true) === headOfKey(key, this.skip);
+  }
+
   /** The number of records below a key that is in the page's range or ends it. */
   countBelow(key: string | undefined): number {
     if (key === undefined || key === this.high || this.count === 0) return this.count;
