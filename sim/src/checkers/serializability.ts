@@ -78,6 +78,8 @@ class Serializability {
   private readonly commits = new Map<number, { readonly position: number; readonly trace: Trace }>();
   /** By timer and due time: the first op that found it due. */
   private readonly dueSince = new Map<string, number>();
+  private ops = 0;
+  private lastOp = 0;
   private readonly notApplied: number[] = [];
   /** What the model has sent in the current request. */
   private messages: number[] = [];
@@ -110,14 +112,18 @@ class Serializability {
     );
     this.expectSame(() => `the calls up to position ${entry.positionAfter} send`, sent, this.messages);
     this.messages = [];
+    // Ops are counted, because their numbers jump when a tenant moves to another cluster.
+    if (entry.request.op !== this.lastOp) this.ops += 1;
+    this.lastOp = entry.request.op;
     for (const [tenantId, { timers }] of this.tenants) {
       const { op, timestamp } = entry.request;
       for (const [name, { dueAt, isDelayed }] of timers) {
         if (dueAt > timestamp || isDelayed) continue;
         const what = `timer ${name} of tenant ${tenantId}, due at ${dueAt},`;
-        const since = this.dueSince.get(what) ?? op;
+        const since = this.dueSince.get(what) ?? this.ops;
         this.dueSince.set(what, since);
-        if (op - since > overdueOpsMax) this.fail('liveness', `${what} has waited from op ${since} to op ${op}`);
+        if (this.ops - since > overdueOpsMax)
+          this.fail('liveness', `${what} has waited for ${overdueOpsMax} ops, up to op ${op}`);
       }
     }
   }
