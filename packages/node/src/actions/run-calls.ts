@@ -94,7 +94,7 @@ export class RunCalls {
   }
 
   /**
-   * A revoked token must not get a new one from a lagging node, so the primary checks it. The check comes last: a later revocation
+   * A revoked token must not get a new one from a lagging node, so a linearizable read checks it. The check comes last: a later revocation
    * of the subject then covers the new token too.
    */
   private async sign(run: RunRequest, options: SignTokenOptions): Promise<Reply> {
