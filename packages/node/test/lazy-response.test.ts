@@ -44,7 +44,7 @@ it("a response without a stream behaves like the runtime's own", async () => {
 
 it('its text is taken only while nothing has used the stream', () => {
   const responses = [new Response('1'), Response.json(1)];
-  const text = Number.parseInt(process.versions.undici, 10) < 7 ? '1' : undefined;
+  const text = process.version.startsWith('v20.') ? '1' : undefined;
   expect(responses.map(unreadTextOf)).toEqual([text, text]);
   for (const { body } of responses) body.getReader();
   expect(responses.map(unreadTextOf)).toEqual([undefined, undefined]);

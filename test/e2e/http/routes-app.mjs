@@ -43,6 +43,8 @@ let late;
 const stated = ({ params }) => new Response(slowly('ab', 'c'), { headers: { 'content-length': params.length } });
 const echo = (_, request) => new Response(request.body);
 
+const EarlyResponse = Response;
+
 export default defineFunctions({
   web: route('ALL /web/*', (_, request) => web.fetch(request), {
     public: true,
@@ -71,6 +73,7 @@ export default defineFunctions({
   small: route('POST /small', async (_, request) => new Response(await request.text()), { bodyBytesMax: 3 }),
   accept: route('POST /late', (_, request) => new Response(void (late = request), { status: 202 })),
   late: route('GET /late', async () => new Response(await late.text())),
+  sameClass: route('GET /same-class', () => Response.json(new Response('').constructor === EarlyResponse)),
   download: route('GET /download/:bytes', ({ params }) => new Response(Buffer.alloc(Number(params.bytes), 1))),
   headFirst: route('GET /head-first/:bytes', ({ params }) => {
     async function* chunks() {

@@ -141,3 +141,7 @@ test.for(['download', 'head-first'])(
     expect([new Set(statuses), await pid()]).toEqual([new Set([200]), before]);
   },
 );
+
+test('a module sees one Response class from its first line on', async () => {
+  expect((await send('GET /same-class')).body).toBe('true');
+});

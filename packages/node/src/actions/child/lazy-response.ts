@@ -1,4 +1,4 @@
-// The stream of a `Response` takes a third of a small route's time in this process. Up to Node 22, a `Response` keeps its body in a
+// The stream of a `Response` takes a third of a small route's time in this process. In Node 20, a `Response` keeps its body in a
 // record under a symbol. A real response with a text can therefore get a record that makes its stream when something reads it.
 
 type State = { body: unknown } | undefined;
@@ -39,14 +39,29 @@ export function unreadTextOf(response: Response): string | undefined {
   return body instanceof TextBody && body.made === null ? body.source : undefined;
 }
 
-/** Changes the global `Response`, so only the child may call it. It leaves a class that keeps its body elsewhere as it is. */
+/**
+ * Changes the global `Response`, so only the child may call it, before the application can see the class. The change waits for the
+ * first use, which loads undici (see prepare-fetch.ts). Later runtimes may load that even for the descriptor, and stay as they are.
+ */
 export function deferResponseStreams(): void {
+  if (!process.version.startsWith('v20.')) return;
+  const lazy = Object.getOwnPropertyDescriptor(globalThis, 'Response');
+  if (lazy?.get === undefined) return replaceClass();
+  const get = (): typeof Response => {
+    Object.defineProperty(globalThis, 'Response', lazy);
+    replaceClass();
+    return Response;
+  };
+  Object.defineProperty(globalThis, 'Response', { ...lazy, get });
+}
+
+function replaceClass(): void {
   const Native = Response;
   const probe = new Native('probe');
   stateKey = Object.getOwnPropertySymbols(probe).find(
     (key) => Object.keys(stateOf(probe, key)?.body ?? {}).join() === 'stream,source,length',
   );
-  if (stateKey === undefined || Object.getPrototypeOf(Native.prototype) !== Object.prototype) return;
+  if (stateKey === undefined) return;
 
   function withText(text: string, type: string, init: ResponseInit | undefined): Response {
     const response = new Native(null, init);
@@ -64,11 +79,9 @@ export function deferResponseStreams(): void {
         : Reflect.construct(Native, args, target === Deferring ? Native : target),
   });
   const { json } = Native;
-  const deferringJson: typeof json = (data, init) => {
+  Native.json = (data, init) => {
     const text: string | undefined = JSON.stringify(data);
     return text === undefined ? json(data, init) : withText(text, 'application/json', init);
   };
-  // An application may have frozen these, or may have its own `json`, which is then no method of the class.
-  if (String(json).startsWith('json(')) Reflect.set(Native, 'json', deferringJson);
-  if (Reflect.set(globalThis, 'Response', Deferring)) Reflect.set(Native.prototype, 'constructor', Deferring);
+  globalThis.Response = Native.prototype.constructor = Deferring;
 }

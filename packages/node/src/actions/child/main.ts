@@ -42,8 +42,8 @@ function heartbeat(): void {
 async function load({ path, texts }: Load): Promise<void> {
   try {
     await guarded;
-    executor = new Executor((await withFetchPrepared(() => loadFunctions(path, texts))).functions, send);
     deferResponseStreams();
+    executor = new Executor((await withFetchPrepared(() => loadFunctions(path, texts))).functions, send);
     setInterval(heartbeat, heartbeatMs);
     heartbeat();
   } catch (error) {
