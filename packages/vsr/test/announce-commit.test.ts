@@ -1,7 +1,6 @@
 import { type Prepare, replicaId, view as toView, op as toOp } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { request } from './replica-alone.ts';
-import { chain, doViewChange, ofType, replicaOfThree, slot, vote } from './replica-of-three.ts';
+import { chain, doViewChange, ofType, replicaOfThree, slot } from './replica-of-three.ts';
 
 const prepares = chain(0, 2);
 
@@ -32,25 +31,4 @@ test('the primary announces a wanted commit once, when no later op is waiting', 
 test('it announces nothing unasked, and answers an ack that comes after the commit', () => {
   const ack = primary();
   expect([ack(0, 1, false), ack(0, 2, false), ack(2, 2, true)]).toEqual([[], [], [2]]);
-});
-
-test('it announces the commit of a large op unasked', () => {
-  const node = replicaOfThree({ self: 1 });
-  node.start();
-  for (const message of [vote(2, 1), doViewChange(2, 1, 0, [], 0)]) {
-    node.hear(message);
-    node.flushed();
-  }
-  const [{ sentAtUs }] = ofType(node.send({ type: 'timer', timer: 'ping' }), 'ping');
-  node.hear({ type: 'pong', from: replicaId(2), sentAtUs, realtimeUs: node.replica.clock.realtime });
-  const announced = (requests) => {
-    const [{ prepare }] = ofType(node.send({ type: 'client-requests', requests }), 'prepare');
-    node.written(prepare);
-    const fields = { from: replicaId(2), view: toView(1), round: 0, checkpoint: toOp(0), report: null };
-    return ofType(node.hear({ type: 'prepare-ok', ...fields, ...idOf(prepare) }), 'heartbeat').map(
-      ({ commit }) => commit,
-    );
-  };
-  const many = Array.from({ length: 100 }, (_, i) => ({ ...request('a', 0, 0), client: String(i).padStart(32, 'b') }));
-  expect([[request('1', 0, 0)], many, [request('2', 0, 0)]].map(announced)).toEqual([[], [2], []]);
 });

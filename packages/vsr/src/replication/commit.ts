@@ -46,7 +46,7 @@ export function commitByAcks<S>(r: Replica<S>): void {
 }
 
 /**
- * Sends the commit number early after a large op, or if a backup asked for it because its watchers would wait for the next heartbeat.
+ * Sends the commit number early if a backup asked for it. Otherwise the backup's watchers would wait for the next heartbeat.
  * While the pipeline holds ops, a later prepare or commit will carry the number.
  */
 export function announceCommit<S>(r: Replica<S>): void {
@@ -148,7 +148,6 @@ export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
     (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
   if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
   // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the last op.
-  r.replication.commitAnnounced = r.commit;
   sendHeartbeat(r);
   armTimer(r, 'go-on', 0);
 }

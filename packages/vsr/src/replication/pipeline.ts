@@ -24,12 +24,6 @@ import { fitOp, hasAmpleSpace } from '../space/fit-op.ts';
 import { prepareMessage } from './resend.ts';
 
 /**
- * The commit of an op of this size is announced at once. Otherwise the backups would apply it when the next prepare arrives, and
- * write that only afterwards. A smaller op takes less time to apply than the announcement costs.
- */
-const announcedBytesMin = 4_096;
-
-/**
  * Prepares queued work while the pipeline has capacity. An idle primary prepares at once, and batches grow with load.
  */
 export function startPrepares<S>(r: Replica<S>): void {
@@ -100,7 +94,6 @@ function sendPrepare<S>(r: Replica<S>, prepare: Prepare): void {
   setEntry(r, header.op, header.id, header);
   r.head = header.op;
   r.replication.sent.set(header.op, sentNow(r));
-  if (header.bodyLengthBytes >= announcedBytesMin) r.replication.commitWanted = header.op;
   broadcast(r, prepareMessage(r, prepare));
   takeBody(r, prepare);
   armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));

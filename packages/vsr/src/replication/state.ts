@@ -9,9 +9,9 @@ export interface ReplicationState {
   sent: Map<number, Sent>;
   /** Primary: the head when its view started. */
   inherited: number;
-  /** Primary: the highest op whose commit is to be announced at once. */
+  /** Primary: the highest op whose commit a backup wants announced. */
   commitWanted: number;
-  /** Primary: the commit number that it last announced early. */
+  /** Primary: the commit number that it last announced for that reason. */
   commitAnnounced: number;
   /** Prepares of the current view that arrived before their predecessors. At most 2P. */
   stash: Map<number, PrepareMessage>;
