@@ -27,8 +27,6 @@ export interface Disk {
    * possible. A failure is fatal, as for `sync`.
    */
   readonly writeDurable: (file: string, offset: number, bytes: Uint8Array, done: Completion<void>) => void;
-  /** Calls back after a few milliseconds. The log gathers header records meanwhile. Without it, they wait only for a write in progress. */
-  readonly afterInterval?: (done: () => void) => void;
   /** Makes completed writes durable. A failure leaves the contents unknown, so the caller must stop. */
   readonly sync: (file: string, done: Completion<void>) => void;
   readonly syncDirectory: (done: Completion<void>) => void;

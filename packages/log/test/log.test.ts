@@ -25,27 +25,6 @@ const expectRead = (b: ReturnType<typeof bench>, opened: OpenedLog, p: Prepare):
   expect(found !== null && bytesEqual(found.bytes, p.bytes), `op ${p.header.op}`).toBe(true);
 };
 
-it("gathers header records for the disk's interval, but not while closing", () => {
-  const b = formatted();
-  const intervals: (() => void)[] = [];
-  const records: number[] = [];
-  const write = b.disk.writeDurable.bind(b.disk);
-  const writeDurable: typeof write = (file, offset, bytes, done) => {
-    if (file.startsWith('headers-')) records.push(bytes.length / 256);
-    write(file, offset, bytes, done);
-  };
-  Object.assign(b.disk, { writeDurable, afterInterval: (done: () => void) => intervals.push(done) });
-  const opened = unwrap(open(b));
-  const prepares = chain([1, 1, 1, 1, 1, 1]);
-  for (const prepare of prepares.slice(0, 4)) append(b, opened, [prepare]);
-  expect(records).toEqual([1]);
-  intervals.pop()?.();
-  append(b, opened, prepares.slice(4));
-  expect(records).toEqual([1, 3]);
-  close(b, opened);
-  expect(records).toEqual([1, 3, 2]);
-});
-
 describe('round trip', () => {
   it('returns what was appended, after a reopen', () => {
     const b = formatted();

@@ -60,7 +60,7 @@ export interface GroupCommitOptions extends MarkPort {
  * Runs two loops, each with at most one durable write in progress: bodies into the log file, then header records. All
  * that waits when a write ends shares the next one.
  *
- * An append completes when its body is durable (pitfall 20). Its header record is written soon after that and never
+ * An append completes when its body is durable (pitfall 20). Its header record is written right after that and never
  * before, so a torn body is never mistaken for an acknowledged one (pitfall 63). This saves a sync per acknowledgement,
  * at a cost that the fault model states: if a body is damaged and the node crashes in the few milliseconds before its
  * header record is durable, the damage looks like a torn write.
@@ -79,8 +79,6 @@ export class GroupCommit {
   private bytesWaiting = 0;
   private bodiesBusy = false;
   private headersBusy = false;
-  /** Set for the disk's interval from the start of each write of header records, so that a fast disk does not sync twice per op. */
-  private gathersHeaders = false;
   private stopped = false;
   /** The task of `pause` while it waits for the writes under way. */
   private paused: ((resume: () => void) => void) | 'running' | null = null;
@@ -240,8 +238,7 @@ export class GroupCommit {
     const { paused } = this;
     if (this.stopped || paused === 'running') return;
     if (paused === null && !this.bodiesBusy && this.bodies.length > 0) this.writeBodies();
-    const gathers = this.gathersHeaders && paused === null && this.onIdle === null;
-    if (!this.headersBusy && !gathers && this.headers.length > 0) this.writeHeaders();
+    if (!this.headersBusy && this.headers.length > 0) this.writeHeaders();
     if (paused !== null && !this.bodiesBusy && !this.headersBusy) return this.runPaused(paused);
     const busy = this.bodiesBusy || this.headersBusy || this.known > 0;
     // Closing does not wait for appends that lack disk space. They were never acknowledged.
@@ -359,17 +356,6 @@ export class GroupCommit {
     };
     this.headersBusy = true;
     for (const { file, offset, bytes } of runs) this.options.disk.writeDurable(file, offset, bytes, written);
-    this.gatherHeaders();
-  }
-
-  private gatherHeaders(): void {
-    const { disk } = this.options;
-    if (this.gathersHeaders || disk.afterInterval === undefined) return;
-    this.gathersHeaders = true;
-    disk.afterInterval(() => {
-      this.gathersHeaders = false;
-      this.pump();
-    });
   }
 
   private completeHeaders(group: readonly Placed[]): void {

@@ -30,7 +30,6 @@ export class DiskMeter {
       sync: (file, done) => disk.sync(file, this.track(done, isLogFile(file))),
       syncDirectory: (done) => disk.syncDirectory(this.track(done)),
       ...(disk.readNow && { readNow: disk.readNow.bind(disk) }),
-      ...(disk.afterInterval && { afterInterval: disk.afterInterval.bind(disk) }),
     };
   }
 

@@ -27,9 +27,6 @@ const openFilesMax = 48;
 const zerosBytes = 1_048_576;
 const zeros = new Uint8Array(zerosBytes);
 
-/** The least time between two writes of header records. Longer would extend the time in which damage looks like a torn write. */
-const headerIntervalMs = 5;
-
 const codes: Readonly<Record<string, DiskError['code']>> = {
   ENOENT: 'missing',
   EEXIST: 'exists',
@@ -319,7 +316,7 @@ class FileDiskImpl implements FileDisk {
 
   writeDurable(file: string, offset: number, bytes: Uint8Array, completion: Completion<void>): void {
     const open = this.handles.get(file);
-    // Fast path, taken for every op: the file is open, and one asynchronous system call writes and syncs.
+    // Fast path, taken twice per op: the file is open, and one asynchronous system call writes and syncs.
     if (open?.durable === true && !this.readOnly && bytes.length > 0) {
       this.pending += 1;
       this.acquire(open);
@@ -336,10 +333,6 @@ class FileDiskImpl implements FileDisk {
         this.syncHandle(file, handle, finish);
       });
     });
-  }
-
-  afterInterval(done: () => void): void {
-    setTimeout(done, headerIntervalMs);
   }
 
   /** Continues after a short write, which the system may return at any time. */

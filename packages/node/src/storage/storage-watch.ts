@@ -87,7 +87,6 @@ export class StorageWatch {
         this.change(file, removed, (end) => disk.remove(file, end));
       },
       ...(disk.readNow && { readNow: disk.readNow.bind(disk) }),
-      ...(disk.afterInterval && { afterInterval: disk.afterInterval.bind(disk) }),
     };
   }
 
