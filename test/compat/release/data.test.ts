@@ -17,7 +17,7 @@ import { Fixtures, unpackDirectory } from './fixtures.ts';
 import { expectSameFrames, unwrap } from './frames.ts';
 import { runGeneratedCases } from './generated.ts';
 import { articles } from './library.ts';
-import { openedAtUs, releasedNode, start } from './released-node.ts';
+import { openedAtUs, recordedClock, releasedNode, start } from './released-node.ts';
 import { releases } from './releases.ts';
 import { traceReplay } from './replay.ts';
 import { listServed } from './surface.ts';
@@ -64,7 +64,7 @@ describe.each(releases)('release $name', (release) => {
 
   const functions = protocol >= 3 && { functions: writeBank(path('bank.mjs'), protocol) };
   const createNode = (name: string, settings: Record<string, string> = {}): Promise<TestCluster> =>
-    createCluster({ nodes: 1, directory: path(name), settings });
+    createCluster({ nodes: 1, directory: path(name), settings, environment: recordedClock(fixtures) });
 
   async function expectSameRows(db: Database): Promise<void> {
     // From version 4, the timer whose mutation is missing goes on retrying.

@@ -10,16 +10,20 @@ export function openedAtUs(fixtures: Fixtures): number {
   return Math.max(...timestamps.map(Number)) + 3_600_000_000;
 }
 
-/** A stopped node of the current build on a released data directory. Its clock is at `openedAtUs`. */
+/** An environment whose clock starts at `openedAtUs`, so that a test does not depend on the age of the fixtures. */
+export function recordedClock(fixtures: Fixtures): () => Record<string, string> {
+  const shiftMs = Math.ceil(openedAtUs(fixtures) / 1000) - Date.now();
+  const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
+  return () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` });
+}
+
+/** A stopped node of the current build on a released data directory, with the `recordedClock`. */
 export async function releasedNode(
   fixtures: Fixtures,
   name: string,
   settings: ClusterOptions['settings'],
 ): Promise<TestCluster> {
-  const shiftMs = Math.ceil(openedAtUs(fixtures) / 1000) - Date.now();
-  const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
-  const environment = () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` });
-  const node = await createCluster({ nodes: 1, settings, environment });
+  const node = await createCluster({ nodes: 1, settings, environment: recordedClock(fixtures) });
   unpackDirectory(fixtures.text(name), join(node.directory, 'node-0'));
   return node;
 }
