@@ -118,4 +118,9 @@ export interface RouteHttpOptions {
    * @default false
    */
   readonly exactLength?: boolean;
+  /**
+   * Starts every caller's requests as gradually as a visitor's, so that a burst of large responses cannot exhaust the memory of routes.
+   * @default false
+   */
+  readonly paced?: boolean;
 }

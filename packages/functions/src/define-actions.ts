@@ -91,6 +91,7 @@ const httpOptions: Record<keyof RouteHttpOptions, readonly [isValid: (value: unk
     "'*' or a list such as ['https://shop.example']",
   ],
   tenantParameter: [(value) => typeof value === 'boolean', 'true or false'],
+  paced: [(value) => typeof value === 'boolean', 'true or false'],
   exactLength: [(value) => typeof value === 'boolean', 'true or false'],
 };
 

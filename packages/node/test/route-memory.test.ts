@@ -6,15 +6,16 @@ import { WaitingRuns } from '../src/actions/shares.ts';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-const runOf = (tenant, caller = 1) => ({
+const runOf = (tenant, caller = 1, definition = { kind: 'route' }) => ({
+  definition,
   account: { tenant, caller },
   job: { name: 'page', input: { streamedBytes: 0 } },
 });
 
-function beginAll(memory, tenant, caller = 1, most = 1000) {
+function beginAll(memory, tenant, caller = 1, most = 1000, definition) {
   const runs = [];
-  while (runs.length < most && memory.admits(runOf(tenant, caller))) {
-    runs.push(runOf(tenant, caller));
+  while (runs.length < most && memory.admits(runOf(tenant, caller, definition))) {
+    runs.push(runOf(tenant, caller, definition));
     memory.begin(runs.at(-1));
   }
   return runs;
@@ -96,6 +97,14 @@ it("small responses widen the window while it is used, but not a visitor's part"
   respond(memory, runs.flat());
   pass(memory, 1000);
   expect(beginAll(memory, 1)).toHaveLength(24);
+});
+
+it('the window of a paced route stays narrow for every caller, also if a deploy has just set the option', () => {
+  const memory = usedMemory();
+  const beginPaced = (tenant, caller) => beginAll(memory, tenant, caller, 1000, { kind: 'route', paced: true });
+  for (let round = 0; round < 12; round++) respond(memory, beginAll(memory, 1));
+  for (let round = 0; round < 12; round++) respond(memory, beginPaced(1, 1));
+  expect([beginPaced(1, 1), beginPaced(1, 2), beginPaced(2, 3)].map(({ length }) => length)).toEqual([24, 4, 4]);
 });
 
 it.each([0, 60e6])('a visitor begins 120 slow runs a second on a route that once sent %i bytes', (bytes) => {

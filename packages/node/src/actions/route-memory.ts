@@ -1,4 +1,5 @@
 import { type Account, Share } from '@kimberlite/base/internal';
+import type { Action, Route as RouteDefinition, RouteHttpOptions } from '@kimberlite/functions';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { chunkBytesMax } from './protocol/limits.ts';
 import type { Job } from './protocol/messages.ts';
@@ -12,6 +13,7 @@ const overflow = { much: 1.25, little: 1.5 } as const;
 interface Run {
   readonly account: Account;
   readonly job: Job;
+  readonly definition: Action | (RouteDefinition & RouteHttpOptions);
 }
 
 interface Route {
@@ -41,7 +43,8 @@ export class RouteMemory {
   }
 
   admits(run: Run): boolean {
-    return this.fits(run) && (this.routes.get(run.job.name)?.pace.admits(run, performance.now()) ?? true);
+    const isFixed = run.definition.kind === 'route' && run.definition.paced === true;
+    return this.fits(run) && (this.routes.get(run.job.name)?.pace.admits(run, performance.now(), isFixed) ?? true);
   }
 
   /** `admits` gives one answer for a caller's runs of the same kind. */

@@ -42,7 +42,8 @@ export class RoutePace<Run extends { readonly account: Account }> {
     return Math.max(runsMin, Math.floor(this.capacity / this.largestBytes));
   }
 
-  admits({ account }: Run, nowMs: number): boolean {
+  /** With `isFixed`, the window gains no places. */
+  admits({ account }: Run, nowMs: number, isFixed: boolean): boolean {
     const { fitting, firstPeriods } = this;
     const periodMs = Math.min(paceMs.max, (paceMs.min * fitting) / runsMin);
     const isNew = nowMs - (this.burstSinceMs ?? nowMs) < firstPeriods * periodMs;
@@ -50,6 +51,7 @@ export class RoutePace<Run extends { readonly account: Account }> {
       if (nowMs - atMs < (isNew ? firstPeriods : 1) * periodMs) break;
       this.leave(run);
     }
+    if (isFixed) this.gained = 0;
     // A large response narrows only the callers' parts, or the runs that its caller has begun would fill the window.
     const width = Math.max(runsMin, this.capacity / assumedResponseBytes) + this.gained;
     const own = share.caller * (account.tenant === 'visitors' ? fitting : fitting + this.gained);
