@@ -130,6 +130,8 @@ export const features = {
   'build-turns': 5,
   /** A large index is built in sorted runs, which are then merged. */
   'index-runs': 5,
+  /** A search takes `match`, completes a Korean syllable, and may read the rows of a narrow `where` instead of its index. */
+  'wider-search': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -56,7 +56,7 @@ function answerFrom(
   prepared: Prepared,
   selection: Selection,
   fetch: (key: string) => StoredRow,
-  { route, score }: Omit<Found<unknown>, 'sink'>,
+  { route, rank }: Omit<Found<unknown>, 'sink'>,
   { sorted, examined }: Pick<Plan, 'sorted' | 'examined'>,
 ): Answered {
   const { position, timestamp } = state;
@@ -65,7 +65,7 @@ function answerFrom(
   const answer: QueryAnswer & { plan?: Plan } =
     lastKey === undefined
       ? { rows, position, timestamp }
-      : { rows, cursor: cursorAfter(prepared, state, fetch(lastKey), score), position, timestamp };
+      : { rows, cursor: cursorAfter(prepared, state, fetch(lastKey), rank), position, timestamp };
   if (prepared.query.explain !== true) return ok(answer);
   const names = related?.names ?? [];
   answer.plan = Object.assign(describeRoute(route), { sorted, examined }, names.length > 0 && { related: names });

@@ -36,6 +36,7 @@ function rulesOf(version: number) {
     hasBackoffJitter: since('backoff-jitter'),
     buildsInTurns: since('build-turns'),
     buildsInRuns: since('index-runs'),
+    hasWiderSearch: since('wider-search'),
   });
 }
 

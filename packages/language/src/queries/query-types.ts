@@ -135,7 +135,7 @@ export interface FollowedRelation {
   readonly links: ReadonlyMap<string, Row>;
 }
 
-/** Finds the rows that have all words of a text, ignoring case and accents. */
+/** Finds the rows that have the words of a text, ignoring case and accents. */
 export interface TextSearch<Index extends string = string> {
   /** The name of a text index of the table. */
   readonly index: Index;
@@ -143,6 +143,8 @@ export interface TextSearch<Index extends string = string> {
   readonly text: string;
   /** Whether the last word also matches the words that start with it. @default false */
   readonly prefix?: boolean;
+  /** With `'any'`, a row needs only one of the words, and rare words rank higher. Needs protocol version 5. @default 'all' */
+  readonly match?: 'all' | 'any';
 }
 
 /** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */

@@ -126,7 +126,7 @@ const queryMembers: Members = membersOf(['Query'], {
   types: constant,
   where,
   having: where,
-  search: record(membersOf([], { index: constant, text: searchText, prefix: constant })),
+  search: record(membersOf([], { index: constant, text: searchText, prefix: constant, match: constant })),
   with: record({ get: () => record(queryMembers) }),
   at: record(membersOf([], { position: whole(0), timestamp: whole(0) })),
   limit: whole(1, queryLimitMax),

@@ -16,6 +16,7 @@ function rulesOf(version: number) {
       3: ['having', 'with'],
       4: ['search', 'computed', 'offset'],
     }),
+    searchMembers: since({ 4: ['index', 'text', 'prefix'], 5: ['match'] }),
     relatedMembers: since({ 3: ['where', 'select', 'orderBy', 'limit', 'with'], 4: ['computed', 'offset', 'count'] }),
     timeGroupMembers: since({ 3: ['column', 'unit', 'as', 'utcOffsetMinutes'], 4: ['timeZone', 'offsetChanges'] }),
     preconditionMembers: since({ 1: ['table', 'key', 'exists', 'version', 'where'], 2: ['nulls'] }),

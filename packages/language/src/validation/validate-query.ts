@@ -227,7 +227,7 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   const query: Mutable<Query> = { tenantId: tenantId.value, table: name.value };
   if (where !== undefined) query.where = conditions.value;
   if (value['search'] !== undefined) {
-    const search = checkSearch(value['search']);
+    const search = checkSearch(value['search'], version);
     if (!search.ok) return search;
     query.search = search.value;
   }
@@ -265,15 +265,17 @@ export function validateQuery(value: unknown): Result<Query, KernelError> {
 /** What remains when an application cuts a user's input within an emoji. */
 const loneSurrogates = /[\ud800-\udfff]/gu;
 
-function checkSearch(value: unknown): Result<TextSearch, KernelError> {
+function checkSearch(value: unknown, version: number): Result<TextSearch, KernelError> {
   if (!isRecord(value)) return invalid('search', ['rule', 'must be an object with index and text']);
-  const members = checkMembers(value, 'search', ['index', 'text', 'prefix']);
+  const members = checkMembers(value, 'search', rulesIn(version).searchMembers);
   if (!members.ok) return members;
   const index = checkName(value['index'], 'search.index');
   if (!index.ok) return index;
-  const { text, prefix = false } = value;
+  const { text, prefix = false, match = 'all' } = value;
   if (typeof text !== 'string' || text.length > searchLengthMax)
     return invalid('search.text', ['rule', `must be a string of at most ${searchLengthMax} characters`]);
   if (typeof prefix !== 'boolean') return invalid('search.prefix', ['flag', prefix]);
-  return ok({ index: index.value, text: text.replace(loneSurrogates, ' '), ...(prefix && { prefix }) });
+  if (match !== 'all' && match !== 'any') return invalid('search.match', ['rule', 'must be "all" or "any"']);
+  const search = { index: index.value, text: text.replace(loneSurrogates, ' '), ...(prefix && { prefix }) };
+  return ok(match === 'any' ? { ...search, match } : search);
 }

@@ -22,19 +22,26 @@ function roundedLength(words: number): number {
   return (words >> shift) << shift;
 }
 
-/** A logarithm that is linear between powers of two. `Math.log` may differ between engines. */
-function weightOf(share: number): string {
-  const scaled = Math.floor(share * 0x100000);
-  const zeros = Math.clz32(scaled);
-  return String.fromCharCode(31 - zeros, (scaled << (zeros + 1)) >>> 24);
+/** `weightPerDoubling` times a logarithm that is linear between powers of two. `Math.log` may differ between engines. */
+export function logarithm(natural: number): number {
+  const zeros = Math.clz32(natural);
+  return (31 - zeros) * weightPerDoubling + ((natural << (zeros + 1)) >>> 24);
 }
+
+const shareScale = 0x100000;
+
+export const weightOf = (share: number): number => logarithm(Math.floor(share * shareScale));
+
+/** The least share with this weight. */
+export const shareOf = (weight: number): number =>
+  ((1 + (weight & 255) / weightPerDoubling) * (1 << (weight >> 8))) / shareScale;
 
 type Shares = ReadonlyMap<string, number>;
 
 const noShares: Shares = /* @__PURE__ */ new Map();
 
 /** In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up. */
-function sharesOf(texts: readonly string[]): Shares {
+export function sharesOf(texts: readonly string[]): Shares {
   let shares = noShares;
   for (const text of texts) {
     if (text === '') continue;
@@ -56,7 +63,8 @@ function entriesOf(key: string, shares: Shares, others: Shares): readonly string
   shares.forEach((share, word) => {
     const [weight, other] = [weightOf(share), others.get(word)];
     // `join` gives a flat string, which is faster to compare.
-    if (other === undefined || weightOf(other) !== weight) entries.push([word, middle, weight].join(''));
+    if (other === undefined || weightOf(other) !== weight)
+      entries.push([word, middle, String.fromCharCode(weight >> 8, weight & 255)].join(''));
   });
   return entries;
 }

@@ -1,38 +1,51 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import type { KernelError, TextSearch } from '@kimberlite/language';
+import type { KernelError, StoredRow, TextSearch } from '@kimberlite/language';
 import { namedKey } from '@kimberlite/language/packed';
-import { entryDifference, lengthOf, textsOf, wordEnd } from '../../indexes/words/word-entries.ts';
+import { continues, plainPrefix, type Prefix, prefixesOf } from '../../indexes/words/prefixes.ts';
+import { entryDifference, lengthOf, sharesOf, textsOf, weightOf, wordEnd } from '../../indexes/words/word-entries.ts';
 import { wordsOf } from '../../indexes/words/words.ts';
 import { noTextIndex, textIndexNotReady } from '../../rejections/reject-search.ts';
 import type { IndexState, KernelState, QueryTable } from '../../state/state.ts';
 import type { RecordMap } from '../../storage/pages/record-map.ts';
+import { rulesIn } from '../../versions/rules.ts';
 import { bytesPerWork, type Effort } from '../plan/effort.ts';
-import { Intersection, type Postings, PrefixPostings, WordPostings } from '../scan/postings.ts';
+import { AnyPostings, termScore } from '../scan/any-postings.ts';
+import { bonusOf, Intersection, type Match, type Postings, PrefixPostings, WordPostings } from '../scan/postings.ts';
 import { PastEntries, undoneEntryBytes } from './past-indexes.ts';
 import type { UndoneChange } from './past-types.ts';
 
 /** A query's `search`, resolved against its table. */
 export class SoughtWords {
   readonly index: IndexState;
+  readonly isAny: boolean;
+  /** Whether the search may use a `RowSearch`. */
+  readonly mayReadRows: boolean;
+  /** What `raritiesOf` gives for the terms, once a ranked search for any of them knows it. */
+  rarities = '';
   private readonly table: QueryTable;
   private readonly effort: Effort;
-  private readonly words: ReadonlySet<string>;
-  private readonly prefix: string | undefined;
+  /** The terms are these words, each with its number, and then the prefixes. */
+  private readonly words: ReadonlyMap<string, number>;
+  private readonly prefixes: readonly Prefix[];
   private past: PastEntries | undefined;
 
-  private constructor(table: QueryTable, index: IndexState, { text, prefix }: TextSearch, effort: Effort) {
+  private constructor(table: QueryTable, index: IndexState, search: TextSearch, effort: Effort, isWider: boolean) {
+    const { text, prefix, match } = search;
     const words = [...wordsOf(text, 'search')];
+    const typed = prefix === true ? words.pop() : undefined;
     this.index = index;
+    this.isAny = match === 'any';
+    this.mayReadRows = isWider;
     this.table = table;
     this.effort = effort;
-    this.prefix = prefix === true ? words.pop() : undefined;
-    this.words = new Set(words);
+    this.prefixes = typed === undefined ? [] : isWider ? prefixesOf(typed) : [plainPrefix(typed)];
+    this.words = new Map(Array.from(new Set(words), (word, term) => [word, term]));
     effort.chargePlanning(text.length);
   }
 
   /** Errors: IndexNotFound, StateTransitionFailed. */
   static open(
-    state: Pick<KernelState, 'indexes'>,
+    state: Pick<KernelState, 'indexes'> & { readonly version?: number },
     table: QueryTable,
     search: TextSearch,
     effort: Effort,
@@ -40,18 +53,43 @@ export class SoughtWords {
     const index = state.indexes.get(namedKey(table.tenantId, search.index));
     if (index?.search !== true || index.table !== table.name) return err(noTextIndex(table, search.index));
     if (index.filled !== null) return err(textIndexNotReady(index.name, index.problem));
-    return ok(new SoughtWords(table, index, search, effort));
+    return ok(new SoughtWords(table, index, search, effort, rulesIn(state.version).hasWiderSearch));
   }
 
   get entries(): RecordMap<string> {
     return this.past ?? this.index.entries;
   }
 
+  get termCount(): number {
+    return this.words.size + this.prefixes.length;
+  }
+
   matches(): Intersection {
-    const { entries, prefix, effort } = this;
-    const lists: Postings[] = Array.from(this.words, (word) => new WordPostings(entries, word, effort));
-    if (prefix !== undefined) lists.push(new PrefixPostings(entries, prefix, effort));
-    return new Intersection(lists);
+    const { entries, effort } = this;
+    const lists: Postings[] = Array.from(this.words.keys(), (word) => new WordPostings(entries, word, effort));
+    for (const prefix of this.prefixes) lists.push(new PrefixPostings(entries, prefix, effort));
+    return new Intersection(this.isAny ? [new AnyPostings(lists, this.rarities, effort)] : lists);
+  }
+
+  /** What `matches` gives for a row, from its texts alone. Null if it does not match. */
+  matchOf(key: string, row: StoredRow): Match | null {
+    const { words, prefixes, isAny } = this;
+    const texts = textsOf(this.table, this.index.places, row);
+    this.effort.work += lengthOf(texts);
+    const weights = new Map<number, number>();
+    for (const [word, share] of sharesOf(texts)) {
+      const term = words.get(word);
+      if (term !== undefined) weights.set(term, weightOf(share));
+      for (const [i, prefix] of prefixes.entries()) {
+        if (!continues(prefix, word)) continue;
+        const best = weights.get(words.size + i) ?? 0;
+        weights.set(words.size + i, Math.max(best, weightOf(share) + bonusOf(prefix, word)));
+      }
+    }
+    if (weights.size < (isAny ? 1 : this.termCount)) return null;
+    let weight = 0;
+    for (const [term, own] of weights) weight += isAny ? termScore(this.rarities, term, own) : own;
+    return { key, weight, terms: [...weights.keys()] };
   }
 
   /** Undoes a change in the entries of the sought words. */
@@ -69,9 +107,8 @@ export class SoughtWords {
   }
 
   private restore(entry: string, isPresent: boolean): void {
-    const { words, prefix } = this;
-    if (!words.has(entry.slice(0, entry.indexOf(wordEnd))) && (prefix === undefined || !entry.startsWith(prefix)))
-      return;
+    const word = entry.slice(0, entry.indexOf(wordEnd));
+    if (!this.words.has(word) && !this.prefixes.some((prefix) => continues(prefix, word))) return;
     this.past ??= new PastEntries(this.index.entries);
     this.past.move('', isPresent ? null : entry, isPresent ? entry : null);
     this.effort.memoryBytes += undoneEntryBytes + entry.length;

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { Query, StoredRow } from '@kimberlite/language';
-import { Digest, intKey, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
+import { Digest, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
 import { parseBase64, toBase64 } from '@kimberlite/language/values';
 import { keyPartAt } from '../../indexes/index-entry.ts';
 import { lineageOf } from '../../state/lineage.ts';
@@ -11,7 +11,7 @@ import { findTenant, type KernelState, type QueryTable } from '../../state/state
 
 /** The sort values and key of a page's last row. */
 export interface Place {
-  /** Comparable forms of the `orderBy` columns, or of the score in a ranked search. */
+  /** Comparable forms of the `orderBy` columns, or the score and the rarities in a ranked search. */
   readonly order: readonly string[];
   /** Key parts of the primary key columns. */
   readonly key: readonly string[];
@@ -39,6 +39,7 @@ function shapeOf({ query, state, table: { columns, keyPlaces }, order }: Scope):
   // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } as unknown as Plain);
   if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
+  if (query.search?.match === 'any') scratch.plain('any');
   if (cluster !== null) scratch.plain(cluster);
   // Sort values mean nothing once their column has another form.
   const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
@@ -58,7 +59,7 @@ export function cursorAfter(
   { query, table, order }: Paged,
   state: Scope['state'],
   last: StoredRow,
-  score?: number,
+  rank?: string,
 ): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
   const shape = shapeOf({ query, table, order, state });
@@ -67,7 +68,7 @@ export function cursorAfter(
   scratch.u32(3);
   scratch.cell(shape);
   const partAt = (place: number): string => keyPartAt(table, last, place);
-  const sortParts = score === undefined ? order.map(({ place }) => partAt(place)) : [intKey(score)];
+  const sortParts = rank === undefined ? order.map(({ place }) => partAt(place)) : [rank];
   for (const parts of [sortParts, table.keyPlaces.map(partAt)]) {
     scratch.u8(tags.list);
     scratch.u32(parts.length);

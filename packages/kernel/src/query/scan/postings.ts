@@ -1,4 +1,5 @@
-import { afterPrefix, byteStringAt, compareKey, keyLengthAt, keyOffset } from '@kimberlite/language/packed';
+import { byteStringAt, compareKey, keyLengthAt, keyOffset } from '@kimberlite/language/packed';
+import type { Prefix } from '../../indexes/words/prefixes.ts';
 import { weightBytes, weightPerDoubling, wordEnd } from '../../indexes/words/word-entries.ts';
 import { Heap } from '../../storage/collections/heap.ts';
 import type { RecordMap } from '../../storage/pages/record-map.ts';
@@ -14,11 +15,14 @@ export interface Postings {
   /** The current row. It is empty before the first one, and `endKey` after the last. */
   readonly key: string;
   readonly weight: number;
+  /** The sought terms that the row has, if it need not have all. */
+  readonly terms?: readonly number[];
   /** Takes a short step towards the first row at or above `target`, or only above it. Returns whether it is there. */
   step(target: string, isAbove: boolean): boolean;
 }
 
-const reaches = (key: string, target: string, isAbove: boolean): boolean => (isAbove ? key > target : key >= target);
+export const reaches = (key: string, target: string, isAbove: boolean): boolean =>
+  isAbove ? key > target : key >= target;
 
 /** A batch doubles while a search uses its entries, and halves while it skips them. A prefix has many batches at once. */
 const batchEntries = { min: 4, max: 256, maxInPrefix: 32 } as const;
@@ -28,19 +32,22 @@ const denseEntries = 16;
 const listBytes = 384;
 export const heldRowBytes = 40;
 
+export type Match = Required<Omit<Postings, 'step'>>;
+
 /** Rows that are already in memory. */
 export class ListedPostings implements Postings {
   key = '';
-  readonly weight = 0;
-  private readonly descending: string[];
+  weight = 0;
+  terms: readonly number[] = [];
+  private readonly descending: Match[];
 
-  constructor(keys: string[]) {
-    this.descending = keys.sort().reverse();
+  constructor(rows: Match[]) {
+    this.descending = rows.sort((a, b) => Number(a.key < b.key) - Number(a.key > b.key));
   }
 
   step(target: string, isAbove: boolean): boolean {
     if (reaches(this.key, target, isAbove)) return true;
-    this.key = this.descending.pop() ?? endKey;
+    Object.assign(this, this.descending.pop() ?? { key: endKey });
     return false;
   }
 }
@@ -121,22 +128,27 @@ export class WordPostings implements Postings {
   }
 }
 
-/** The rows that have a word with a prefix. The best such word counts, and the prefix as a whole word counts double. */
+/** The prefix as a whole word counts double. */
+export const bonusOf = ({ typed }: Prefix, word: string): number => (word === typed ? weightPerDoubling : 0);
+
+/** The rows that have a word with a prefix. The best such word counts. */
 export class PrefixPostings implements Postings {
   key = '';
   weight = 0;
   private readonly entries: RecordMap<string>;
-  private readonly prefix: string;
+  private readonly prefix: Prefix;
   private readonly effort: Effort;
   private readonly lists = new Heap<Postings>((a, b) => a.key < b.key || (a.weight > b.weight && a.key === b.key));
   /** Where the words that have no list yet begin, or null if there are none. */
   private unlisted: string | null;
+  /** The prefix's range that `unlisted` is in. */
+  private range = 0;
 
-  constructor(entries: RecordMap<string>, prefix: string, effort: Effort) {
+  constructor(entries: RecordMap<string>, prefix: Prefix, effort: Effort) {
     this.entries = entries;
     this.prefix = prefix;
     this.effort = effort;
-    this.unlisted = prefix;
+    this.unlisted = prefix.ranges[0]?.low ?? null;
   }
 
   step(target: string, isAbove: boolean): boolean {
@@ -158,13 +170,15 @@ export class PrefixPostings implements Postings {
 
   private addList(from: string, target: string, isAbove: boolean): void {
     const { entries, prefix, effort } = this;
-    const entry = entries.ascend(from, afterPrefix(prefix)).key;
+    const high = prefix.ranges[this.range]?.high ?? '';
+    const entry = entries.ascend(from, high).key;
     effort.work += lookupWork;
-    this.unlisted = null;
-    if (entry?.startsWith(prefix) !== true) return;
+    if (entry === undefined || entry >= high) {
+      this.unlisted = prefix.ranges[++this.range]?.low ?? null;
+      return;
+    }
     const word = entry.slice(0, entry.indexOf(wordEnd));
-    const bonus = word === prefix ? weightPerDoubling : 0;
-    const list = new WordPostings(entries, word, effort, batchEntries.maxInPrefix, bonus);
+    const list = new WordPostings(entries, word, effort, batchEntries.maxInPrefix, bonusOf(prefix, word));
     list.step(target, isAbove);
     if (list.key !== endKey) this.lists.push(list);
     this.unlisted = `${word}\u0001`;
@@ -185,6 +199,17 @@ export class Intersection {
   constructor(lists: Postings[]) {
     this.lists = lists;
     this.key = lists.length === 0 ? endKey : '';
+  }
+
+  get terms(): readonly number[] {
+    return this.lists[0]?.terms ?? [];
+  }
+
+  /** Takes the remaining rows and their scores from this list alone. */
+  replace(list: Postings): void {
+    this.lists.length = 0;
+    this.turn = 0;
+    this.add(list);
   }
 
   /** Requires the remaining rows to be in this list too. */

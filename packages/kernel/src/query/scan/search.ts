@@ -57,8 +57,8 @@ export interface Search<S extends Sink> extends Wanted {
 export interface Found<S> {
   readonly sink: S;
   readonly route: Route;
-  /** In a ranked text search, the score of the page's last row. */
-  readonly score?: number | undefined;
+  /** In a ranked text search, what the cursor holds in place of sort values. */
+  readonly rank?: string | undefined;
 }
 
 /** Work to derive one range or one column's values from a condition. */

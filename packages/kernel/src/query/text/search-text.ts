@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/language';
-import { intOfKey } from '@kimberlite/language/packed';
+import { intKey, intOfKey } from '@kimberlite/language/packed';
 import type { Predicate } from '../../conditions/predicate.ts';
 import { queryTooLarge } from '../../rejections/reject-query.ts';
 import { searchTooExpensive } from '../../rejections/reject-search.ts';
@@ -10,15 +10,25 @@ import { isRanked, type Place } from '../plan/cursor.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
 import type { Access, Route } from '../plan/routes.ts';
-import { endKey, heldRowBytes, type Intersection, ListedPostings } from '../scan/postings.ts';
+import { raritiesOf } from '../scan/any-postings.ts';
+import { endKey, heldRowBytes, type Intersection, ListedPostings, type Match } from '../scan/postings.ts';
 import { type Offer, Scan, type Sink } from '../scan/scan.ts';
 import { advanceScan, bytesPerRow, type Found, plan, type Source } from '../scan/search.ts';
 import { heapWork, Selection } from '../scan/selection.ts';
+import { RowSearch, withoutFilters } from './row-search.ts';
 
 // Answers a query with `search`. The index gives the keys and scores, so a row is read only if it may belong to the answer.
 
 /** After this much work, a search tries once to narrow by another index, which must have at most this many rows for `where`. */
 const narrowing = { afterWork: 8_192, rowsMax: 2_048 } as const;
+
+const scoreBytes = 8;
+
+/** Takes matches without their rows. */
+interface Collector {
+  wants(match: Scored): boolean;
+  add(match: Intersection): void;
+}
 
 const routeOf = (access: Access, filter: Predicate | null): Route => ({
   legs: [{ access, ranges: [], filter }],
@@ -48,43 +58,42 @@ function* narrow(source: Source, predicate: Predicate, matches: Intersection): S
     const counted = new Scan(table, route, null, effort);
     yield* advanceScan(counted, effort, (narrowing.rowsMax + 1) * lookupWork);
     if (!counted.isDone || counted.examined > narrowing.rowsMax) continue;
-    const keys: string[] = [];
-    const unfiltered = { ...route, legs: route.legs.map((leg) => ({ ...leg, filter: null })) };
-    yield* advanceScan(
-      new Scan(
-        table,
-        unfiltered,
-        sinkOf((offer) => keys.push(offer.key())),
-        effort,
-      ),
-      effort,
-    );
-    effort.examined += keys.length;
-    return matches.add(new ListedPostings(keys));
+    const rows: Match[] = [];
+    const sink = sinkOf((offer) => rows.push({ key: offer.key(), weight: 0, terms: [] }));
+    yield* advanceScan(new Scan(table, withoutFilters(route), sink, effort), effort);
+    effort.examined += rows.length;
+    return matches.add(new ListedPostings(rows));
   }
 }
 
-/** Steps to the next match that is wanted. Returns false at the end of the matches or of the slice. */
-function advance({ effort }: Source, matches: Intersection, ranking: Ranking | null): boolean {
+/** Steps to the next match that is wanted. Returns false at the end of the matches or of the slice, and at `workMax`. */
+function advance({ effort }: Source, matches: Intersection, collector: Collector | null, workMax: number): boolean {
   do {
     effort.work += 1;
-    if (matches.step() && ranking?.wants(matches) !== false) return true;
-  } while (matches.key !== endKey && !effort.isDue);
+    if (matches.step() && collector?.wants(matches) !== false) return true;
+  } while (matches.key !== endKey && effort.work < workMax && !effort.isDue);
   return false;
 }
 
 /** Passes on the rows that have the words and satisfy the filter, in key order. It ends early at a limit. */
-function* findMatches(source: Source, words: SoughtWords, filter: Predicate, into: Sink | Ranking): Steps<void> {
+function* findMatches(source: Source, words: SoughtWords, filter: Predicate, into: Sink | Collector): Steps<void> {
   const { effort } = source;
   while (!effort.prepare(words.entries) && !effort.isOverMemory) yield;
   const matches = words.matches();
-  const ranking = into instanceof Ranking ? into : null;
-  const scan = rowScan(source, filter, into instanceof Ranking ? sinkOf(() => into.add(matches)) : into);
+  const collector = 'wants' in into ? into : null;
+  const scan = rowScan(source, filter, 'wants' in into ? sinkOf(() => into.add(matches)) : into);
   const isFiltered = filter.kind !== 'and' || filter.parts.length > 0;
+  const byRows = isFiltered && words.mayReadRows ? new RowSearch(source, words, filter) : null;
   let narrowAt = isFiltered ? effort.work + narrowing.afterWork : Number.POSITIVE_INFINITY;
   while (matches.key !== endKey && !isOverLimit(source)) {
-    if (advance(source, matches, ranking)) {
-      if (ranking !== null && !isFiltered) ranking.add(matches);
+    if (byRows !== null && effort.work >= byRows.turnAt) {
+      const rows = yield* byRows.takeTurn();
+      if (rows !== undefined) {
+        narrowAt = Number.POSITIVE_INFINITY;
+        matches.replace(new ListedPostings(rows));
+      }
+    } else if (advance(source, matches, collector, byRows?.turnAt ?? Number.POSITIVE_INFINITY)) {
+      if (collector !== null && !isFiltered) collector.add(matches);
       else yield* offerRow(source, scan, matches.key);
       // Only after a match, because the other pauses depend on the cache.
       if (effort.work > narrowAt) {
@@ -100,12 +109,12 @@ function resultOf<S>(
   source: Source,
   { index, entries }: SoughtWords,
   sink: S,
-  score?: number,
+  rank?: string,
 ): Result<Found<S>, KernelError> {
   const { table, effort } = source;
   if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
   if (isOverLimit(source)) return err(searchTooExpensive(table, effort.rowsMax));
-  return ok({ sink, route: routeOf({ kind: 'index', name: index.name, places: [], unique: 0, entries }, null), score });
+  return ok({ sink, route: routeOf({ kind: 'index', name: index.name, places: [], unique: 0, entries }, null), rank });
 }
 
 /** Offers all matching rows to a sink. Errors: QueryTooExpensive. */
@@ -119,6 +128,19 @@ export function* searchText<S extends Sink>(
   return resultOf(source, words, sink);
 }
 
+/** Only rows that satisfy the filter count, so that the others affect neither the answer nor a live query. */
+function* findRarities(source: Source, words: SoughtWords, filter: Predicate): Steps<string> {
+  if (words.termCount < 2) return '';
+  const counts = new Array<number>(words.termCount).fill(0);
+  let matches = 0;
+  const add = ({ terms }: Intersection): void => {
+    matches += 1;
+    for (const term of terms) counts[term] = (counts[term] as number) + 1;
+  };
+  yield* findMatches(source, words, filter, { wants: () => true, add });
+  return raritiesOf(counts, matches);
+}
+
 /** Selects a page of the matching rows: the best ones, unless the query has an order. Errors: QueryTooExpensive. */
 export function* selectText(
   source: Source,
@@ -128,6 +150,9 @@ export function* selectText(
   const { effort } = source;
   const { query, predicate, totalOrder, limit, offset, after } = prepared;
   if (!isRanked(query)) return yield* searchText(source, words, predicate, new Selection(prepared, 0, effort));
+  // A cursor keeps the rarities of the first page, so that later writes move no other row across it.
+  if (words.isAny)
+    words.rarities = after?.order[0]?.slice(scoreBytes) ?? (yield* findRarities(source, words, predicate));
   // One more row shows whether another page follows.
   const ranking = new Ranking(offset + limit + 1, after, effort);
   yield* findMatches(source, words, predicate, ranking);
@@ -141,7 +166,7 @@ export function* selectText(
     lastScore = score;
     if (effort.isDue) yield;
   }
-  return resultOf(source, words, selection, lastScore);
+  return resultOf(source, words, selection, intKey(lastScore) + words.rarities);
 }
 
 interface Scored {
@@ -152,7 +177,7 @@ interface Scored {
 const isWorse = (a: Scored, b: Scored): boolean => a.score < b.score || (a.score === b.score && a.key > b.key);
 
 /** Keeps the best rows after a cursor. The primary key breaks ties. */
-class Ranking {
+class Ranking implements Collector {
   private readonly worstFirst = new Heap(isWorse);
   private readonly rowsMax: number;
   private readonly after: Scored | undefined;

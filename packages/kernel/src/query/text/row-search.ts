@@ -1,0 +1,86 @@
+import type { Predicate } from '../../conditions/predicate.ts';
+import type { SoughtWords } from '../past/sought-words.ts';
+import type { Steps } from '../plan/effort.ts';
+import type { Route } from '../plan/routes.ts';
+import { heldRowBytes, type Match } from '../scan/postings.ts';
+import { type Offer, Scan } from '../scan/scan.ts';
+import { advanceScan, plan, type Source } from '../scan/search.ts';
+
+/** The work in the text index before each turn, and that of the turn. The index is usually the better way. */
+const turnWork = { index: 1_024, rows: 512 } as const;
+/** A route with more rows is given up, which bounds the wasted work and the memory. */
+const rowsMax = 2_048;
+
+interface Attempt {
+  readonly scan: Scan;
+  readonly matches: Match[];
+  costMax: number;
+}
+
+export const withoutFilters = (route: Route): Route => ({
+  ...route,
+  legs: route.legs.map((leg) => ({ ...leg, filter: null })),
+});
+
+/**
+ * Finds the matches without the text index, by splitting the texts of the rows that another index gives for `where`. It takes turns
+ * with the search of the text index, so that the cheaper of the two decides the cost.
+ */
+export class RowSearch {
+  /** The query's work at which the next turn is due. */
+  turnAt: number;
+  private readonly source: Source;
+  private readonly words: SoughtWords;
+  private readonly predicate: Predicate;
+  private attempts: Attempt[] | undefined;
+
+  constructor(source: Source, words: SoughtWords, predicate: Predicate) {
+    this.turnAt = source.effort.work + turnWork.index;
+    this.source = source;
+    this.words = words;
+    this.predicate = predicate;
+  }
+
+  /** Returns the matches once a route has ended. They must still be tested against `where`. */
+  *takeTurn(): Steps<Match[] | undefined> {
+    const { effort } = this.source;
+    const attempts = (this.attempts ??= this.start());
+    const attempt = attempts.shift();
+    this.turnAt = Number.POSITIVE_INFINITY;
+    if (attempt === undefined) return undefined;
+    const { scan, matches } = attempt;
+    attempt.costMax += turnWork.rows;
+    yield* advanceScan(scan, effort, attempt.costMax);
+    if (scan.isDone) {
+      effort.examined += scan.examined;
+      return matches;
+    }
+    if (scan.examined <= rowsMax) attempts.push(attempt);
+    this.turnAt = effort.work + turnWork.index;
+    return undefined;
+  }
+
+  private start(): Attempt[] {
+    const { source, predicate } = this;
+    const { examined } = source.effort;
+    const routes = plan(source, { predicate, order: [] }).filter(({ score }) => score > 0);
+    // An attempt that loses must not take a search over its limit.
+    source.effort.examined = examined;
+    return routes.map((route) => this.attempt(route));
+  }
+
+  private attempt(route: Route): Attempt {
+    const { table, effort } = this.source;
+    const matches: Match[] = [];
+    const take = (offer: Offer): void => {
+      const { work } = effort;
+      const match = this.words.matchOf(offer.key(), offer.row());
+      scan.cost += effort.work - work;
+      if (match === null) return;
+      matches.push(match);
+      effort.memoryBytes += 2 * heldRowBytes + match.key.length + 8 * match.terms.length;
+    };
+    const scan = new Scan(table, withoutFilters(route), { places: [], isSatisfied: null, take }, effort);
+    return { scan, matches, costMax: 0 };
+  }
+}
