@@ -3,8 +3,10 @@ import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, examples, wholeNumber } from '../context.ts';
+import { applyEnvFile } from '../dev/env-file.ts';
 import { type DevNodeCount, devNodeCount } from '../dev/node-count.ts';
 import { runDev } from '../dev/run-dev.ts';
+import { line } from '../terminal.ts';
 
 interface Flags {
   readonly nodes?: DevNodeCount;
@@ -54,6 +56,8 @@ export function addDev(program: Command, context: Context): void {
     .action(async (flags: Flags) => {
       if (flags.tenant !== undefined && flags.functions === undefined)
         throw new UsageFailure('--tenant needs --functions. Example: kimberlite dev --functions app.ts --tenant 1');
+      const note = flags.functions && applyEnvFile(resolve(context.directory, '.env'), process.env);
+      if (note) line(context.terminal.err, note);
       const run = (): Promise<0 | 1> =>
         runDev(context, {
           nodes: flags.nodes,

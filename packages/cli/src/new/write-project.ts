@@ -4,7 +4,7 @@ import { fail, reportOf } from '@kimberlite/tooling';
 import { ownPackage, pack } from './own-package.ts';
 
 /** npm leaves `.gitignore` out of a tarball, so the template cannot hold it. `cluster` has the keys of a deployment. */
-const ignored = ['node_modules/', 'dist/', '.kimberlite/', 'cluster/', '*.local'];
+const ignored = ['node_modules/', 'dist/', '.kimberlite/', 'cluster/', '.env', '*.local'];
 
 /** The directory's name, reduced to what npm accepts. */
 const packageNameOf = (directory: string): string =>

@@ -1,0 +1,22 @@
+import { readFileSync, statSync } from 'node:fs';
+import { parseEnv } from 'node:util';
+import { decodeTextFile } from '@kimberlite/node';
+
+/** These would configure the nodes rather than the application, and a project's file often has them for other programs. */
+const isReserved = (name: string): boolean => /^(KIMBERLITE|NODE)_/.test(name);
+
+/** Adds a file's variables to an environment that lacks them. Returns a line for the user, or null if there is no such file. */
+export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): string | null {
+  let text: string;
+  try {
+    // Python's tools create a directory of this name.
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null;
+    text = decodeTextFile(readFileSync(path)).replace(/\r\n?/g, '\n');
+  } catch (error) {
+    return `Cannot read ${path} (${(error as NodeJS.ErrnoException).code}); continuing without its variables.`;
+  }
+  const variables = Object.entries(parseEnv(text));
+  const used = variables.filter(([name]) => !isReserved(name) && environment[name] === undefined);
+  Object.assign(environment, Object.fromEntries(used));
+  return `Using ${used.length} of the ${variables.length} variables in ${path}.`;
+}
