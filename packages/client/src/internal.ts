@@ -12,7 +12,7 @@ export type { Default, Fields, Found, Known, Only, RowInput } from './calls/type
 export { commandOptions, type Draft, finishCommand, moveOptions, returnGeneratedKey } from './calls/write-commands.ts';
 export { actionsPath } from './driver/action-link.ts';
 export type { CallArguments, FunctionTypes, MutationOutcome } from './functions/function-types.ts';
-export { encodeInput, finishCall } from './functions/results.ts';
+export { decodeFailure, encodeInput, finishCall } from './functions/results.ts';
 export { bytesOfBase64, decodeValue, encodeValue, withoutMicroseconds } from './functions/values.ts';
 export type { None } from './schema/columns.ts';
 export type { Computing } from './schema/computed-types.ts';

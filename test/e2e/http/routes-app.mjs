@@ -1,7 +1,7 @@
 // The module of routes.test.ts, which also serves `web` with @hono/node-server.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
-import { defineFunctions, route } from '@kimberlite/functions';
+import { defineFunctions, query, reject, route, z } from '@kimberlite/functions';
 import { Hono } from 'hono';
 import { setCookie } from 'hono/cookie';
 import { cors } from 'hono/cors';
@@ -46,6 +46,8 @@ const echo = (_, request) => new Response(request.body);
 const EarlyResponse = Response;
 
 export default defineFunctions({
+  lookUp: query(z.object({}), () => reject('NoSuchPage', { owner: 'secret' })),
+  page: route('GET /page', async ({ call }) => Response.json(await call('lookUp'))),
   web: route('ALL /web/*', (_, request) => web.fetch(request), {
     public: true,
     origins: '*',

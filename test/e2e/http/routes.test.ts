@@ -64,6 +64,12 @@ test.for([
   expect(await send(line, headers, body)).toEqual(expected);
 });
 
+test("a query's uncaught rejection is the caller's error, and shows only its code", async () => {
+  const { status, body } = await send('GET /page');
+  expect([status, JSON.parse(body).error]).toMatchObject([422, { code: 'FunctionRejected', reason: 'NoSuchPage' }]);
+  expect(body).not.toContain('secret');
+});
+
 test('a request can be changed and passed on', async () => {
   expect((await send('POST /pass', {}, 'body')).body).toBe('["1, 2","body"]');
 });

@@ -92,7 +92,7 @@ export function* call(body: Buffer, header: string | undefined, options: CallOpt
   }
 }
 
-function failed(thrown: unknown): Answer {
+export function failed(thrown: unknown): Answer {
   const report = failedReport(thrown);
   const { code, message, outcome, retryable, ...details } = report.error;
   const error = reportOf({ code, message, outcome, retryable, details });

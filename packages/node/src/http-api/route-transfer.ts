@@ -1,12 +1,14 @@
+import { decodeFailure, KimberliteError } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { RouteCaller, RunHandle } from '../actions/action-runs.ts';
 import type { ResponseHead, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
-import { type Answer, errorAnswer, reportOf } from '../callers/answers.ts';
+import type { Answer } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { forwardedHeader } from '../fleet/forwarded.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { resetConnection } from '../security/node-tls.ts';
+import { failed } from './call.ts';
 import { discardBody, readChunk, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';
 
@@ -55,7 +57,8 @@ export class RouteTransfer implements RouteCaller {
       if (response.writableLength > 0) await this.exchange.ended;
       return null;
     }
-    if (!response.headersSent) return this.refusal ?? errorAnswer(reportOf(this.call.failureOf(end)));
+    if (!response.headersSent)
+      return this.refusal ?? failed(new KimberliteError(decodeFailure(this.call.failureOf(end))));
     this.cut();
     return null;
   }

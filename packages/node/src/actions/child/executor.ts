@@ -1,5 +1,6 @@
 import { unreachable } from '@kimberlite/base';
-import type { Action, Functions, RouteContext } from '@kimberlite/functions';
+import { KimberliteError } from '@kimberlite/client/internal';
+import { type Action, type Functions, reject, type RouteContext } from '@kimberlite/functions';
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
 import { describeThrown } from '../../containment/places.ts';
 import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../protocol/messages.ts';
@@ -34,6 +35,10 @@ async function runAction(action: Action, text: string, run: RunContext): Promise
     if (!isRejection(error)) throw error;
     returned = error;
   }
+  return endWith(returned, run);
+}
+
+async function endWith(returned: unknown, run: RunContext): Promise<RunEnd> {
   const { result, failure } = encodeReturned(returned, 'query');
   if (failure === undefined) return { type: 'ok', json: result, seen: run.seen };
   // Work that the handler has not awaited can call a mutation until the run has finished.
@@ -108,7 +113,12 @@ export class Executor {
       end = (await this.callHandler(job, running)) ?? { type: 'ok', json: '', seen: context.seen };
     } catch (error) {
       exchange?.cancel();
-      end = { type: 'failed', ...thrownOf(error) };
+      const isRejected =
+        exchange !== undefined && error instanceof KimberliteError && error.code === 'FunctionRejected';
+      // The details stay out, because the query may be internal or have run with another token.
+      end = isRejected
+        ? await endWith(reject(String(error.details?.['code'])), context)
+        : { type: 'failed', ...thrownOf(error) };
     }
     await context.finish();
     // Calls that the handler has not awaited may have moved the position.
