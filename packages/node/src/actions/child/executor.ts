@@ -114,10 +114,10 @@ export class Executor {
     } catch (error) {
       exchange?.cancel();
       const isRejected =
-        exchange !== undefined && error instanceof KimberliteError && error.code === 'FunctionRejected';
+        exchange !== undefined && error instanceof KimberliteError && context.rejections?.has(error) === true;
       // The details stay out, because the query may be internal or have run with another token.
       end = isRejected
-        ? await endWith(reject(String(error.details?.['code'])), context)
+        ? await endWith(reject(String(error.details['code'])), context)
         : { type: 'failed', ...thrownOf(error) };
     }
     await context.finish();

@@ -46,6 +46,8 @@ export class RunContext {
   seen: Seen = { position: 0, timestamp: 0 };
   /** The calls of mutations that have committed, or still may. */
   writes = 0;
+  /** The errors with which `call` has thrown the rejections of queries. */
+  rejections: WeakSet<KimberliteError> | undefined;
   private readonly id: number;
   private readonly job: Job;
   private readonly functions: Functions;
@@ -143,7 +145,13 @@ export class RunContext {
       if (retryRejected && idempotencyKey !== undefined) keys?.release(idempotencyKey);
     }
     if (result.type !== 'failure') this.see(result.type === 'answer' ? result.answer : result.outcome);
-    return finishCall(result, isQuery);
+    try {
+      return finishCall(result, isQuery);
+    } catch (error) {
+      if (error instanceof KimberliteError && error.code === 'FunctionRejected')
+        (this.rejections ??= new WeakSet()).add(error);
+      throw error;
+    }
   }
 
   private ask(asked: Question): Promise<Reply | Returned> {
