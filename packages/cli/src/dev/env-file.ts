@@ -3,7 +3,7 @@ import { parseEnv } from 'node:util';
 import { decodeTextFile } from '@kimberlite/node';
 
 /** These would configure the nodes rather than the application, and a project's file often has them for other programs. */
-const isReserved = (name: string): boolean => /^(KIMBERLITE|NODE)_/.test(name);
+const isReserved = (name: string): boolean => /^(KIMBERLITE|NODE)_/i.test(name);
 
 /** Adds a file's variables to an environment that lacks them. Returns a line for the user, or null if there is no such file. */
 export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): string | null {
@@ -13,7 +13,7 @@ export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): stri
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null;
     text = decodeTextFile(readFileSync(path)).replace(/\r\n?/g, '\n');
   } catch (error) {
-    return `Cannot read ${path} (${(error as NodeJS.ErrnoException).code}); continuing without its variables.`;
+    return `Cannot read ${path} (${(error as Error).message}); continuing without its variables.`;
   }
   const variables = Object.entries(parseEnv(text));
   const used = variables.filter(([name]) => !isReserved(name) && environment[name] === undefined);
