@@ -6,7 +6,10 @@ const pageSizeMax = 5_000;
 /** A page that has outgrown its size is cut into pages of at least this many rows. */
 const splitRowsMin = 50;
 
-/** Marks a query whose cursor may be from before its `where` changed. The call is then rejected, and the list starts again. */
+/**
+ * Marks a query whose cursor may be from before its `where` changed. The call is then rejected, and the list starts again. The value
+ * is the page's `until`, if it has one.
+ */
 export const ofPage = Symbol.for('kimberlite.page');
 
 /** The part of a list that a client asks for. */
@@ -52,7 +55,7 @@ export function paginate<Row>(
   },
 ): ListPage<Row> {
   const from = (cursor: string | undefined, limit: number): ReturnType<typeof read> => {
-    const range = { limit, [ofPage]: true, ...(cursor !== undefined && { cursor }) };
+    const range = { limit, [ofPage]: until ?? true, ...(cursor !== undefined && { cursor }) };
     const found = read(range);
     if (found.rows.length > limit) throw new TypeError('paginate: the query ignores its range; end it with ...range');
     return found;

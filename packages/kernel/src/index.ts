@@ -149,6 +149,7 @@ export { type PartRead, readPart } from './move/read-part.ts';
 export * from './mover/index.ts';
 export { answerTypes } from './query/answer-types.ts';
 export { outlineQuery, outlineTable } from './query/outline.ts';
+export { rankedLike } from './query/plan/cursor.ts';
 export { queryMemoryBytesMax } from './query/plan/effort.ts';
 export type { QueryState } from './query/plan/prepare-query.ts';
 export { hasRelations, queryTables, relatedTablesOf } from './query/plan/query-tables.ts';

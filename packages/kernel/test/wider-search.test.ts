@@ -78,6 +78,13 @@ test('a narrow where bounds the work of a short prefix', () => {
   expect(now.plan.examined).toBeLessThan(200);
 });
 
+test('a row that is too long to split in one slice is found by the index', () => {
+  const issues = manyTeams();
+  issues.fill('t', 1, () => ({ title: 'sun '.repeat(5000), team: 200, copy: 200 }), 9000);
+  const { rows, plan } = issues.ask({ ...searchFor('s', prefix), where: { team: 200 }, explain: true }).value;
+  expect([rows.map(({ id }) => id), plan.examined > 1000]).toEqual([[9000], true]);
+});
+
 test('reading the rows gives the pages that the text index gives, also in the past', () => {
   const issues = manyTeams();
   const at = { position: issues.state.position };

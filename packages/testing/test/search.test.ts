@@ -1,5 +1,5 @@
 import { defineSchema } from '@kimberlite/client';
-import { defineFunctions, defineTable, mutation, query, z } from '@kimberlite/functions';
+import { defineFunctions, defineTable, mutation, pageInput, paginate, query, z } from '@kimberlite/functions';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '../src/index.ts';
 
@@ -18,6 +18,11 @@ const patiently = { timeout: 10_000 };
 
 const functions = defineFunctions({
   find: query(z.object({}), ({ tx }) => idsOf(tx.table(posts).query({ search }))),
+  ask: query(pageInput, ({ tx }, page) =>
+    paginate(page, (range) =>
+      tx.table(posts).query({ search: { ...search, text: 'tea coffee', match: 'any' }, ...range }),
+    ),
+  ),
   replace: mutation(z.object({}), ({ tx }) => {
     tx.table(posts).insert({ id: 9, title: 'Tea' });
     tx.table(posts).update({ id: 2 }, { title: 'Milk' });
@@ -84,6 +89,16 @@ test('a mutation finds its own writes', async () => {
     [9, 1],
     [9, 1],
   ]);
+});
+
+test('the pages of a list still fit each other after a word has become common', async () => {
+  const { tenant, table } = await forum();
+  const api = tenant.functions<typeof functions>();
+  const first = await api.ask({ size: 2 });
+  expect(idsOf(first)).toEqual([4, 2]);
+  await table.insertMany(Array.from({ length: 9 }, (_, i) => ({ id: 10 + i, title: `Coffee${' x'.repeat(9_000)}` })));
+  expect(await api.ask({ size: 2, until: first.end })).toEqual(first);
+  expect(idsOf(await api.ask({ size: 3, after: first.end }))).toEqual([3, 1, 10]);
 });
 
 test('a transaction runs again if its search has changed', async () => {

@@ -1,3 +1,4 @@
+import { features, isInForce } from '@kimberlite/base';
 import {
   commandOptions,
   copyInput,
@@ -18,11 +19,12 @@ import {
   type ExpectedTypes,
   hasRelations,
   type Query,
+  rankedLike,
   type Row,
   rowOfFields,
   validateQuery,
 } from '@kimberlite/kernel';
-import { keyQuery } from '@kimberlite/wire';
+import { keyQuery, needsVersion } from '@kimberlite/wire';
 import { reject } from '../define-functions.ts';
 import { ofPage } from '../paginate.ts';
 import type { Page } from '../table-types.ts';
@@ -53,7 +55,9 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { name: table, mapping } = this.#table;
     const session = this.#session;
     try {
-      return session.step(() => this.#read(mapping.input(Object.assign({}, given, { tenantId, table }))));
+      return session.step(() =>
+        this.#read(mapping.input(Object.assign({}, given, { tenantId, table })), Object(given)[ofPage]),
+      );
     } catch (error) {
       if (!(ofPage in Object(given) && error instanceof KimberliteError && error.details['path'] === 'cursor'))
         throw error;
@@ -85,10 +89,15 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return row && mapping.output(undefined, this.#checkLoose.bind(this))(row);
   }
 
-  #read(given: object): Page<Row> {
+  #read(given: object, until?: unknown): Page<Row> {
     const session = this.#session;
     const { name, mapping, withDates } = this.#table;
-    const query: Query = copyInput(session.take(validateQuery(given)));
+    let query: Query = copyInput(session.take(validateQuery(given)));
+    if (query.search?.match === 'any') {
+      if (session.recording !== null && !isInForce('wider-search', session.recording.version))
+        throw new Error(needsVersion('search.match', features['wider-search']).message);
+      if (typeof until === 'string') query = rankedLike(query, until);
+    }
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
     // A fork lacks some of what they show, such as the size of the history, so the log would never confirm the read.
     if (session.recording !== null && name.startsWith('$'))

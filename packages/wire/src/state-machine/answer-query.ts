@@ -150,7 +150,15 @@ export function startQuery(
     const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
     // The log repeats the reads of a transaction, and must find the same rows.
     const folding = foldingOf(present?.version);
-    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present, held, meter);
+    const folded = folding === 'full' ? source : { folding, ...source };
+    const searchVersion = valid.value.search && present?.version;
+    return new TableQuery(
+      searchVersion === undefined ? folded : { searchVersion, ...folded },
+      valid.value,
+      present,
+      held,
+      meter,
+    );
   }
   const { tenantId } = valid.value;
   return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));

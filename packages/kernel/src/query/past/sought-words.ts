@@ -5,10 +5,11 @@ import { continues, plainPrefix, type Prefix, prefixesOf } from '../../indexes/w
 import { entryDifference, lengthOf, sharesOf, textsOf, weightOf, wordEnd } from '../../indexes/words/word-entries.ts';
 import { wordsOf } from '../../indexes/words/words.ts';
 import { noTextIndex, textIndexNotReady } from '../../rejections/reject-search.ts';
-import type { IndexState, KernelState, QueryTable } from '../../state/state.ts';
+import type { IndexState, QueryTable } from '../../state/state.ts';
 import type { RecordMap } from '../../storage/pages/record-map.ts';
 import { rulesIn } from '../../versions/rules.ts';
 import { bytesPerWork, type Effort } from '../plan/effort.ts';
+import type { QueryState } from '../plan/prepare-query.ts';
 import { AnyPostings, termScore } from '../scan/any-postings.ts';
 import { bonusOf, Intersection, type Match, type Postings, PrefixPostings, WordPostings } from '../scan/postings.ts';
 import { PastEntries, undoneEntryBytes } from './past-indexes.ts';
@@ -38,14 +39,16 @@ export class SoughtWords {
     this.mayReadRows = isWider;
     this.table = table;
     this.effort = effort;
-    this.prefixes = typed === undefined ? [] : isWider ? prefixesOf(typed) : [plainPrefix(typed)];
+    const prefixes = typed === undefined ? [] : isWider ? prefixesOf(typed) : [plainPrefix(typed)];
+    // The last prefix has the whole typed word. The one before it would match too much alone.
+    this.prefixes = this.isAny ? prefixes.slice(-1) : prefixes;
     this.words = new Map(Array.from(new Set(words), (word, term) => [word, term]));
     effort.chargePlanning(text.length);
   }
 
   /** Errors: IndexNotFound, StateTransitionFailed. */
   static open(
-    state: Pick<KernelState, 'indexes'> & { readonly version?: number },
+    state: Pick<QueryState, 'indexes' | 'version' | 'searchVersion'>,
     table: QueryTable,
     search: TextSearch,
     effort: Effort,
@@ -53,7 +56,9 @@ export class SoughtWords {
     const index = state.indexes.get(namedKey(table.tenantId, search.index));
     if (index?.search !== true || index.table !== table.name) return err(noTextIndex(table, search.index));
     if (index.filled !== null) return err(textIndexNotReady(index.name, index.problem));
-    return ok(new SoughtWords(table, index, search, effort, rulesIn(state.version).hasWiderSearch));
+    return ok(
+      new SoughtWords(table, index, search, effort, rulesIn(state.searchVersion ?? state.version).hasWiderSearch),
+    );
   }
 
   get entries(): RecordMap<string> {
@@ -71,11 +76,13 @@ export class SoughtWords {
     return new Intersection(this.isAny ? [new AnyPostings(lists, this.rarities, effort)] : lists);
   }
 
+  textsOf(row: StoredRow): readonly string[] {
+    return textsOf(this.table, this.index.places, row);
+  }
+
   /** What `matches` gives for a row, from its texts alone. Null if it does not match. */
-  matchOf(key: string, row: StoredRow): Match | null {
+  matchOf(key: string, texts: readonly string[]): Match | null {
     const { words, prefixes, isAny } = this;
-    const texts = textsOf(this.table, this.index.places, row);
-    this.effort.work += lengthOf(texts);
     const weights = new Map<number, number>();
     for (const [word, share] of sharesOf(texts)) {
       const term = words.get(word);

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { Query, StoredRow } from '@kimberlite/language';
-import { Digest, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
+import { Digest, intKey, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
 import { parseBase64, toBase64 } from '@kimberlite/language/values';
 import { keyPartAt } from '../../indexes/index-entry.ts';
 import { lineageOf } from '../../state/lineage.ts';
@@ -63,13 +63,17 @@ export function cursorAfter(
 ): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
   const shape = shapeOf({ query, table, order, state });
-  // The packed form of `[shape, order, key]`, written without a buffer for each part.
+  const partAt = (place: number): string => keyPartAt(table, last, place);
+  const sortParts = rank === undefined ? order.map(({ place }) => partAt(place)) : [rank];
+  return encodeCursor(shape, { order: sortParts, key: table.keyPlaces.map(partAt) });
+}
+
+/** The packed form of `[shape, order, key]`, written without a buffer for each part. */
+function encodeCursor(shape: string, { order, key }: Place): string {
   scratch.reset().u8(tags.list);
   scratch.u32(3);
   scratch.cell(shape);
-  const partAt = (place: number): string => keyPartAt(table, last, place);
-  const sortParts = rank === undefined ? order.map(({ place }) => partAt(place)) : [rank];
-  for (const parts of [sortParts, table.keyPlaces.map(partAt)]) {
+  for (const parts of [order, key]) {
     scratch.u8(tags.list);
     scratch.u32(parts.length);
     for (const part of parts) {
@@ -92,12 +96,30 @@ function byteStrings(value: Plain | undefined, count: number): readonly string[]
   return texts;
 }
 
+/** Empty if the cursor is malformed. */
+function partsOf(cursor: string): readonly Plain[] {
+  const bytes = parseBase64(cursor);
+  const plain = bytes === undefined ? undefined : unpack(bytes);
+  return plain?.ok === true && Array.isArray(plain.value) ? plain.value : [];
+}
+
+/** In a ranked search's cursor, the rarities follow a score of this length. */
+export const scoreBytes = 8;
+
+/** Makes the first page of a ranked search use the rarities in one of its cursors, so that it still fits the later pages. */
+export function rankedLike(query: Query, cursor: string): Query {
+  if (!isRanked(query) || query.cursor !== undefined) return query;
+  const [shape, order, key] = partsOf(cursor);
+  const [rank] = byteStrings(order, 1) ?? [];
+  if (typeof shape !== 'string' || rank === undefined || !Array.isArray(key)) return query;
+  const top = intKey(Number.MAX_SAFE_INTEGER) + rank.slice(scoreBytes);
+  return { ...query, cursor: encodeCursor(shape, { order: [top], key: key.map(() => '') }) };
+}
+
 /** Undefined if the cursor is malformed or belongs to another query. */
 export function decodeCursor(scope: Scope, text: string): Place | undefined {
-  const bytes = parseBase64(text);
-  const plain = bytes === undefined ? undefined : unpack(bytes);
-  if (plain?.ok !== true || !Array.isArray(plain.value)) return undefined;
-  const [shape, givenOrder, givenKey] = plain.value as readonly Plain[];
+  const [shape, givenOrder, givenKey] = partsOf(text);
+  if (shape === undefined) return undefined;
   const order = byteStrings(givenOrder, isRanked(scope.query) ? 1 : scope.order.length);
   const key = byteStrings(givenKey, scope.table.keyPlaces.length);
   return shape === shapeOf(scope) && order !== undefined && key !== undefined ? { order, key } : undefined;

@@ -53,6 +53,8 @@ export interface QueryState
   readonly version?: number;
   /** Replaces the folding that follows from `version`. */
   readonly folding?: Folding;
+  /** Replaces `version` for the rules of a text search. */
+  readonly searchVersion?: number;
   /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
   /** Receives the amount of text that `query` compared and sorted, for work accounting. */

@@ -1,6 +1,7 @@
 import type { Predicate } from '../../conditions/predicate.ts';
+import { lengthOf } from '../../indexes/words/word-entries.ts';
 import type { SoughtWords } from '../past/sought-words.ts';
-import type { Steps } from '../plan/effort.ts';
+import { sliceWork, type Steps } from '../plan/effort.ts';
 import type { Route } from '../plan/routes.ts';
 import { heldRowBytes, type Match } from '../scan/postings.ts';
 import { type Offer, Scan } from '../scan/scan.ts';
@@ -10,6 +11,8 @@ import { advanceScan, plan, type Source } from '../scan/search.ts';
 const turnWork = { index: 1_024, rows: 512 } as const;
 /** A route with more rows is given up, which bounds the wasted work and the memory. */
 const rowsMax = 2_048;
+/** So is a route with a row of more characters, because splitting a text cannot pause. */
+const textLengthMax = 2 * sliceWork;
 
 interface Attempt {
   readonly scan: Scan;
@@ -51,11 +54,12 @@ export class RowSearch {
     const { scan, matches } = attempt;
     attempt.costMax += turnWork.rows;
     yield* advanceScan(scan, effort, attempt.costMax);
-    if (scan.isDone) {
+    const isGivenUp = scan.cost === Number.POSITIVE_INFINITY || scan.examined > rowsMax;
+    if (scan.isDone && !isGivenUp) {
       effort.examined += scan.examined;
       return matches;
     }
-    if (scan.examined <= rowsMax) attempts.push(attempt);
+    if (!isGivenUp) attempts.push(attempt);
     this.turnAt = effort.work + turnWork.index;
     return undefined;
   }
@@ -73,9 +77,12 @@ export class RowSearch {
     const { table, effort } = this.source;
     const matches: Match[] = [];
     const take = (offer: Offer): void => {
-      const { work } = effort;
-      const match = this.words.matchOf(offer.key(), offer.row());
-      scan.cost += effort.work - work;
+      const texts = this.words.textsOf(offer.row());
+      const length = lengthOf(texts);
+      scan.cost += length > textLengthMax ? Number.POSITIVE_INFINITY : length;
+      if (length > textLengthMax) return;
+      effort.work += length;
+      const match = this.words.matchOf(offer.key(), texts);
       if (match === null) return;
       matches.push(match);
       effort.memoryBytes += 2 * heldRowBytes + match.key.length + 8 * match.terms.length;

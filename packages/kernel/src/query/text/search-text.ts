@@ -6,7 +6,7 @@ import { queryTooLarge } from '../../rejections/reject-query.ts';
 import { searchTooExpensive } from '../../rejections/reject-search.ts';
 import { Heap } from '../../storage/collections/heap.ts';
 import type { SoughtWords } from '../past/sought-words.ts';
-import { isRanked, type Place } from '../plan/cursor.ts';
+import { isRanked, type Place, scoreBytes } from '../plan/cursor.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
 import type { Access, Route } from '../plan/routes.ts';
@@ -21,8 +21,6 @@ import { RowSearch, withoutFilters } from './row-search.ts';
 
 /** After this much work, a search tries once to narrow by another index, which must have at most this many rows for `where`. */
 const narrowing = { afterWork: 8_192, rowsMax: 2_048 } as const;
-
-const scoreBytes = 8;
 
 /** Takes matches without their rows. */
 interface Collector {
