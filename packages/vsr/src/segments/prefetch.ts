@@ -18,6 +18,8 @@ const waitingMax = 16;
 const attemptsMax = 128;
 /** A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its view. */
 const waitUsMax = 3_000_000;
+/** All tenants' timers wait for the prefetch of due work, whose slices are far apart on a busy node. Only a slow disk is worth more. */
+const dueUsMax = 20_000;
 /** Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom hide. */
 const skippedRows = 30;
 /** Rows and requests that are all prefetched after a wait for a slow disk. */
@@ -66,7 +68,7 @@ export function startPrefetch<S>(
     version: r.versions.inForce,
   };
   const steps = requests.flatMap((request) => s.states?.prefetch?.(request, op) ?? []).reverse();
-  const prefetch: Prefetch<S> = { steps, waiting: [], skips: 0, isEarly };
+  const prefetch: Prefetch<S> = { steps, waiting: [], skips: 0, isEarly, startUs };
   s.alertRows = Math.max(0, s.alertRows - 1);
   if (slice !== undefined) advance(r, prefetch, slice);
   if (isFinished(prefetch)) return false;
@@ -139,6 +141,8 @@ export function continuePrefetches<S>(r: Replica<S>): boolean {
   const { prefetches } = r.segments;
   const { size } = prefetches;
   const slice = newSlice(r);
+  const dueUs = r.now - (prefetches.get(r.intake.due)?.startUs ?? r.now);
+  if (dueUs > dueUsMax && r.segments.port?.isSlow() !== true) prefetches.delete(r.intake.due);
   for (const [owner, prefetch] of [...prefetches]) {
     if (isSpent(r, slice)) break;
     prefetches.delete(owner);

@@ -111,6 +111,7 @@ export interface Prefetch<S> {
   /** The rows to skip before the next sample. */
   skips: number;
   readonly isEarly: boolean;
+  readonly startUs: number;
 }
 
 export interface SegmentState<S> {
