@@ -9,7 +9,15 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 test.each(['utf8', 'utf16le'])("a file in %s adds only the application's missing variables", (encoding) => {
   const path = join(directory, '.env');
-  const lines = ['KEY="é #1"', '# OLD=1', 'export HOST=a', 'SET=file', 'KIMBERLITE_TOKEN=t', 'NODE_OPTIONS=--inspect'];
+  const lines = [
+    'KEY="é #1"',
+    '  # OLD=1',
+    '  ',
+    'export HOST=a',
+    'SET=file',
+    'KIMBERLITE_TOKEN=t',
+    'NODE_OPTIONS=--inspect',
+  ];
   writeFileSync(path, `\ufeff${lines.join('\r\n')}`, encoding);
   const environment = { SET: '' };
   expect(applyEnvFile(path, environment)).toContain('2 of the 5');
