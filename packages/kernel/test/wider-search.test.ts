@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { validateInVersion } from '../../language/src/validation/validate.ts';
+import { QueryRun } from '../src/index.ts';
+import { sliceWork } from '../src/query/plan/effort.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 
 const any = { match: 'any' };
@@ -81,8 +83,14 @@ test('a narrow where bounds the work of a short prefix', () => {
 test('a row that is too long to split in one slice is found by the index', () => {
   const issues = manyTeams();
   issues.fill('t', 1, () => ({ title: 'sun '.repeat(5000), team: 200, copy: 200 }), 9000);
-  const { rows, plan } = issues.ask({ ...searchFor('s', prefix), where: { team: 200 }, explain: true }).value;
-  expect([rows.map(({ id }) => id), plan.examined > 1000]).toEqual([[9000], true]);
+  const run = new QueryRun(issues.state, { ...searchFor('s', prefix), where: { team: 200 } });
+  let answered;
+  while (answered === undefined) {
+    const { work } = run;
+    answered = run.advance();
+    expect(run.work - work).toBeLessThan(1.5 * sliceWork);
+  }
+  expect(answered.value.rows).toMatchObject([{ id: 9000 }]);
 });
 
 test('reading the rows gives the pages that the text index gives, also in the past', () => {
