@@ -33,6 +33,13 @@ function problemsOf(changes: Record<string, unknown>): string {
   return explainProblems(checked.ok ? checked.value.warnings : checked.error);
 }
 
+it('refuses a site that would publish private files, and warns of a missing one', () => {
+  expect(problemsOf({ site: '/app', dataDir: '/app/data' })).toContain('contains `dataDir`');
+  expect(problemsOf({ site: '/app', functions: '/app/server/app.ts' })).toContain('contains `functions`');
+  expect(problemsOf({ site: '/app/web', functions: '/app/web.ts' })).not.toContain('contains');
+  expect(problemsOf({ site: '/no/such/site' })).toContain('is not a directory');
+});
+
 it('refuses a machine together with functions', () => {
   expect(problemsOf({ functions: '/app.ts' })).not.toContain('functions');
   expect(problemsOf({ functions: '/app.ts', machine: '/auction.ts' })).toContain('is set together with `machine`');
@@ -63,6 +70,7 @@ describe('sources', () => {
       dataDir: ['/a', '/b', '/c'],
       machine: ['/a', '/b', '/c'],
       functions: ['/a', '/b', '/c'],
+      site: ['/web/a', '/web/b', '/web/c'],
       client: ['h:1111', 'h:1112', 'h:1113'],
       admin: ['h:2111', 'h:2112', 'h:2113'],
       peer: ['0.0.0.0:7011', '0.0.0.0:7011', '0.0.0.0:7011'],

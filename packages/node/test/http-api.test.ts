@@ -9,6 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../src/fleet/fleet.ts';
 import { Gateway } from '../src/gateway/gateway.ts';
 import { SdkClients } from '../src/gateway/sdk-clients.ts';
+import { Site } from '../src/site/site.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
 import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/callers/http-limits.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
@@ -41,6 +42,7 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     after: (ms, work) => setTimeout(work, ms),
   });
   const api = new HttpApi({
+    site: new Site(() => undefined),
     gateway: new Gateway({ flights, fleet, isMutation: () => true, versionInForce: () => protocolVersion }),
     fleet,
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { SocketBudget } from '../src/network/socket-budget.ts';
-import { idleAnonymousMax } from '../src/network/socket-limits.ts';
+import { downloadsMax, idleAnonymousMax } from '../src/network/socket-limits.ts';
 import { RecordingLogger } from './records.ts';
 
 function start(socketsMax: number, handshakingMax?: number) {
@@ -35,6 +35,21 @@ test('a full port displaces anonymous connections, then idle ones, then handshak
   const afterNewcomer = () => open('busy') && dropped(sockets);
   expect([afterNewcomer(), afterNewcomer(), afterNewcomer()]).toEqual([[3], [2, 3], [1, 2, 3]]);
   expect(open('new').destroyed).toBe(true);
+});
+
+test.each([
+  ['descriptors', 4],
+  ['downloads', 10_000],
+])('at the limit of %s, the longest stalled download gives way', (_, socketsMax) => {
+  const budget = new SocketBudget('client', socketsMax, new RecordingLogger());
+  const advancing = new PassThrough();
+  const sockets = [advancing, ...Array.from({ length: Math.min(socketsMax, downloadsMax) }, () => new PassThrough())];
+  for (const socket of sockets) {
+    budget.add(socket);
+    budget.downloading(socket);
+    budget.downloading(advancing);
+  }
+  expect(dropped(sockets)).toEqual([1]);
 });
 
 test('idle connections without a login displace only each other', () => {

@@ -14,6 +14,7 @@ interface Flags {
   readonly basePort: number;
   readonly machine?: string;
   readonly functions?: string;
+  readonly site?: string;
   readonly tenant?: number;
   readonly fresh?: boolean;
   readonly secure?: boolean;
@@ -44,6 +45,7 @@ export function addDev(program: Command, context: Context): void {
       "create this tenant and the module's tables, update them on save, and allow public functions there",
       wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER),
     )
+    .option('--site <dir>', 'serve the built web site in this directory; pass it on every start')
     .option('--machine <module>', 'run this state machine instead of tables; pass it on every start')
     .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
     .option(
@@ -65,6 +67,7 @@ export function addDev(program: Command, context: Context): void {
           basePort: flags.basePort,
           machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
           functions: flags.functions === undefined ? undefined : resolve(context.directory, flags.functions),
+          site: flags.site === undefined ? undefined : resolve(context.directory, flags.site),
           tenantId: flags.tenant,
           fresh: flags.fresh === true,
           secure: flags.secure,

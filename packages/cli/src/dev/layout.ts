@@ -239,6 +239,8 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
 export interface DevModules {
   readonly machine?: string | undefined;
   readonly functions?: string | undefined;
+  /** The directory of the built site. */
+  readonly site?: string | undefined;
   /** The tenant that gets the tables of `functions`. Without it, the application creates its own tenants. */
   readonly tenantId?: number | undefined;
 }
@@ -248,7 +250,7 @@ export function nodeConfig(
   cluster: DevCluster,
   node: DevNode,
   all: readonly DevNode[],
-  { machine, functions, tenantId }: DevModules = {},
+  { machine, functions, site, tenantId }: DevModules = {},
 ): Readonly<Record<string, unknown>> {
   return {
     clusterId: cluster.clusterId,
@@ -260,6 +262,7 @@ export function nodeConfig(
     replicas: all.map(({ peer }) => `127.0.0.1:${peer}`),
     ...(machine !== undefined && { machine }),
     ...(functions !== undefined && { functions }),
+    ...(site !== undefined && { site }),
     ...(tenantId !== undefined && { publicTenants: [tenantId] }),
     ...(cluster.secure === true && securityKeys(node.replica)),
     ...(cluster.secure === true && functions !== undefined && { authSigningKey: fileNames.signingKey }),

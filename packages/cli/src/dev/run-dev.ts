@@ -91,6 +91,8 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     if (before === null) await formatAll(context, directory, cluster, nodes, machine);
     writeCluster(directory, { ...cluster, formatted: true });
     writeConfigs(cluster, nodes, options);
+    // Report an unsafe site once, instead of restarting nodes that refuse it.
+    if (options.site !== undefined) for (const node of nodes) configOfFile(node.configFile);
     const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
     return await supervise(context, options, nodes, credentials, {
       machineName: machine?.machine.name,
@@ -241,6 +243,7 @@ function printWelcome(
     );
   }
   line(out);
+  if (options.site !== undefined) line(out, `Site: http${s}://127.0.0.1:${options.basePort}/\n`);
   if (functions !== null) {
     line(out, `Functions (reloaded on save): ${Object.keys(functions.functions).join(', ') || 'none'}`);
     if (options.tenantId === undefined && 'tables' in functions.exports)

@@ -44,9 +44,12 @@ export function memberSteps(member: PreparedMember): readonly string[] {
   const token = tokenName ?? fileNames.adminToken;
   const login = `--endpoints ${shellWord(endpoints.join(','))} --ca ${shellWord(String(values['tlsCa']))} --token-file ${token}`;
   const start = `  kimberlite start ${file}`;
-  const others = ['functions', 'machine', ...(config.tlsPeerCert === undefined ? [] : ['tlsCert', 'tlsKey'])].filter(
-    (key) => key in values,
-  );
+  const others = [
+    'functions',
+    'machine',
+    'site',
+    ...(config.tlsPeerCert === undefined ? [] : ['tlsCert', 'tlsKey']),
+  ].filter((key) => key in values);
   const joining = [
     `There, add the node${isMember === null ? ' if it is not a member' : ''}, and start it. Do not format it.`,
     `  kimberlite member add ${file} ${login}`,

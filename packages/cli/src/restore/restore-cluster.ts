@@ -39,7 +39,7 @@ function flagSettings(context: Context, flags: NodeFlags): ConfigValues {
       throw new UsageFailure(`${flagOf(key)} cannot be used with --hosts. Edit each node's configuration afterwards.`);
     }
     if (kind === 'list') settings[key] = listOf(flagOf(key))(given);
-    else settings[key] = moduleKeys.includes(key) ? resolve(context.directory, given) : given;
+    else settings[key] = [...moduleKeys, 'site'].includes(key) ? resolve(context.directory, given) : given;
   }
   return settings;
 }

@@ -31,6 +31,7 @@ export function createInputScheduler(node: NodeAssembly): InputScheduler {
 
 export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: SocketBudget): HttpApi {
   return new HttpApi({
+    site: node.site,
     fleet: node.fleet,
     actionCallers: node.actionCallers,
     access,

@@ -48,6 +48,7 @@ import { NodeTimers } from '../platform/timers.ts';
 import type { StartOptions } from './running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
+import { Site } from '../site/site.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
@@ -78,6 +79,7 @@ export class NodeAssembly {
   readonly heap = new ProcessHeap();
   readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   readonly functions: NodeFunctions;
+  readonly site: Site = new Site(() => this.settings.current.site);
   /** Undefined for an application's machine, which has no tenants. */
   readonly usage: NodeUsage | undefined;
   /** The application's actions and routes. `actions` are the operator's. */
@@ -194,6 +196,7 @@ export class NodeAssembly {
       this.settings,
       () => this.members(),
       () => !this.appActions.router.isEmpty,
+      () => !this.site.isEmpty,
     );
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);

@@ -70,6 +70,12 @@ const definitions = {
     defaultText: 'None',
     report: asIs,
   }),
+  site: optional(type.siteDirectory, {
+    help: 'directory of a built web site, which the client port serves to anyone',
+    defaultText: 'None',
+    reloads: true,
+    report: asIs,
+  }),
   actionsMax: optional(type.integer('runs', 1, 16_384), {
     help: 'actions and routes that run at once on this node (default 2048)',
     details: 'see [Actions and routes](limits.md#actions-and-routes)',

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { isAbsolute, relative, sep } from 'node:path';
 import { replicasMax } from '@kimberlite/base';
 import { type Address, formatAddress, isLoopback, isWildcard } from './address.ts';
 import type { NodeConfig } from './config.ts';
@@ -22,6 +24,7 @@ export function checkRelations(config: NodeConfig): readonly ConfigProblem[] {
     ...checkExposure(config),
     ...checkQueues(config),
     ...checkModules(config),
+    ...checkSite(config),
     ...securityErrors(config),
     ...exposures(config).values(),
   ];
@@ -138,6 +141,20 @@ function checkModules({ machine, functions }: NodeConfig): readonly ConfigProble
   return [
     error('functions', 'is set together with `machine`, which has no tables for functions', 'Remove one of them.'),
   ];
+}
+
+function checkSite(config: NodeConfig): readonly ConfigProblem[] {
+  const { site } = config;
+  if (site === undefined) return [];
+  const fix = 'Name the directory that holds only the built site, such as web/dist.';
+  const exposed = (['dataDir', 'tlsKey', 'tlsPeerKey', 'authSigningKey', 'functions', 'machine'] as const).find(
+    (key) => {
+      const path = config[key] === undefined ? '..' : relative(site, config[key]);
+      return !isAbsolute(path) && !path.split(sep).some((segment) => segment.startsWith('.'));
+    },
+  );
+  if (exposed !== undefined) return [error('site', `contains \`${exposed}\`, which anyone could then download`, fix)];
+  return existsSync(site + sep) ? [] : [warning('site', `is ${site}, which is not a directory`, fix)];
 }
 
 function checkQueues({ clientQueueBytes, clientQueueBytesTotal }: NodeConfig): readonly ConfigProblem[] {

@@ -232,6 +232,12 @@ export const modulePath = parsedPath((value, refuse) =>
     : resolve(value),
 );
 
+export const siteDirectory = parsedPath((value, refuse) =>
+  /^$|^~\/|\0/.test(value)
+    ? refuse('is not a path', 'Give the path of the directory that holds index.html, without a leading ~.')
+    : resolve(value),
+);
+
 export const directory = parsedPath((value, refuse) => {
   if (value === '' || value.includes('\0')) {
     return refuse('is not a path', 'Give the path of a directory that no other node uses.');

@@ -20,6 +20,7 @@ import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
+import type { Site } from '../site/site.ts';
 import {
   type Answer,
   endpointsHeader,
@@ -48,6 +49,7 @@ import { type Share, shareMax } from '../callers/subject-quotas.ts';
 export interface HttpApiOptions extends CommandLanesOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;
   readonly actionCallers: ActionCallers;
+  readonly site: Site;
   readonly access: OriginCheck;
   readonly isPublic: (name: string) => boolean;
   readonly budget: SocketBudget;
@@ -121,7 +123,7 @@ function workOf(purpose: Purpose, path: string, search: string, ownTenant: Calle
   return timeoutMs.ok ? ok({ purpose, target: target.value, timeoutMs: timeoutMs.value }) : timeoutMs;
 }
 
-/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query`, `POST /v1/call/NAME` and the application's routes. */
+/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query`, `POST /v1/call/NAME` and the application's routes and site. */
 export class HttpApi {
   readonly callers: HttpCallers;
   private readonly options: HttpApiOptions;
@@ -153,7 +155,7 @@ export class HttpApi {
   serve(request: IncomingMessage, response: ServerResponse): void {
     if (request.socket.destroyed) return;
     const isApi = request.url?.startsWith('/v1/') === true;
-    if (!isApi && this.options.actionCallers.actions.router.isEmpty) {
+    if (!isApi && this.options.actionCallers.actions.router.isEmpty && this.options.site.isEmpty) {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' }).end(portAdvice);
       return;
     }

@@ -4,30 +4,25 @@ import type { Route, RouteHttpOptions } from '@kimberlite/functions';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
 import { chunkBytesMax } from '../actions/protocol/limits.ts';
 import type { HeaderList, RouteRequest } from '../actions/protocol/messages.ts';
-import type { NodeMetrics } from '../metrics/metrics.ts';
 import { type Fleet, proofHeader } from '../fleet/fleet.ts';
 import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
 import type { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
-import type { SocketBudget } from '../network/socket-budget.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import type { Visitors } from '../security/visitors.ts';
 import { type Answer, refusal } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { noBytes, readBody, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';
 import { RouteTransfer } from './route-transfer.ts';
+import { notInSite, type SiteOptions, SiteTransfer } from './site-transfer.ts';
 
-// Serves the application's routes: every path of the client port outside /v1/.
+// Serves the application's routes and site: every path of the client port outside /v1/.
 
-export interface RoutesOptions {
+export interface RoutesOptions extends SiteOptions {
   readonly actionCallers: ActionCallers;
   readonly fleet: Fleet;
   readonly access: OriginCheck;
-  readonly visitors: Visitors;
-  readonly budget: SocketBudget;
-  readonly metrics: NodeMetrics;
 }
 
 interface Target {
@@ -64,6 +59,17 @@ function find(method: string, url: URL, { actions }: ActionCallers): Result<Targ
   const allow = match.allowed.join(', ');
   if (allow === '') return err(refusal(404, 'WrongUsage', 'no route has this path'));
   return err({ ...refusal(405, 'WrongUsage', `this path takes only ${allow}`), headers: { allow } });
+}
+
+/** A route comes before the site, unless it begins with `*` or a parameter, and so would hide the site's files. */
+function mayBeFile(
+  { method, headers, socket }: IncomingMessage,
+  found: Target | null,
+  options: RoutesOptions,
+): boolean {
+  if (options.site.isEmpty || (method !== 'GET' && method !== 'HEAD')) return false;
+  if (found !== null && !/ \/[*:]/.test(found.route.pattern)) return false;
+  return options.access.hostAllowed(headers.host, socket.localAddress);
 }
 
 /** Checks the host and the origin, and adds the CORS headers. Returns a refusal, the answer to a preflight, or null. */
@@ -137,7 +143,15 @@ export async function serveRoute(
   const url = urlOf(request);
   // A `Request` cannot have that method.
   const target = url === null || method === 'TRACE' ? null : find(method, url, options.actionCallers);
-  const early = checkOrigin(exchange, url, target?.ok === true ? target.value : null, options);
+  const found = target?.ok === true ? target.value : null;
+  if (url !== null && mayBeFile(request, found, options)) {
+    const hasRoute = target?.ok !== false || target.error.status !== 404;
+    // A page may share its path with the route that takes its form.
+    const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
+    const answer = await new SiteTransfer(exchange, options).run(url, hasFallback);
+    if (answer !== notInSite || !hasRoute) return answer;
+  }
+  const early = checkOrigin(exchange, url, found, options);
   if (early !== null) return early;
   if (url === null || target === null) return refusal(400, 'WrongUsage', 'no route can take this method and URL');
   if (!target.ok) return target.error;

@@ -55,16 +55,27 @@ function hostNamesOf(config: NodeConfig): readonly string[] {
   return [...named, ...advertised, ...allowedHosts, hostname()];
 }
 
+/** Covers a page that was opened under another name of the cluster, or on a member that has been down since this node started. */
+function siteOrigins(config: NodeConfig): readonly string[] {
+  const scheme = tlsModeOf(config) === 'require' ? 'https' : 'http';
+  const hosts = [...config.replicas.map(({ host }) => host), ...config.allowedHosts];
+  return hosts.map((host) => `${scheme}://${formatAddress({ host, port: config.client.port })}`);
+}
+
 /** The host names and web origins that the client and admin ports accept. */
 export function originCheckOf(
   settings: LiveSettings,
   members: () => readonly MemberAddress[],
   hasRoutes: () => boolean,
+  hasSite: () => boolean,
 ): OriginCheck {
   const check = new OriginCheck({
     hosts: hostNamesOf(settings.current),
-    routeOrigins: () =>
-      hasRoutes() ? members().flatMap(({ endpoint }) => endpoint?.replace(/^ws/, 'http') ?? []) : null,
+    routeOrigins: () => {
+      if (!hasRoutes() && !hasSite()) return null;
+      const advertised = members().flatMap(({ endpoint }) => endpoint?.replace(/^ws/, 'http') ?? []);
+      return hasSite() ? [...advertised, ...siteOrigins(settings.current)] : advertised;
+    },
     // A member that is migrating to TLS advertises http://, but also serves its dashboard over https://.
     origins: () =>
       settings.current.allowedOrigins ??

@@ -10,7 +10,7 @@ export interface OriginCheckOptions {
   readonly hosts: readonly string[];
   /** Origins of pages that may connect. Read for each request, because members' URLs become known as they connect. */
   readonly origins: () => readonly string[];
-  /** The members' client ports if the module has routes, which may serve pages there; otherwise null. */
+  /** The members' client ports if routes or a site may serve pages there; otherwise null. */
   readonly routeOrigins?: () => readonly string[] | null;
 }
 
@@ -75,7 +75,7 @@ export class OriginCheck {
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
 
-  /** Whether a route has served the page, under this request's host name or on any member. */
+  /** Whether a route or the site has served the page, under this request's host name or on any member. */
   private isFromRoute(origin: string, host: string | undefined, scheme: string): boolean {
     // Anyone on the network can forge a plain page, which must not use the cookies of the encrypted site.
     if (scheme === 'https' && !origin.startsWith('https:')) return false;

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from '@kimberlite/host';
 import type { PortKey } from '../config/address.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
-import { idleAnonymousMax, idleKnownMax } from './socket-limits.ts';
+import { downloadsMax, idleAnonymousMax, idleKnownMax } from './socket-limits.ts';
 
 /** Longer than a login takes over an ordinary link. */
 const handshakeProtectedMs = 1000;
@@ -11,7 +11,7 @@ const handshakeProtectedMs = 1000;
 const oldestOf = (sockets: { keys(): Iterator<Duplex, undefined> }): Duplex | undefined => sockets.keys().next().value;
 
 /**
- * Bounds the file descriptors that one port's sockets hold. At the bound, a new socket displaces one that is idle or
+ * Bounds the file descriptors that one port's sockets hold. At the bound, a new socket displaces one that is idle, downloads a file or
  * has not finished its handshake, so that those cannot lock out peers, clients or health checks.
  */
 export class SocketBudget {
@@ -25,6 +25,8 @@ export class SocketBudget {
   /** HTTP connections between two requests, longest idle first, by whether the last request was let in. */
   private readonly idleKnown = new Set<Duplex>();
   private readonly idleAnonymous = new Set<Duplex>();
+  /** Longest stalled first. */
+  private readonly downloads = new Set<Duplex>();
   private readonly logged = new LogThrottle();
 
   constructor(port: PortKey, socketsMax: number, logger: Logger, handshakingMax = Number.POSITIVE_INFINITY) {
@@ -53,7 +55,7 @@ export class SocketBudget {
     if (this.sockets.size <= this.socketsMax) return;
     const unused = this.staleHandshake() ?? oldestOf(this.idleAnonymous) ?? oldestOf(this.idleKnown);
     this.drop(
-      unused ?? oldestOf(this.handshaking) ?? socket,
+      unused ?? oldestOf(this.downloads) ?? oldestOf(this.handshaking) ?? socket,
       `its ${this.socketsMax} file descriptors are in use; close unused connections or raise the open file limit (ulimit -n)`,
     );
   }
@@ -67,6 +69,14 @@ export class SocketBudget {
   /** The socket has finished its handshake, or carries an HTTP request that was let in. It is never displaced. */
   established(socket: Duplex): void {
     this.takeDisplaceable(socket);
+  }
+
+  /** A download of a public file has begun or advanced. It may be displaced, because it needs no login. */
+  downloading(socket: Duplex): void {
+    if (!this.sockets.has(socket)) return;
+    this.takeDisplaceable(socket);
+    if (this.downloads.add(socket).size > downloadsMax)
+      this.drop(oldestOf(this.downloads) ?? socket, `${downloadsMax} are downloading files of the site`);
   }
 
   /** An HTTP connection has had its last response. It may be displaced, but takes no place from new connections. */
@@ -87,7 +97,12 @@ export class SocketBudget {
 
   /** Removes the socket from those that may be displaced, and returns whether it was among them. */
   private takeDisplaceable(socket: Duplex): boolean {
-    return this.handshaking.delete(socket) || this.idleKnown.delete(socket) || this.idleAnonymous.delete(socket);
+    return (
+      this.handshaking.delete(socket) ||
+      this.idleKnown.delete(socket) ||
+      this.idleAnonymous.delete(socket) ||
+      this.downloads.delete(socket)
+    );
   }
 
   /** A connection that a pool opened ahead of its first request is idle too. */

@@ -14,6 +14,10 @@ export const unauthenticatedMax = 512;
 export const idleKnownMax = 16_384;
 /** The same for connections whose last request had no valid token or needed none, such as a CORS preflight. */
 export const idleAnonymousMax = 1024;
+/** Connections that are being sent a file of the site. Beyond it the longest stalled one is closed, to bound their memory. */
+export const downloadsMax = 2048;
+/** How long such a connection may take to accept the next part of its file. */
+export const downloadStallMs = 120_000;
 
 /** Client upgrades handled per event-loop iteration. Each takes a fraction of a millisecond. */
 export const upgradesPerIteration = 8;

@@ -1,0 +1,89 @@
+import type { ServerResponse } from 'node:http';
+import { type Answer, refusal } from '../callers/answers.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { InputScheduler, Steps } from '../network/client/input-scheduler.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import { downloadStallMs } from '../network/socket-limits.ts';
+import type { Visitors } from '../security/visitors.ts';
+import { responseFor } from '../site/file-response.ts';
+import { readPart, type SiteFile } from '../site/site-file.ts';
+import { nameOfPath, type Site, wantsPage } from '../site/site.ts';
+import type { Exchange } from './exchange.ts';
+
+/** Bytes that a download holds in memory, and encrypts in one turn. */
+const partBytes = 65_536;
+
+export interface SiteOptions {
+  readonly site: Site;
+  readonly inputs: InputScheduler;
+  readonly visitors: Visitors;
+  readonly budget: SocketBudget;
+  readonly metrics: NodeMetrics;
+}
+
+export const notInSite: Answer = refusal(404, 'WrongUsage', 'no route or file has this path');
+
+function* write(response: ServerResponse, part: Buffer, written: () => void): Steps {
+  yield 0;
+  response.write(part, written);
+}
+
+/** Answers one GET or HEAD from the site, which is public. */
+export class SiteTransfer {
+  private readonly exchange: Exchange;
+  private readonly options: SiteOptions;
+  private wake: () => void = () => {};
+
+  constructor(exchange: Exchange, options: SiteOptions) {
+    this.exchange = exchange;
+    this.options = options;
+    exchange.onEnd(() => this.wake());
+  }
+
+  /** Resolves with null once it has sent a file, or the caller has left. */
+  async run({ pathname, search }: URL, hasFallback: boolean): Promise<Answer | null> {
+    const { request, response } = this.exchange;
+    const { site, budget } = this.options;
+    const name = nameOfPath(pathname);
+    if (name === null) return notInSite;
+    // A pipelined request takes nothing until the responses before it are sent.
+    if (response.socket === null) await this.until((done) => response.once('socket', done));
+    budget.downloading(request.socket);
+    let file = await site.find(name, this.isOpen);
+    // Relative links in a directory's page need the slash.
+    if (file?.name === `${name}/index.html`)
+      return { status: 307, chunks: [], headers: { location: `${pathname}/${search}` } };
+    if (hasFallback && wantsPage(name, request.headers)) file ??= await site.find('', this.isOpen);
+    if (!this.isOpen()) return null;
+    if (file === null) return notInSite;
+    await this.send(file);
+    return null;
+  }
+
+  private readonly isOpen = (): boolean => !this.exchange.hasEnded;
+
+  private async send(file: SiteFile): Promise<void> {
+    const { request, response } = this.exchange;
+    const { site, budget, inputs, visitors, metrics } = this.options;
+    const { status, headers, body } = responseFor(request, file, await site.contents.of(file));
+    const { start = 0, end = 0, copy } = body ?? {};
+    const account = { tenant: 'site', caller: visitors.addressOf(request), isRelayed: true };
+    const stalled = setTimeout(() => request.socket.destroy(), downloadStallMs).unref();
+    this.exchange.onEnd(() => clearTimeout(stalled));
+    metrics.countResponse(status);
+    response.writeHead(status, headers);
+    for (let at = start; at < end && this.isOpen(); at += partBytes) {
+      budget.downloading(request.socket);
+      stalled.refresh();
+      const to = Math.min(end, at + partBytes);
+      const part = copy?.subarray(at, to) ?? (await readPart(file, at, to));
+      await this.until((done) => inputs.add(account, write(response, part, done)));
+    }
+    response.end();
+  }
+
+  /** Also resolves at the end of the exchange. */
+  private until(begin: (done: () => void) => void): Promise<void> {
+    return new Promise((resolve) => (this.isOpen() ? begin((this.wake = resolve)) : resolve()));
+  }
+}

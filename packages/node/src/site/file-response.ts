@@ -1,0 +1,51 @@
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import fresh from 'fresh';
+import Negotiator from 'negotiator';
+import parseRange from 'range-parser';
+import type { Content } from './content-cache.ts';
+import type { SiteFile } from './site-file.ts';
+
+export interface FileResponse {
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  /** The bytes to send: of the compressed copy if there is one, or else of the file. */
+  readonly body?: { readonly start: number; readonly end: number; readonly copy: Buffer | undefined };
+}
+
+/** Whether a bundler has named the file by its content. In doubt it has not, which only costs a revalidation. */
+export function isImmutable(name: string): boolean {
+  if (/^(_next\/static|_app\/immutable|_astro)\//.test(name)) return true;
+  if (/[.-](?=\d*[a-f])(?=[a-f]*\d)[\da-f]{8,}(\.chunk)?\.(m?js|css)$/.test(name)) return true;
+  const hash = /^assets\/.+-([\w-]{8})\.(m?js|css)$/.exec(name)?.[1] ?? '';
+  return /[A-Z].*[A-Z]/.test(hash) && !/[A-Z][a-z]{3}|^[A-Z_-]+$/.test(hash);
+}
+
+/** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
+export function responseFor(request: IncomingMessage, file: SiteFile, { hash, copies }: Content): FileResponse {
+  const etag = `"${hash}"`;
+  const { range = '', 'if-range': rangeOf = etag, 'if-match': required = '*' } = request.headers;
+  if (required !== '*' && !required.includes(etag)) return { status: 412, headers: {} };
+  const hasRange = request.method === 'GET' && range.startsWith('bytes=') && rangeOf === etag;
+  const accepted = hasRange ? [] : new Negotiator(request).encodings(Object.keys(copies));
+  const [encoding, copy] = Object.entries(copies).find(([name]) => accepted.includes(name)) ?? [];
+  const headers: OutgoingHttpHeaders = {
+    // Two versions of Node may compress the same file differently.
+    etag: copy === undefined ? etag : `W/${etag}`,
+    'cache-control': isImmutable(file.name) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    vary: 'accept-encoding',
+  };
+  if (fresh(request.headers, { etag })) return { status: 304, headers };
+  const ranges = hasRange ? parseRange(file.size, range, { combine: true }) : [];
+  if (ranges === -1) return { status: 416, headers: { 'content-range': `bytes */${file.size}` } };
+  // A server may answer malformed or several ranges with the whole file.
+  const part = ranges !== -2 && ranges.length === 1 ? ranges[0] : undefined;
+  const [start, end] = part === undefined ? [0, copy?.length ?? file.size] : [part.start, part.end + 1];
+  headers['content-type'] = file.type;
+  headers['content-length'] = end - start;
+  headers['x-content-type-options'] = 'nosniff';
+  headers['accept-ranges'] = 'bytes';
+  if (encoding !== undefined) headers['content-encoding'] = encoding;
+  if (part !== undefined) headers['content-range'] = `bytes ${start}-${end - 1}/${file.size}`;
+  const status = part === undefined ? 200 : 206;
+  return request.method === 'HEAD' ? { status, headers } : { status, headers, body: { start, end, copy } };
+}
