@@ -16,6 +16,7 @@ const grant = z.strictObject(
     role: z.enum(roles, 'must be call, read, write or admin'),
     tenantId: z.union([tenantId, tenantIdAsText, z.literal('all')], tenantRule),
     tables: z.array(z.string().min(1)).min(1, 'must name a table; leave it out to allow all tables').optional(),
+    deploy: z.literal(true, 'must be true, or left out').optional(),
   },
   {
     error: ({ code }) =>
@@ -77,6 +78,10 @@ export function parseGrant(claimName: string, value: unknown): Result<Grant, str
   const input = fromJsonText(value);
   const parsed = grant.safeParse(input);
   if (!parsed.success) return err(describeIssue(parsed.error, input, [claimName]));
+  const { deploy, role, tenantId: tenant, tables } = parsed.data;
+  // Deployed code reaches all data, so a limit on such a token would only mislead.
+  if (deploy && (role !== 'admin' || tenant !== 'all' || tables !== undefined))
+    return err(`invalid claim ${claimName}.deploy: it needs the admin role for all tenants and tables`);
   return ok({ ...parsed.data, tables: parsed.data.tables ?? null });
 }
 

@@ -17,6 +17,11 @@ export interface TokenOptions {
    * @default all of them
    */
   readonly tables?: readonly string[];
+  /**
+   * Allows `kimberlite deploy`, which runs code on the nodes. It needs the admin role for all tenants.
+   * @default false
+   */
+  readonly deploy?: boolean;
   /** The user or service that holds the token. It appears in logs, and can be revoked as a whole. */
   readonly subject?: string;
   /**
@@ -47,10 +52,10 @@ function readSigningKey(pem: string | Uint8Array): KeyObject {
  * const token = await createToken({ key, role: 'write', tenantId: 7, subject: user.id, ttlMs: 300_000 });
  */
 export async function createToken(options: TokenOptions): Promise<string> {
-  const { key: pem, role, tenantId, tables, subject, ttlMs = ttlMsDefault, audience, ...others } = options;
+  const { key: pem, role, tenantId, tables, deploy, subject, ttlMs = ttlMsDefault, audience, ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) {
-    throw invalid(`unknown option "${unknown}"; use key, role, tenantId, tables, subject, ttlMs and audience`);
+    throw invalid(`unknown option "${unknown}"; use key, role, tenantId, tables, deploy, subject, ttlMs and audience`);
   }
   if (!Number.isFinite(ttlMs) || ttlMs <= 0) throw invalid(`ttlMs must be a positive number, not ${String(ttlMs)}`);
   const key = readSigningKey(pem);
@@ -58,7 +63,7 @@ export async function createToken(options: TokenOptions): Promise<string> {
   if (alg === undefined) throw invalid(`this ${key.asymmetricKeyType} key is not supported; ${supportedKeys}`);
   const nowMs = Date.now();
   const payload = {
-    kimberlite: { role, tenantId, tables },
+    kimberlite: { role, tenantId, tables, ...(deploy && { deploy }) },
     jti: randomUUID(),
     // With a fraction, so that a token issued just after its subject's revocation is valid.
     iat: nowMs / 1000,

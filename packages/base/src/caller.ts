@@ -10,6 +10,8 @@ export interface Grant {
   readonly tenantId: number | 'all';
   /** Names of tables and projections; null allows all of them. */
   readonly tables: readonly string[] | null;
+  /** Allows `kimberlite deploy`, which runs code on the nodes. No role includes it. */
+  readonly deploy?: true | undefined;
 }
 
 /** The holder of a token, as its claims describe it. */

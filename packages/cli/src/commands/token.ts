@@ -23,6 +23,7 @@ interface CreateFlags {
   readonly role: Role;
   readonly tenant?: number | 'all';
   readonly tables?: readonly string[];
+  readonly deploy?: boolean;
   readonly ttl: string;
   readonly subject?: string;
   readonly audience?: string;
@@ -71,6 +72,7 @@ export function addToken(program: Command, context: Context): void {
     )
     .option('--tenant <id>', 'limit it to this tenant (default: all)', parseTenant)
     .option('--tables <a,b>', 'limit it to these tables, projections and functions (default: all)', listOf('--tables'))
+    .option('--deploy', 'let it deploy code to the nodes; needs --role admin for all tenants')
     .option('--ttl <time>', 'set the lifetime, such as 90s, 15m or 30d', '1h')
     .option('--subject <name>', 'name its holder, for logs and revocation')
     .option('--audience <id>', 'limit it to the cluster with this id or authAudience')

@@ -170,10 +170,10 @@ export class AccessGuard<State> {
   }
 
   /** Returns why the caller may not use an admin route that needs `role`, or null. */
-  authorizeRoute(caller: Caller, route: string, role: Role): string | null {
+  authorizeRoute(caller: Caller, route: string, role: Role | 'deploy'): string | null {
     const denial = clusterDenial(caller, route, role);
     if (denial !== null) this.audit.denial(caller, denial);
-    else if (role === 'admin') this.audit.route(caller, route);
+    else if (role === 'admin' || role === 'deploy') this.audit.route(caller, route);
     return denial;
   }
 

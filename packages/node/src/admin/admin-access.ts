@@ -18,8 +18,8 @@ export const httpStatusOf: Readonly<Record<AccessRefusal['code'], number>> = {
   Unavailable: 503,
 };
 
-/** A role on all tenants, or `token` for any valid token, however limited. */
-export type Requirement = Role | 'token';
+/** A role on all tenants, the right to deploy, or `token` for any valid token, however limited. */
+export type Requirement = Role | 'deploy' | 'token';
 
 /** Resolves to null if the request's token meets the requirement. Never rejects. */
 export type AdminAccess = (request: IncomingMessage, route: string, role: Requirement) => Promise<AccessRefusal | null>;
@@ -70,7 +70,7 @@ export function adminGuard<State>(authenticator: Authenticator, host: () => Host
     const { access } = host();
     if (access.isRevoked(credentials.caller)) return refusal('Unauthenticated', revokedMessage);
     if (role === 'token') return null;
-    if (role === 'admin' && access.mayMissRevocations) {
+    if ((role === 'admin' || role === 'deploy') && access.mayMissRevocations) {
       return refusal('Unavailable', 'this node is still catching up with the log; try again shortly');
     }
     const denial = access.authorizeRoute(credentials.caller, describeRoute(route), role);

@@ -37,8 +37,11 @@ export const tableDenial = (grant: Grant, what: string, role: Role, table: strin
   need(grant, what, role, grant.tenantId, table);
 
 /** Status, membership and the like. */
-export const clusterDenial = (grant: Grant, what: string, role: Role): string | null =>
-  need(grant, what, role, all, all);
+export const clusterDenial = (grant: Grant, what: string, right: Role | 'deploy'): string | null => {
+  if (right !== 'deploy') return need(grant, what, right, all, all);
+  if (grant.deploy === true) return need(grant, what, 'admin', all, all);
+  return `${what} needs a token with the deploy right; create one with \`kimberlite token create --role admin --deploy\``;
+};
 
 /**
  * A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null `name`.
