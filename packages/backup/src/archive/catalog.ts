@@ -5,7 +5,8 @@ import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
 import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
 
-// The catalog lists an archive's files. docs/internals/archive.md describes the format.
+// The catalog lists an archive's files. A base's file has the checkpoint's manifest and then its parts, and a log file has
+// prepares as they were sent, without padding. docs/internals/archive.md gives the design.
 
 /** An archive keeps the format that earlier releases read until a base has segments. */
 const formats = { flat: 1, segmented: 3 } as const;
@@ -52,6 +53,7 @@ export const catalogSchema = z.object({
   retainMs: count.nullable(),
   ranges: z.array(range).min(1),
 });
+/** `checksum` is the first 128 bits of the SHA-256 of `catalog` as compact JSON. */
 const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unknown() });
 
 export type State = z.infer<typeof state>;

@@ -13,7 +13,12 @@ import {
 } from '../archive/catalog.ts';
 import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } from '../objects/object-store.ts';
 
-// How a backup's files map to objects. docs/internals/archive.md describes the format.
+// How a backup's files map to objects. Only `catalog` is ever replaced, because an ID has the backup's id, the writer's generation
+// and a random part. The first two objects have the envelope of `archive.json`.
+//   catalog                the `head`
+//   index.ID               the rest of the archive's catalog, and the objects of each other file
+//   FILE.ID                a base or a pack; FILE.gz.ID for a file of a copied data directory
+//   log-OP.bin.OFFSET.ID   a piece of a log file
 
 const format = 2;
 /** The format of an index that lists a base with segments. */

@@ -15,7 +15,7 @@ interface Tenant<Work, A extends Account> extends Place<Tenant<Work, A>> {
   readonly turns: Turns<Lane<Work, A>>;
 }
 
-/** Decides whose turn is next: round-robin between tenants, and between the callers of each. See docs/internals/fairness.md. */
+/** Decides whose turn is next: round-robin between tenants, and between the callers of each. See docs/internals/requests.md#fairness. */
 export class FairQueue<Work, A extends Account = Account> {
   readyCount = 0;
   private readonly tenants = new Map<unknown, Tenant<Work, A>>();

@@ -2,7 +2,7 @@ import { closeSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-// Silent corruption of a data directory. docs/internals/storage.md describes the files.
+// Silent corruption of a data directory. packages/log/src/format describes the files.
 
 /** The size of a file's header, and the alignment of prepares. */
 const blockBytes = 4_096;

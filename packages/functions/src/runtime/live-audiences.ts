@@ -3,7 +3,7 @@ import type { KernelState } from '@kimberlite/kernel';
 import { type ChangeReader, detectsNothing } from '@kimberlite/wire';
 import type { Definitions } from './live-definitions.ts';
 
-// Equal live calls take each other's results. docs/internals/requests.md has the rules, under "Sharing a run".
+// Equal live calls take each other's results. docs/internals/functions.md#sharing-a-run has the rules.
 
 /** The results that a node keeps for further viewers, with their filters. The oldest go first, and their viewers run again. */
 const keptBytesMax = 33_554_432;

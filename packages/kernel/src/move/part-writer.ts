@@ -1,22 +1,32 @@
 import { Digest, PackedWriter, type Plain, zeroDigest } from '@kimberlite/language/packed';
 import { formatCursor, type PartCursor } from '../schema/part-cursor.ts';
 
-// docs/internals/move-copy.md describes the format of a part and its items.
+// A part starts with three packed cells: the cursor that it continues, the next cursor, and whether it is current. Items follow,
+// each as kind u8 · length u32 · body. A body is as in the flat encoding, except where its kind says otherwise.
 
 export const itemKinds = {
   tenant: 0,
+  /** Null. Drops all tables. */
   restart: 1,
+  /** A table with its constraints, indexes and projections. Replaces any table that holds one of their names. */
   definition: 2,
+  /** A table's name. */
   drop: 3,
+  /** The name and highest generated id of the table that the next rows belong to. */
   table: 4,
   row: 5,
+  /** A row's key. */
   removal: 6,
+  /** Its position and value. */
   outcome: 7,
   version1Outcome: 8,
+  /** A position, and the most outcomes to remove below it. */
   eviction: 9,
+  /** The change log's header. */
   log: 10,
   change: 11,
   revocation: 12,
+  /** An index, whether it is the last, and bytes of a larger item. */
   fragment: 13,
 } as const;
 

@@ -1,4 +1,4 @@
-// The commands and records of a tenant's move between clusters. docs/internals/moves.md explains why they are safe.
+// The commands and records of a tenant's move between clusters. docs/internals/archive.md explains why they are safe.
 
 /** The other cluster of a move. */
 export type MovePeer = {

@@ -1,14 +1,21 @@
 import { z } from 'zod';
 
-// What `kimberlite backup` and `tenant move` exchange with a node's admin port. docs/internals/archive.md describes it.
+// What `kimberlite backup` and `tenant move` exchange with a node's admin port. Each request is a POST with the cluster id in
+// `x-kimberlite-action`. A stream that is refused ends with a `refusal` note.
 
 export const paths = {
   offer: '/backup/offer',
+  /** `?checksum=C&from=N` streams the manifest (piece 0) and the parts, from piece N. */
   checkpoint: '/backup/checkpoint',
+  /** `?root=R` streams a frame for each name, which is empty if the node lacks the segment. */
   segments: '/backup/segments',
+  /** `?after=N` streams the applied ops after N, with `progress` notes. */
   log: '/backup/log',
+  /** `?backupAgeMs=&archiveAgeMs=&gaps=` sets the metrics. */
   report: '/backup/report',
+  /** `?tenant=T` returns what a move checks beforehand. */
   profile: '/backup/profile',
+  /** `?tenant=T&cursor=C` streams a leaving tenant's parts after C. With `primary=1`, a backup refuses. */
   tenant: '/backup/tenant',
 } as const;
 

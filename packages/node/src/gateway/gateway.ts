@@ -48,7 +48,7 @@ export const linearizable: Level = { type: 'linearizable' };
 const hasCode = (result: CallResult, code: string): boolean =>
   result.type === 'failure' && result.failure.code === code;
 
-/** Where HTTP requests and the calls of actions and routes enter the cluster. See docs/internals/callers.md. */
+/** Where HTTP requests and the calls of actions and routes enter the cluster. See docs/internals/requests.md#the-gateway. */
 export class Gateway {
   readonly clients: SdkClients;
   private readonly options: GatewayOptions;

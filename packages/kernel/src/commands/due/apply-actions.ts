@@ -33,7 +33,7 @@ import {
   updateAction,
 } from './action-rows.ts';
 
-// The life of a started action. docs/internals/actions.md has the table of its states.
+// The life of a started action. docs/internals/functions.md#started-actions has the table of its states.
 
 type Failure = KernelError | undefined;
 

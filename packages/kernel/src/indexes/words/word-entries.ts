@@ -30,6 +30,7 @@ export function logarithm(natural: number): number {
 
 const shareScale = 0x100000;
 
+/** A logarithm, so that one more use of a frequent word counts for little. */
 export const weightOf = (share: number): number => logarithm(Math.floor(share * shareScale));
 
 /** The least share with this weight. */

@@ -12,8 +12,10 @@ import {
   writeByteString,
 } from '@kimberlite/language/packed';
 
-// The segments of a map, as docs/internals/segments.md describes them. Replicas compare these bytes, so a change to any
-// constant or rule here needs a protocol version.
+// The segments of a map: a prolly tree, whose levels are each cut from the left by `endsNode`. Payloads, big-endian, in key order:
+//   leaf:   records, as in language/src/packed/record.ts
+//   branch: for each link, length u16 · the child's bound
+// Replicas compare these bytes, so a change to any constant or rule here needs a protocol version.
 
 /** A branch's entry. */
 export interface Child {
