@@ -94,6 +94,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/watch.ts')).addWatch,
       },
       {
+        name: 'logs',
+        summary: 'follow what functions print on all nodes',
+        load: async () => (await import('./commands/logs.ts')).addLogs,
+      },
+      {
         name: 'publish',
         summary: 'publish a message to a topic',
         load: async () => (await import('./commands/messages.ts')).addPublish,

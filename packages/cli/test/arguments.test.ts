@@ -17,6 +17,7 @@ const commands = [
   'tables',
   'describe',
   'watch',
+  'logs',
   'export',
   'import',
   'repl',

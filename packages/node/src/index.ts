@@ -1,4 +1,6 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
+export { readLogs } from './admin/logs-socket.ts';
+export type { OutputCursor, OutputEntry } from './logging/handler-output.ts';
 export { describeInstallation } from './monitoring/diagnostics/installation.ts';
 export { describeSystem } from './monitoring/diagnostics/system.ts';
 export { actionHeader } from './admin/admin-actions.ts';

@@ -2,6 +2,7 @@ import { defineFunctions, type Functions, query, z } from '@kimberlite/functions
 import type { FunctionRun } from '@kimberlite/functions/runtime';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FailureLog } from '../src/functions/failure-log.ts';
+import { HandlerOutput } from '../src/logging/handler-output.ts';
 import { FunctionMetrics } from '../src/functions/function-metrics.ts';
 import { placeOf } from '../src/containment/places.ts';
 import { quietMetrics, RecordingLogger, sample } from './records.ts';
@@ -18,7 +19,7 @@ it('throttles the failures of each function apart, and counts those that it omit
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const logger = new RecordingLogger();
-  const log = new FailureLog(logger);
+  const log = new FailureLog(logger, new HandlerOutput());
   const fail = (name: string, message: string): void =>
     log.failed(run(name, 'failed'), { message, site: 'at /app.ts:3:1' });
   for (let i = 0; i < 100; i++) fail('hot', `row ${i}`);

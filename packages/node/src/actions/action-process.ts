@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Functions } from '@kimberlite/functions';
+import type { HandlerOutput } from '../logging/handler-output.ts';
 import { Executor } from './child/executor.ts';
 import { Channel } from './protocol/channel.ts';
 import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
 import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './protocol/messages.ts';
+import type { Printed } from './protocol/printed.ts';
 
 /** Where the handlers of one module run. */
 export interface ActionProcess {
@@ -48,13 +50,15 @@ function describeExit(code: number | null, signal: string | null, memoryBytes: n
 /** One child process, from its start until it ends or stops responding. */
 export class ActionChild implements ActionProcess {
   private readonly events: ProcessEvents;
+  private readonly output: HandlerOutput;
   private readonly checks = setInterval(() => this.check(), heartbeatMs);
   private child: ChildProcess | undefined;
-  private channel: Channel<ToExecutor | Load, FromChild> | undefined;
+  private channel: Channel<ToExecutor | Load, FromChild | Printed> | undefined;
   private phase: 'loading' | 'running' | 'ended' = 'loading';
   private silentMs = 0;
 
-  constructor(load: Load, memoryBytes: number, events: ProcessEvents) {
+  constructor(load: Load, memoryBytes: number, events: ProcessEvents, output: HandlerOutput) {
+    this.output = output;
     this.events = events;
     const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
     try {
@@ -101,7 +105,8 @@ export class ActionChild implements ActionProcess {
     this.events.ended(why);
   }
 
-  private receive(message: FromChild): void {
+  private receive(message: FromChild | Printed): void {
+    if (message.type === 'printed') return this.output.add({ stream: message.stream, text: String(message.text) });
     if (this.phase === 'ended') return;
     if (message.type === 'unloadable') return this.end(`could not start: ${message.message}`);
     if (message.type === 'uncaught') return this.events.uncaught(message.error);

@@ -57,6 +57,7 @@ export class NodeActions {
       ended: (why) => {
         metrics.count('action_process_failures_total', 1);
         logger.write('warn', 'the process of the actions has ended', { why });
+        functions.output.add({ stream: 'error', text: `the process of the actions ${why}` });
       },
     };
     this.runs = new ActionRuns(runOptions);
@@ -103,9 +104,10 @@ export class NodeActions {
 
   private launchOf(source: FunctionSource): Launch | null {
     if (definitionsOf(source).length === 0) return null;
+    const { output } = this.options.functions;
     return (events) =>
       'path' in source
-        ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.processBytes, events)
+        ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.processBytes, events, output)
         : runInThisProcess(source.functions ?? {}, events);
   }
 

@@ -62,6 +62,8 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     authenticator,
     visitors: node.visitors,
     authorize: node.guard.authorize,
+    isStillAdmitted: node.guard.isStillAdmitted,
+    output: node.functions.output,
     codec: node.codec,
     replica,
     connectionsMax: clientsMax,

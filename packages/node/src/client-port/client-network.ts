@@ -20,7 +20,9 @@ import { type Act, actionPath, serveAction } from '../admin/action-socket.ts';
 import type { Address } from '../config/address.ts';
 import { actionHeader } from '../admin/admin-actions.ts';
 import { ClientLink, policyViolation } from './client-link.ts';
-import type { AdminAccess } from '../admin/admin-access.ts';
+import type { AdminAccess, AdminGuard } from '../admin/admin-access.ts';
+import { logsPath, serveLogs } from '../admin/logs-socket.ts';
+import type { HandlerOutput } from '../logging/handler-output.ts';
 import type { Authenticator, Login } from '../security/authenticator.ts';
 import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
 import { CallTokenChecker } from './call-token-checker.ts';
@@ -58,6 +60,8 @@ export interface ClientNetworkOptions {
   readonly visitors: Visitors;
   readonly fleet: Fleet;
   readonly authorize: AdminAccess;
+  readonly isStillAdmitted: AdminGuard['isStillAdmitted'];
+  readonly output: HandlerOutput;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
   /** File descriptors that those may hold. The rest of the budget is for handshakes and refusals. */
@@ -96,7 +100,8 @@ export interface ClientNetworkOptions {
  */
 const largeQueueBytes = 262_144;
 
-const isActionUpgrade = ({ request }: Upgrade): boolean => request.url?.split('?', 1)[0] === actionPath;
+const pathOf = ({ request }: Upgrade): string => request.url?.split('?', 1)[0] ?? '';
+const isActionUpgrade = (upgrade: Upgrade): boolean => [actionPath, logsPath].includes(pathOf(upgrade));
 
 /** The client port and its connections. Connection ids are never reused. */
 export class ClientNetwork implements Clients {
@@ -329,7 +334,8 @@ export class ClientNetwork implements Clients {
     if (!this.admit(upgrade)) return;
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       if (!this.options.authenticator.isRequired) this.takeSlot(socket);
-      if (isAction) this.addAction(webSocket, request);
+      if (pathOf(upgrade) === logsPath) this.addLogReader(webSocket, request);
+      else if (isAction) this.addAction(webSocket, request);
       else this.addLink(webSocket, request, source);
     });
   }
@@ -343,6 +349,24 @@ export class ClientNetwork implements Clients {
       if (refusal !== null) return refusal;
       this.takeSlot(request.socket);
       return this.options.act(route, cluster);
+    });
+  }
+
+  private addLogReader(webSocket: WebSocket, request: IncomingMessage): void {
+    const { output, authorize, isStillAdmitted } = this.options;
+    this.actions.add(webSocket);
+    webSocket.once('close', () => this.actions.delete(webSocket));
+    const endLimit = limitUntilLogin(request.socket);
+    serveLogs(webSocket, {
+      output,
+      isStillAdmitted: () => isStillAdmitted(request),
+      authorize: async () => {
+        const refusal = await authorize(request, logsPath, 'deploy');
+        if (refusal !== null) return refusal;
+        endLimit();
+        this.takeSlot(request.socket);
+        return null;
+      },
     });
   }
 

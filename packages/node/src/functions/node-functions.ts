@@ -2,9 +2,11 @@ import { type FunctionRun, FunctionRunner, type Functions, type SegmentReads } f
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
-import { enter, Owner } from '../containment/application-code.ts';
+import { currentTask, enter, Owner } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
+import { isContained } from '../containment/contain-application.ts';
 import type { Refusals } from '../containment/refusals.ts';
+import { HandlerOutput, tapOutput } from '../logging/handler-output.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
@@ -48,6 +50,7 @@ export class NodeFunctions {
   readonly runner: FunctionRunner;
   readonly metrics: FunctionMetrics;
   readonly failures: FailureLog;
+  readonly output = new HandlerOutput();
   private readonly logger: Logger;
   private readonly refusals: Refusals;
   private owners: ReadonlyMap<string, Owner> = new Map();
@@ -73,7 +76,14 @@ export class NodeFunctions {
     this.refusals = refusals;
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
-    this.failures = new FailureLog(logger);
+    this.failures = new FailureLog(logger, this.output);
+    // A node inside another program leaves that program's streams alone.
+    if (isContained()) {
+      tapOutput((stream, text) => {
+        const task = currentTask();
+        if (task !== undefined) this.output.add({ stream, text, function: task.owner.name });
+      });
+    }
     this.runner = new FunctionRunner({
       sandbox: applicationSandbox(),
       hasher: nodeHasher,

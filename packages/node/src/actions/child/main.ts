@@ -2,9 +2,11 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { loadFunctions } from '../../functions/load-functions.ts';
+import { tapOutput } from '../../logging/handler-output.ts';
 import { Channel } from '../protocol/channel.ts';
 import { heartbeatMs } from '../protocol/limits.ts';
 import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
+import { type Printed, PrintedSender } from '../protocol/printed.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
 import { deferResponseStreams } from './lazy-response.ts';
@@ -14,7 +16,7 @@ import { withFetchPrepared } from './prepare-fetch.ts';
 const uncaughtMax = 5;
 
 let executor: Executor | undefined;
-const channel = new Channel<FromChild, Load | ToExecutor>(new Socket({ fd: 3 }), (message) =>
+const channel = new Channel<FromChild | Printed, Load | ToExecutor>(new Socket({ fd: 3 }), (message) =>
   message.type === 'load' ? void load(message) : executor?.receive(message),
 );
 const send = (message: FromChild): void => channel.send(message);
@@ -33,7 +35,15 @@ function report(error: unknown): void {
 process.on('uncaughtException', report).on('unhandledRejection', report);
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 
+const output = new PrintedSender((message) => {
+  channel.send(message);
+  // The handler may go on to block this process until it is killed.
+  channel.flush();
+});
+tapOutput(output.print);
+
 function heartbeat(): void {
+  output.heartbeat();
   uncaught = 0;
   send({ type: 'heartbeat' });
   channel.flush();

@@ -1,11 +1,12 @@
 import type { Duplex } from 'node:stream';
 import { deserialize, serialize } from 'node:v8';
 import type { FromChild, Load, ToExecutor } from './messages.ts';
+import type { Printed } from './printed.ts';
 
 // A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. A message that JSON
 // cannot hold has no JSON part, and is serialized by V8, which is several times slower.
 
-type Message = (Load | ToExecutor | FromChild) & { readonly payload?: Uint8Array | string | undefined };
+type Message = (Load | ToExecutor | FromChild | Printed) & { readonly payload?: Uint8Array | string | undefined };
 
 const prefixBytes = 8;
 

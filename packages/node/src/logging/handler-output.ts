@@ -1,0 +1,84 @@
+import { randomUUID } from 'node:crypto';
+
+/** UTF-16 units: of one entry's text, of the entries that a node keeps, and of one batch. */
+export const outputLengthMax = { entry: 16_384, kept: 4_194_304, batch: 131_072 } as const;
+/** What an entry counts for. The constant covers its other fields, and so bounds the number of entries. */
+export const costOfText = (text: string): number => text.length + 256;
+
+/** One write of an application's code, or one of its uncaught errors. */
+export interface OutputEntry {
+  readonly timeMs: number;
+  readonly stream: 'stdout' | 'stderr' | 'error';
+  readonly function?: string | undefined;
+  readonly tenantId?: number | undefined;
+  readonly text: string;
+}
+
+/** Where a reader continues. Entries are numbered anew in each run of a node. */
+export interface OutputCursor {
+  readonly run: string;
+  readonly next: number;
+}
+
+export interface OutputBatch {
+  readonly entries: readonly OutputEntry[];
+  /** The entries before these that the node no longer has. */
+  readonly skipped: number;
+  readonly hasMore: boolean;
+  readonly cursor: OutputCursor;
+}
+
+/** Returns a copy, because a slice would keep the whole text in memory. */
+function shortened(written: string | Uint8Array): string {
+  const { entry } = outputLengthMax;
+  const bytes =
+    typeof written === 'string' ? Buffer.from(written.slice(0, entry)) : Buffer.from(written.subarray(0, entry));
+  return bytes.toString() + (written.length > entry ? '…' : '');
+}
+
+/** Passes on each write to this process's stdout and stderr, which still receive it. */
+export function tapOutput(tap: (stream: 'stdout' | 'stderr', text: string) => void): void {
+  for (const name of ['stdout', 'stderr'] as const) {
+    const stream = process[name];
+    const { write } = stream;
+    stream.write = (written: string | Uint8Array, ...rest: unknown[]): boolean => {
+      const hasSpace: boolean = Reflect.apply(write, stream, [written, ...rest]);
+      tap(name, shortened(written).replace(/\r?\n$/, ''));
+      return hasSpace;
+    };
+  }
+}
+
+/** The latest output of a node's handlers. Readers bring their cursors, so a slow one holds no memory. */
+export class HandlerOutput {
+  private readonly run = randomUUID();
+  private readonly entries = new Map<number, OutputEntry>();
+  private first = 0;
+  private next = 0;
+  private cost = 0;
+
+  add({ stream, function: name, tenantId, text }: Omit<OutputEntry, 'timeMs'>): void {
+    const entry = { timeMs: Date.now(), stream, function: name, tenantId, text: shortened(text) };
+    this.entries.set(this.next, entry);
+    this.next += 1;
+    this.cost += costOfText(entry.text);
+    while (this.cost > outputLengthMax.kept) {
+      this.cost -= costOfText(this.entries.get(this.first)?.text ?? '');
+      this.entries.delete(this.first++);
+    }
+  }
+
+  /** Reads from a cursor, or from this many entries before the end. */
+  read(from: OutputCursor | number): OutputBatch {
+    const { run, first } = this;
+    const wanted = typeof from === 'number' ? Math.max(first, this.next - from) : from.run === run ? from.next : 0;
+    const entries: OutputEntry[] = [];
+    let next = Math.max(first, wanted);
+    for (let cost = 0; next < this.next && cost < outputLengthMax.batch; next++) {
+      const entry = this.entries.get(next) as OutputEntry;
+      entries.push(entry);
+      cost += costOfText(entry.text);
+    }
+    return { entries, skipped: Math.max(0, first - wanted), hasMore: next < this.next, cursor: { run, next } };
+  }
+}
