@@ -1,8 +1,10 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { connect, defineTable } from '@kimberlite/client';
 import { connectMachine } from '@kimberlite/client/machine';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterForTest } from '../../support/cluster.ts';
-import { directoryForTest } from '../../support/files.ts';
+import { directoryForTest, repository } from '../../support/files.ts';
 import { writeModules } from '../machine/modules.ts';
 
 async function startNode(hasMachine: boolean) {
@@ -56,4 +58,26 @@ test('latency and capacity follow the requests to a custom machine', { timeout: 
   expect([writes, reads].map((name) => Number(after[name]) - Number(before[name]))).toEqual([1, 1]);
   expect(after.state_bytes).toBeGreaterThan(0);
   expect(after.state_budget_bytes).toBe(64 * 1_048_576);
+});
+
+test('the reference has every scraped metric, with its type and labels', { timeout: 120_000 }, async () => {
+  const functions = join(directoryForTest(), 'app.js');
+  writeFileSync(
+    functions,
+    `import { defineFunctions, query, z } from 'kimberlite/functions';
+    export default defineFunctions({ one: query(z.object({}), () => 1) });`,
+  );
+  const cluster = await clusterForTest({ nodes: 2, settings: { functions } });
+  await (await cluster.connect()).createTenant({ tenantId: 1, name: 'one' });
+  const primary = await cluster.primary();
+  const call = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+  await fetch(`${cluster.endpoints[primary]?.replace('ws', 'http')}/v1/call/one?tenantId=1`, call);
+  const text = await (await fetch(`${cluster.adminUrl(primary)}/metrics`)).text();
+  const rows = [...text.matchAll(/^# TYPE (kimberlite_\w+) (\w+)\n(\w.*)/gm)].map(([, name, type, sample = '']) => {
+    const labels = (sample.match(/\w+(?==")/g) ?? []).filter((label) => label !== 'le').join();
+    return `| \`${name}${labels && `{${labels}}`}\` | ${type} |`;
+  });
+  expect(rows).toContain('| `kimberlite_function_runs_total{function,outcome}` | counter |');
+  const page = readFileSync(join(repository, 'docs/reference/metrics.md'), 'utf8');
+  expect(rows.filter((row) => !page.includes(row))).toEqual([]);
 });

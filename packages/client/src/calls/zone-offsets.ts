@@ -12,7 +12,7 @@ const [fromMs, untilMs] = [-2_208_988_800_000, 4_102_444_800_000];
 /** No offset in the IANA database lasts less long. */
 const stepMs = 6 * dayMs;
 /** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
-const zonesMax = 4;
+export const zonesMax = 4;
 
 /** By name in lower case. The IANA database bounds its size. */
 const known = new Map<string, LocalTime>();

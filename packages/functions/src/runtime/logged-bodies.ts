@@ -45,7 +45,7 @@ const bodyBytesMax = requestBodyBytesMax - 64;
 /** What a call that is logged without its run counts for, at most. */
 const emptyCallBytes = 768;
 /** The most that one call may take: a request of its own, with a timer's name and times. */
-const callBytesMax = bodyBytesMax - 1_024;
+export const callBytesMax = bodyBytesMax - 1_024;
 
 /** A failure of the module is not remembered, so that the key can be used again once the module is fixed. */
 export const isRemembered = ({ failure }: Ending): boolean =>

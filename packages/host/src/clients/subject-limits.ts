@@ -21,7 +21,7 @@ export const limitsOf = (limits: SubjectLimits, { isVisitor }: Caller): SubjectL
 export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, liveQueries: 32_768, roles: ['call'] };
 
 /** A subject that was idle may make the calls of this much time at once. */
-const burstUs = 4_000_000;
+export const burstUs = 4_000_000;
 /** A subject that has used its burst waits this long. With shorter pauses, its resent calls would cost more than its calls. */
 const pauseUs = 500_000;
 /** A soft rate starts to apply once all visitors have used half of their burst, and its pause ends at a quarter. */

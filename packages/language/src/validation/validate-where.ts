@@ -19,7 +19,7 @@ export interface Allowance {
 }
 
 /** Characters of a path into a JSON column, including the column's name. */
-const pathLengthMax = 1_024;
+export const pathLengthMax = 1_024;
 
 /** Whether the text may be a column name followed by steps. Where the name ends depends on the table. */
 export const isPath = (text: string): boolean =>

@@ -26,10 +26,10 @@ export interface Share {
 /** The part of a node's running requests and their bodies that a limited subject may take. */
 export const shareMax = 1 / 4;
 /** What all visitors together may take. */
-const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
-const subjectMax = { requests: shareMax * requestsMax, bytes: shareMax * bodyBytesTotalMax } as const;
+export const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
+export const subjectMax = { requests: shareMax * requestsMax, bytes: shareMax * bodyBytesTotalMax } as const;
 /** Bytes of one address's bodies under pressure. */
-const addressBytesMax = visitorsMax.bytes / 4;
+export const addressBytesMax = visitorsMax.bytes / 4;
 const busyRetryMs = 1_000;
 
 const unlimited: Share = { reserve: () => null, counted: () => {}, end: () => {} };

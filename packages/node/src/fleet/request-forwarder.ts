@@ -47,7 +47,7 @@ const marginMs = 2_000;
 /** An endpoint that has failed is tried last for this long. */
 const avoidMs = 10_000;
 /** The requests for one other cluster, so that one that hangs leaves most of the node's capacity to other tenants. */
-const runningMax = 1_024;
+export const runningMax = 1_024;
 /** Idle connections close before a node or a proxy would close them under a request. */
 const agentOptions = { keepAlive: true, timeout: 4_000 } as const;
 

@@ -20,7 +20,7 @@ import { sizeProblem } from './read-body.ts';
 // takes it first, and the commands have the ids KEY#0, KEY#1 and so on. So every other body meets the key before it runs.
 // Before protocol version 3 there is no claim, and the first command of an array takes the key itself.
 
-const keyLengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length;
+export const keyLengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length;
 
 export function keyOf(header: string, commands: readonly unknown[]): Result<string, Answer> {
   const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));

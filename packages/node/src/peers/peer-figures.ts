@@ -1,4 +1,5 @@
 import { Gauge, type Registry } from 'prom-client';
+import { explain } from '../metrics/metric-help.ts';
 
 /** Measurements of the connection to one replica. */
 export interface PeerFigures {
@@ -10,10 +11,10 @@ export interface PeerFigures {
 
 /** Registers gauges that read the figures at each scrape. */
 export function watchPeerFigures(registry: Registry, read: () => ReadonlyMap<number, PeerFigures>): void {
-  const watch = (name: string, help: string, pick: (figures: PeerFigures) => number | null): Gauge =>
+  const watch = (name: string, pick: (figures: PeerFigures) => number | null): Gauge =>
     new Gauge({
-      name,
-      help,
+      name: `kimberlite_${name}`,
+      help: explain(name),
       labelNames: ['peer'],
       registers: [registry],
       collect() {
@@ -24,10 +25,6 @@ export function watchPeerFigures(registry: Registry, read: () => ReadonlyMap<num
         }
       },
     });
-  watch(
-    'kimberlite_peer_round_trip_seconds',
-    'latest round trip to that replica; absent while the connection is down',
-    ({ roundTripMs }) => (roundTripMs === null ? null : roundTripMs / 1000),
-  );
-  watch('kimberlite_peer_queue_bytes', 'bytes waiting to be sent to that replica', ({ queuedBytes }) => queuedBytes);
+  watch('peer_round_trip_seconds', ({ roundTripMs }) => (roundTripMs === null ? null : roundTripMs / 1000));
+  watch('peer_queue_bytes', ({ queuedBytes }) => queuedBytes);
 }

@@ -23,9 +23,9 @@ export interface VisitorsOptions {
 /** Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity. */
 export const pressureShare = 3 / 4;
 /** A page has two connections. */
-const visitorConnectionsDefault = 128;
+export const visitorConnectionsDefault = 128;
 /** Visitors have this many connections for each of `clientsMax`, in addition to those. */
-const connectionShare = 1 / 2;
+export const connectionShare = 1 / 2;
 /** Another node that forwards as many needs two descriptors for each, so visitors take about half at most. */
 const descriptorShare = 1 / 6;
 /** Bytes of the unfinished frames of all visitors, beyond which a connection may hold only a small one. */

@@ -12,8 +12,6 @@ export interface EntryPoint {
   readonly hasTypesPage?: boolean;
 }
 
-export const referenceDirectory = 'docs/reference/sdk';
-
 export const entryPoints: readonly EntryPoint[] = [
   {
     name: 'client',

@@ -15,7 +15,6 @@ interface Entry {
   readonly isExported: boolean;
 }
 
-const generatedNote = '<!-- Generated from the docstrings by `npm run docs:sdk`. Do not edit. -->';
 const typesPageOf = ({ name, hasTypesPage }: EntryPoint): string => (hasTypesPage ? `${name}-types.md` : `${name}.md`);
 const isLibrary = ({ declarations }: Declared): boolean => declarations[0]?.path.includes('/node_modules/') ?? true;
 
@@ -153,7 +152,6 @@ function pageOf(page: string, entryPoint: EntryPoint, entries: ReadonlyMap<Decla
         ];
   const links = linksFrom(page, entries);
   return `${[
-    generatedNote,
     ...head,
     ...contents('Exports:', true),
     ...contents('Used in signatures, but not exported:', false),

@@ -1,8 +1,8 @@
 import type { CommandInput, KernelErrorCode, Query } from '@kimberlite/kernel';
-import type { ClientErrorCode } from '../src/index.ts';
+import type { ClientErrorCode } from '@kimberlite/client';
 
-// Every error a call can fail with. The types make both lists complete. `errors.test.ts` provokes each rejection with
-// the command beside it, and generates the reference page from the results.
+// Every error a call can fail with. `errors.ts` checks that both lists are complete, and provokes each rejection with
+// the command beside it for the reference page.
 
 /** The commands that set up the state for each rejection. */
 export const before: readonly CommandInput[] = [
@@ -153,7 +153,7 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
     by: [{ type: 'Update', tenantId: 1, table: 'patients', key: { id: 1 }, set: { name: 'Eva' }, ifVersion: 1 }],
   },
   QuotaExceeded: {
-    when: 'A limit is reached. `scope` names it: `cluster` (budget), `tenant` (bytes), `heap`, `rows`, `tables`, `rate` or [`batch`](limits.md#writes-to-many-rows). Size limits do not block reads or deletes.',
+    when: 'A limit is reached. `scope` names it: `cluster` (budget), `tenant` (bytes), `heap`, `rows`, `tables`, `rate` or [`batch`](commands.md#many-rows). Size limits do not block reads or deletes.',
     by: [{ type: 'SetBudget', budgetBytes: 1 }, insert({ id: 2, name: 'Eva' })],
   },
   QueryTooExpensive: {
