@@ -103,6 +103,25 @@ export function parseClaims(
   return holder.ok ? ok({ ...granted.value, ...holder.value }) : holder;
 }
 
+export const isSessionName = (value: unknown): value is string => name.safeParse(value).success;
+
+/** Adds what handlers know of the token. */
+export function withSignIn(caller: Caller, payload: unknown): Caller {
+  const session = childOf(payload, 'sid');
+  const signIn = {
+    claims: JSON.stringify({ ...(payload as object), [standardGrantClaim]: undefined }),
+    tenantId: caller.tenantId === 'all' ? null : caller.tenantId,
+    subject: caller.subject,
+    session: isSessionName(session) ? session : null,
+    issuedAtMs: caller.issuedAtMs,
+  };
+  return { signIn, ...caller };
+}
+
+/** `withSignIn` for a token whose signature needs no check. */
+export const withUnverifiedSignIn = (caller: Caller, token: string): Caller =>
+  readUnverified(token, (payload) => ok(withSignIn(caller, payload))) ?? caller;
+
 function readUnverified<T>(token: string, parse: (payload: unknown) => Result<T, string>): T | null {
   try {
     const parsed = parse(decodeJwt(token));

@@ -7,14 +7,14 @@ import { decodeJwt } from 'jose/jwt/decode';
 import { jwtVerify } from 'jose/jwt/verify';
 import { algorithms, algorithmsOf, supportedKeys } from './algorithms.ts';
 import { type ClaimMapping, GrantReader } from './claim-mapping.ts';
-import { findClaim, parseClaims } from './claims.ts';
+import { findClaim, parseClaims, withSignIn } from './claims.ts';
 import { KeyUsage } from './key-usage.ts';
 import { fingerprintOf } from './keys.ts';
 import type { ProviderKeys } from './provider-keys.ts';
 import { quote } from './quote.ts';
 
 export type { RoleRule, TenantRule } from './claim-mapping.ts';
-export { readUnverifiedHolder, readUnverifiedSubject } from './claims.ts';
+export { readUnverifiedHolder, readUnverifiedSubject, withUnverifiedSignIn } from './claims.ts';
 export type { TokenUse } from './key-usage.ts';
 export { fingerprintOf, parsePublicKeys } from './keys.ts';
 export { type FetchedKeys, ProviderKeys } from './provider-keys.ts';
@@ -153,7 +153,7 @@ export class TokenVerifier {
   private async accept(payload: unknown, key: KeyObject, signer: Signer): Promise<Verdict> {
     const parsed = parseClaims(payload, signer.grants.read(payload));
     if (!parsed.ok) return refuse(`the token has an ${parsed.error}`);
-    const caller = parsed.value;
+    const caller = withSignIn(parsed.value, payload);
     const isMapped = !signer.grants.isStandard;
     if (isMapped && caller.subject === null) return refuse('the token has no sub claim, which mapped claims require');
     // Revoking a subject covers the tokens issued before then, so a token must not be used before its issue time.

@@ -1,6 +1,13 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { assert } from '@kimberlite/base';
-import { type KernelState, leavingTenants, withLaterRevocations } from '@kimberlite/kernel';
+import { assert, SegmentUnavailable } from '@kimberlite/base';
+import {
+  type CopiedSignOut,
+  type KernelState,
+  leavingTenants,
+  signOutsOf,
+  withLaterRevocations,
+  withLaterSignOuts,
+} from '@kimberlite/kernel';
 import type { MachineState } from '@kimberlite/machine/runtime';
 import { formatRestored, isUnfinishedRestore, type NodeConfig, StartError } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
@@ -100,16 +107,25 @@ async function readLaterRevocations(path: string, options: ReplayOptions): Promi
   const quiet = { reporter: { ...reporter, note: () => {} }, access: access && { ...access, warn: () => {} } };
   let later: Pick<KernelState, 'position' | 'revocations'> | undefined;
   let problem: string | undefined;
+  let signOuts: CopiedSignOut[] = [];
+  let lostSignOuts: string | undefined;
   const keep = (replay: Replay): void => {
     const { position, revocations } = kernelOf(replay.state());
     later = { position, revocations };
+    signOuts = [];
+    try {
+      for (const row of signOutsOf(kernelOf(replay.state()))) signOuts.push(row);
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      lostSignOuts = `${error.message}.`;
+    }
   };
   const onGap = (gap: string): void => {
     problem = `it has a ${gap}.`;
   };
   try {
     const whole = { ...options, ...quiet, until: undefined, unchecked: true, onDamage: keep, onGap };
-    // Revocations are always in memory, so they outlast the workspace.
+    // What `keep` takes is in memory, so it outlasts the workspace.
     await withWorkspace(access?.spoolDir, (workspace) => replayBackup(path, { ...whole, workspace }).then(keep));
   } catch (error) {
     // Anything else may pass, and the nodes of one cluster must all get the same revocations.
@@ -119,14 +135,16 @@ async function readLaterRevocations(path: string, options: ReplayOptions): Promi
   return (state) => {
     const own = kernelOf(state);
     const { position, revocations } = later !== undefined && later.position >= own.position ? later : own;
-    const { state: kernel, count } = withLaterRevocations(own, revocations);
+    const revoked = withLaterRevocations(own, revocations);
+    const { state: kernel, count } = withLaterSignOuts(revoked.state, signOuts);
+    problem ??= lostSignOuts;
     if (problem !== undefined) {
       reporter.note(
-        `Warning: tokens that were revoked after position ${position} are valid again; revoke them once more. ` +
+        `Warning: tokens that were revoked after position ${lostSignOuts === undefined ? position : own.position} are valid again; revoke them once more. ` +
           `The end of ${path} cannot be read: ${problem}`,
       );
     }
     const carried = machine === null ? kernel : { ...(state as MachineState), kernel };
-    return { state: carried, count: problem === undefined ? count : null };
+    return { state: carried, count: problem === undefined ? revoked.count + count : null };
   };
 }

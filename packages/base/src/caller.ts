@@ -14,6 +14,21 @@ export interface Grant {
   readonly deploy?: true | undefined;
 }
 
+/** A token as handlers know it. It stays the same when a node or a run changes the rights of its `Caller`. */
+export interface SignIn {
+  /** The payload without the `kimberlite` claim, as JSON text. Empty if it was too long for a relay. */
+  readonly claims: string;
+  /** The tenant that may revoke the token. No tenant may revoke one for all tenants, or it could lock out the operators. */
+  readonly tenantId: number | null;
+  readonly subject: string | null;
+  /** The `sid` claim. */
+  readonly session: string | null;
+  readonly issuedAtMs: number;
+}
+
+/** The longest life of a token with a session, and so how long a session's revocation is needed: 30 days. */
+export const sessionTokenMsMax = 2_592_000_000;
+
 /** The holder of a token, as its claims describe it. */
 export interface Caller extends Grant {
   readonly issuer: string | null;
@@ -43,6 +58,8 @@ export interface Caller extends Grant {
    * @internal
    */
   readonly account?: string;
+  /** @internal */
+  readonly signIn?: SignIn;
 }
 
 /** What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`. */

@@ -110,6 +110,8 @@ export const features = {
   'tenant-moves': 4,
   /** A subject can be revoked for one tenant, and a move stores its source's revoked subjects that way. */
   'tenant-revocations': 5,
+  /** A tenant revokes the tokens of its own subjects and sessions. */
+  'sign-outs': 5,
   /** The `types` of a call may let a number stand for a timestamp, and the reverse, in a table that has never been altered. */
   'loose-timestamps': 5,
   /** Callers that handlers see under one id, such as `anonymous`, have separate idempotency keys in actions and routes. */

@@ -44,6 +44,10 @@ export type CallFunction<App> = unknown extends App
 export interface SignTokenOptions {
   /** The user's id, which functions see as `caller.id`. */
   readonly subject: string;
+  /** The `sid` claim, by which `tx.revokeTokens` can end one sign-in. `ttlMs` is then at most 30 days. */
+  readonly session?: string;
+  /** Further JSON claims, which functions see in `caller.claims`. The user can read them too. */
+  readonly claims?: Readonly<Record<string, unknown>>;
   /**
    * What the user may do in the tenant.
    * @default 'call'

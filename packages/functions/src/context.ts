@@ -1,6 +1,6 @@
 import type { Omittable } from '@kimberlite/base';
 import type { CallTiming, Known, TableDefinition } from '@kimberlite/client/internal';
-import type { Row } from '@kimberlite/kernel';
+import type { JsonValue, Row } from '@kimberlite/kernel';
 import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable } from './table-types.ts';
 
 /** Who called a function. It has the members of a machine's caller, and more. */
@@ -11,6 +11,11 @@ export interface FunctionCaller {
   readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer';
   /** The issuer of the token, if it names one. */
   readonly issuer: string | null;
+  /**
+   * The token's claims except `kimberlite`, such as `sid` or `email`. Absent without a token, and in timers and started actions.
+   * It is not enumerable, so storing or returning the caller leaves it out.
+   */
+  readonly claims?: { readonly [name: string]: JsonValue };
 }
 
 /** A caller who may have no token. */
@@ -92,8 +97,27 @@ interface ActionControls {
   cancelAction(runId: string): { readonly cancelled: boolean };
 }
 
+/** The tokens that `tx.revokeTokens` ends. Specify one of `subject` and `session`. */
+export interface RevokeOptions {
+  /** Revokes the tokens that this subject has been issued so far. */
+  readonly subject?: string;
+  /** Revokes every token with this `sid` claim, or with one of up to 1,000, also one that is issued later. */
+  readonly session?: string | readonly string[];
+  /**
+   * The longest life of these tokens, in milliseconds. A week after it, the revocation is removed.
+   * @default 30 days for a session, and unlimited for a subject
+   */
+  readonly ttlMs?: number;
+}
+
+/** The method of a {@link MutationTransaction} for tokens. A fake transaction may omit it. */
+interface TokenControls {
+  /** Revokes tokens and closes their connections if the call commits. It affects only tokens that are limited to this tenant. */
+  revokeTokens(options: RevokeOptions): void;
+}
+
 /** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
-export interface MutationTransaction extends Omittable<ActionControls> {
+export interface MutationTransaction extends Omittable<ActionControls>, Omittable<TokenControls> {
   /** Returns a handle whose types follow from the definition. */
   table<D extends TableDefinition>(definition: Known<D>): MutationTable<D>;
   /** Returns an untyped handle for a table or projection. */

@@ -22,7 +22,7 @@ export {
   visitorLimitsDefault,
 } from './clients/subject-limits.ts';
 export { subjectKey } from '@kimberlite/base/internal';
-export type { TokenCheck, TokenVerdict } from './clients/call-tokens.ts';
+export type { CallDenial, TokenCheck, TokenVerdict } from './clients/call-tokens.ts';
 export { notPublicMessage, visitorCallBytes } from './clients/visitors.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';
 export type { HostSegments } from './segments/host-segments.ts';

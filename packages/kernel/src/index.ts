@@ -115,6 +115,7 @@ export { encode, encodeChunks, recomputeStateHash, stateHash } from './checkpoin
 export { decode, decoder, type StateDecoder } from './checkpoint/flat/state-decoder.ts';
 export { Auditor, type AuditStep } from './checkpoint/memory-audit.ts';
 export { withLaterRevocations } from './checkpoint/restore/later-revocations.ts';
+export { type CopiedSignOut, signOutsOf, withLaterSignOuts } from './checkpoint/restore/later-sign-outs.ts';
 export { beginRestore, finishRestore } from './checkpoint/restore/restore.ts';
 export { withLeavingFrozen, withoutMoves } from './checkpoint/restore/restored-moves.ts';
 export * from './commands/due/action-queue.ts';
@@ -163,7 +164,8 @@ export { cascadeTables, connectedTables } from './schema/relations.ts';
 export { heldUntil, isAway, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
-export { isRevoked } from './state/revocations.ts';
+export { isRevoked, type RecentSignOuts } from './state/revocations.ts';
+export { isSignedOut, signOutsBetween } from './state/sign-outs.ts';
 export {
   branchOf,
   budgetUseBytes,

@@ -170,6 +170,7 @@ const immediate = fc.oneof(
     of('StartAction', { tenantId, name: label, input: label, runId: label, afterMs: fc.constantFrom(0, 1) }),
     of('RetryAction', { tenantId, runId: label }),
     of('CancelAction', { tenantId, runId: label }),
+    of('SignOut', { tenantId, subject: label }),
   ),
 );
 const scheduledPart = fc

@@ -261,6 +261,7 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   },
   RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
   CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },
+  SignOut: { TenantNotFound: [{ type: 'SignOut', tenantId: 9, subject: 'a' }] },
   Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
   Transaction: {
     ...rejections.Transaction,

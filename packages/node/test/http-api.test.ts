@@ -50,7 +50,7 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     visitors: new Visitors({ clientsMax: 10 }, { authMode: null, descriptorsMax: Infinity, metrics }),
     isPublic: () => false,
     actionCallers: { actions: { router: { isEmpty: true }, find: () => undefined } },
-    isRevoked: () => false,
+    revocationOf: () => null,
     inputs: new InputScheduler(),
     subjectLimits: () => subjectLimitsDefault,
     callWaitMs: () => 0,

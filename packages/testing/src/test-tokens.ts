@@ -1,16 +1,17 @@
 import { type Caller, createToken, generateSigningKey, readUnverifiedToken, type TokenOptions } from '@kimberlite/auth';
+import { withUnverifiedSignIn } from '@kimberlite/auth/verifier';
 import { assert } from '@kimberlite/base';
 
 /** What a test client's token says. The members are those of `createToken`. */
-export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'tables'> {
+export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'tables' | 'session' | 'claims'> {
   /**
-   * The tenant that the token is limited to.
+   * The tenant that the token is limited to. `tx.revokeTokens` does not affect a token for all tenants.
    * @default 'all'
    */
   readonly tenantId?: TokenOptions['tenantId'];
 }
 
-const userFields = ['subject', 'role', 'tenantId', 'tables'];
+const userFields = ['subject', 'role', 'tenantId', 'tables', 'session', 'claims'];
 /** Longer than any test. */
 const ttlMs = 7 * 86_400_000;
 
@@ -22,13 +23,13 @@ export class TestTokens {
 
   async issue(user: TestUser): Promise<string> {
     if (typeof user !== 'object' || user === null || Object.keys(user).some((name) => !userFields.includes(name))) {
-      throw new TypeError('connectAs: pass { subject, role }, and optionally tenantId and tables.');
+      throw new TypeError('connectAs: pass { subject, role }, and optionally tenantId, tables, session and claims.');
     }
     this.key ??= generateSigningKey().privateKey;
     const token = await createToken({ ...user, key: this.key, tenantId: user.tenantId ?? 'all', ttlMs });
     const caller = readUnverifiedToken(token);
     assert(caller !== null, 'a new token is readable');
-    this.issued.set(token, caller);
+    this.issued.set(token, withUnverifiedSignIn(caller, token));
     return token;
   }
 }

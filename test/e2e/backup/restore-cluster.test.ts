@@ -235,6 +235,7 @@ it('a restore to an earlier position keeps the revocations that came after it', 
   const position = await node.insert(1);
   await node.db.exec({ type: 'RevokeTokens', tokenId: 'stolen', expiresAt: '2199-01-01T00:00:00Z' });
   await node.db.exec({ type: 'RevokeTokens', subject: 'twice' });
+  await node.db.exec({ type: 'SignOut', tenantId: 1, sessions: ['ended'] });
   await node.insert(1);
   const revocations = async (db: typeof node.db) => (await db.query({ tenantId: 0, table: '$revocations' })).rows;
   const latest = await revocations(node.db);
@@ -245,7 +246,7 @@ it('a restore to an earlier position keeps the revocations that came after it', 
     await serve(restored.node);
     const db = await clientOf([restored.node]);
     expect(await revocations(db)).toEqual(latest);
-    expect(restored.answer).toMatchObject({ position, laterRevocations: 2 });
+    expect(restored.answer).toMatchObject({ position, laterRevocations: 3 });
     expect((await db.tenant(1).table('t').query()).rows).toHaveLength(1);
     expect((await space.json('verify', restored.node.config.dataDir)).ok).toBe(true);
   }

@@ -17,23 +17,28 @@ const accesses = {
   admin: { role: 'admin' },
   internal: { role: 'internal' },
 };
-const seen = ({ caller, tenantId }) => `${caller.id} ${caller.role} ${tenantId}`;
+const seen = ({ caller, tenantId }) => `${caller.id} ${caller.role} ${tenantId} ${caller.claims?.team.name}`;
+async function seenTwice(context) {
+  const inner = await context.call('query_internal', {});
+  return inner === seen(context) ? inner : 'differs';
+}
 /** Actions and routes answer through an internal query, which must see their caller. */
 const kinds = {
   query: (_, options) => query(z.any(), seen, options),
   mutation: (_, options) => mutation(z.any(), seen, options),
-  action: (_, options) => action(z.any(), ({ call }) => call('query_internal', {}), options),
+  action: (_, options) => action(z.any(), seenTwice, options),
   route: (name, options) =>
-    route(`POST /${name}`, async ({ call }) => Response.json({ result: await call('query_internal', {}) }), options),
+    route(`POST /${name}`, async (context) => Response.json({ result: await seenTwice(context) }), options),
 };
 const accessesOf = (kind) => Object.keys(accesses).filter((access) => kind !== 'route' || access !== 'internal');
-const functions = defineFunctions(
-  Object.fromEntries(
+const functions = defineFunctions({
+  revoke: mutation(z.any(), ({ tx }, named) => tx.revokeTokens(named)),
+  ...Object.fromEntries(
     Object.entries(kinds).flatMap(([kind, define]) =>
       accessesOf(kind).map((access) => [`${kind}_${access}`, define(`${kind}_${access}`, accesses[access])]),
     ),
   ),
-);
+});
 
 /** The options of each caller's token, and what it may call in tenant 1 and in tenant 2. */
 const holders = {
@@ -42,24 +47,30 @@ const holders = {
   writer: [{ role: 'write' }, 'public plain write', ''],
   owner: [{ role: 'admin' }, 'public plain write admin', ''],
   operator: [{ role: 'admin', tenantId: 'all' }, 'public plain write admin', 'public plain write admin'],
-  neighbour: [{ role: 'write', tenantId: 2 }, '', 'public plain write'],
+  neighbour: [{ role: 'write', tenantId: 2, session: 'ended' }, '', 'public plain write'],
   listed: [
     { role: 'call', tables: Object.keys(kinds).flatMap((kind) => [`${kind}_plain`, `${kind}_admin`]) },
     'plain',
     '',
   ],
 };
-const invalid = { expired: { ttlMs: 1000 }, revoked: {}, forged: { key: generateSigningKey().privateKey } };
+const invalid = {
+  expired: { ttlMs: 1000 },
+  revoked: {},
+  reset: {},
+  signedOut: { session: 'ended' },
+  forged: { key: generateSigningKey().privateKey },
+};
 
 function expected(who, kind, access, tenantId) {
   if (who in holders) {
     const [{ role }, ...allowed] = holders[who];
     const mayCall = allowed[tenantId - 1].includes(access) && (role !== 'read' || kind === 'query');
-    return mayCall ? `${who} ${role} ${tenantId}` : 'PermissionDenied';
+    return mayCall ? `${who} ${role} ${tenantId} ${who}s` : 'PermissionDenied';
   }
   // A webhook may use the header for a secret of its own.
   const isVisitor = who === 'visitor' || kind === 'route';
-  return isVisitor && access === 'public' && tenantId === 1 ? 'anonymous visitor 1' : 'Unauthenticated';
+  return isVisitor && access === 'public' && tenantId === 1 ? 'anonymous visitor 1 undefined' : 'Unauthenticated';
 }
 
 let cluster, db, post, userToken;
@@ -69,9 +80,14 @@ beforeAll(async () => {
   ({ cluster, db, post, userToken } = await startPublicCluster(3, functions));
   for (const [who, options] of Object.entries(invalid))
     tokens[who] = await userToken(who, { role: 'admin', ...options });
-  for (const [who, [options]] of Object.entries(holders)) tokens[who] = await userToken(who, options);
+  for (const [who, [options]] of Object.entries(holders))
+    tokens[who] = await userToken(who, { claims: { team: { name: `${who}s` } }, ...options });
   await db.exec({ type: 'RevokeTokens', subject: 'revoked' });
-  for (const who of ['expired', 'revoked'])
+  const { revoke } = db.tenant(1).functions();
+  // Tenant 1 has no power over the tokens of the operator and the neighbour.
+  for (const subject of ['operator', 'neighbour', 'anonymous', 'reset']) await revoke({ subject });
+  await revoke({ session: 'ended' });
+  for (const who of ['expired', 'revoked', 'reset', 'signedOut'])
     await until(
       `the token is ${who}`,
       async () => (await post('/v1/call/query_plain', {}, tokens[who])).status === 401,
@@ -133,7 +149,7 @@ test.each(callable)('a token per call to a %s needs a client that covers the ten
   const name = `${kind}_plain`;
   expect(await ended(perCall('user')('neighbour', name, 2))).toBe('PermissionDenied');
   expect(await ended(perCall('visitor')('neighbour', name, 2))).toBe('Unauthenticated');
-  expect(await ended(perCall('visitor')('user', name, 1))).toBe('user call 1');
+  expect(await ended(perCall('visitor')('user', name, 1))).toBe('user call 1 users');
 });
 
 // The SDK does not get this far, because it first asks for the function's kind.

@@ -132,6 +132,7 @@ const commands = [
   ['StartAction', { tenantId: 1, name: 'a', input: '' }, ofTenant(admin)],
   ['RetryAction', { tenantId: 1, runId: 'a' }, ofTenant(admin)],
   ['CancelAction', { tenantId: 1, runId: 'a' }, ofTenant(admin)],
+  ['SignOut', { tenantId: 1, subject: 'nobody' }, ofTenant(admin)],
   ...queries.map(([query, allowed]) => ['Query', { query }, allowed]),
   ['DropProjection', { tenantId: 1, projection: 'totals' }, ofTable(admin)],
   ['DropIndex', { tenantId: 1, index: 'by_text' }, ofTenant(admin)],

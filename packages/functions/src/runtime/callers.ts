@@ -1,6 +1,7 @@
-import { type Caller, roles } from '@kimberlite/base';
-import { isRevoked, type KernelState } from '@kimberlite/kernel';
+import { type Caller, roles, type SignIn } from '@kimberlite/base';
+import { isRevoked, isSignedOut, type KernelState } from '@kimberlite/kernel';
 import type { CallerOrVisitor } from '../context.ts';
+import { withClaims } from './claims.ts';
 
 // Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's list.
 
@@ -13,10 +14,19 @@ export interface Guarded {
 export const timerCaller: CallerOrVisitor = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
 const visitor: CallerOrVisitor = Object.freeze({ id: 'anonymous', role: 'visitor', issuer: null });
 
+const shownCallers = new WeakMap<SignIn, CallerOrVisitor>();
+
 export function callerOf(holder: Caller | undefined): CallerOrVisitor {
   if (holder?.isVisitor === true) return visitor;
   const role = holder?.internalRole ?? holder?.role ?? 'admin';
-  return Object.freeze({ id: holder?.subject ?? 'anonymous', role, issuer: holder?.issuer ?? null });
+  const signIn = holder?.signIn;
+  const known = signIn && shownCallers.get(signIn);
+  if (known?.role === role) return known;
+  const caller = { id: holder?.subject ?? 'anonymous', role, issuer: holder?.issuer ?? null };
+  if (signIn === undefined) return Object.freeze(caller);
+  const shown = Object.freeze(withClaims(caller, signIn.claims));
+  shownCallers.set(signIn, shown);
+  return shown;
 }
 
 export const readsAllTables = (holder: Caller | undefined): boolean =>
@@ -27,7 +37,7 @@ export const isInternal = (holder: Caller | undefined): boolean => holder?.inter
 
 /** A call may wait after its admission, and its token must not see a state that holds its revocation. */
 export const isRevokedIn = (state: KernelState, holder: Caller | undefined): boolean =>
-  holder?.isPerCall === true && isRevoked(state, holder);
+  holder?.isPerCall === true && (isRevoked(state, holder) || isSignedOut(state, holder.signIn));
 
 export function mayCall({ role }: CallerOrVisitor, definition: Guarded): boolean {
   const needed = definition.role;

@@ -119,6 +119,7 @@ export class Expansion {
       seesReasons: readsAllTables(holder),
       isInternal: isInternal(holder),
       isRevoked: isRevokedIn(this.state, holder),
+      signIn: holder?.signIn,
       listsFields: isInForce('callers', this.op.version),
     };
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.

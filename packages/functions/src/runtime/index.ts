@@ -4,6 +4,7 @@ export { type Functions, isRejection } from '../definition.ts';
 export { Router } from '../route-pattern.ts';
 export { CallKeys } from './call-keys.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
+export { withClaims } from './claims.ts';
 export * from './limits.ts';
 export { parseInput } from './parse-input.ts';
 export type * from './ports.ts';

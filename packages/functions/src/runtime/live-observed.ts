@@ -22,6 +22,12 @@ export class Observed {
         return read().issuer;
       },
     };
+    const claims = (): CallerOrVisitor['claims'] => {
+      // Hardly any two tokens have the same claims. Visitors have none, and rights of their own.
+      if (caller.role !== 'visitor') this.reach = 'none';
+      return caller.claims;
+    };
+    Object.defineProperty(observed, 'claims', { get: claims });
     return Object.freeze(Object.defineProperty(observed, inspect, { value: read }));
   }
 }

@@ -2,6 +2,8 @@
 export interface Sandbox {
   /** A monotonic clock. */
   readonly nowMs: () => number;
+  /** The clock by which tokens are issued. Without it, log time stands in. */
+  readonly wallMs?: () => number;
   /**
    * Runs `work`, and terminates it after `timeoutMs` without running its `catch` and `finally` blocks. `stalled` means that it was
    * terminated although the process was not computing for most of that time.

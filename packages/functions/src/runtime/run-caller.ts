@@ -32,5 +32,6 @@ export function runCaller({ job, holder }: Run): Caller {
   if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
   if (token !== undefined) caller.isPerCall = true;
   if (token?.tables) caller.internalTables = token.tables;
+  if (holder?.signIn) caller.signIn = holder.signIn;
   return caller;
 }

@@ -1,4 +1,4 @@
-import { type Hasher, ok, slowHandlerMs, utf8Length } from '@kimberlite/base';
+import { type Hasher, ok, slowHandlerMs, utf8Length, type SignIn } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { type UsageMeter, Work } from '@kimberlite/wire';
@@ -48,6 +48,8 @@ export interface Call {
   readonly name: string;
   readonly input: string;
   readonly caller: CallerOrVisitor;
+  /** For a mutation, which must not run after an earlier one in the log has revoked its token. */
+  readonly signIn?: SignIn | undefined;
   /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
   readonly seesReasons: boolean;
   /** Whether an action or a route calls, so that the function's role does not apply. */
@@ -338,7 +340,7 @@ export class FunctionRunner {
 
   private attempt(definition: Mutation | Query, call: Call, session: Session, timestamp: number): Ending {
     const { name, caller, tenantId } = call;
-    if (call.isRevoked === true)
+    if (call.isRevoked === true || session.recording?.isSignedOut(call.signIn) === true)
       return { result: 'the token was revoked while the call waited; get a new one', failure: 'PermissionDenied' };
     const denial = call.isInternal === true ? null : denialOf(name, caller, definition);
     if (denial !== null) return { result: denial, failure: 'PermissionDenied' };
@@ -355,7 +357,7 @@ export class FunctionRunner {
         runBatch(call, input.value as never, (part) => this.attemptPart(part, session, timestamp)),
         'query',
       );
-    const tx = new Transaction(session, this.find, timestamp, caller);
+    const tx = new Transaction(session, this.find, timestamp, caller, this.sandbox);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
     return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never), call.kind);

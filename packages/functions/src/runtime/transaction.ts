@@ -1,10 +1,11 @@
-import { features, isInForce } from '@kimberlite/base';
+import { type Feature, features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import { needsVersion } from '@kimberlite/wire';
-import type { CallTiming, CallerOrVisitor, StartOptions } from '../context.ts';
+import type { CallTiming, CallerOrVisitor, RevokeOptions, StartOptions } from '../context.ts';
 import type { Functions } from '../definition.ts';
 import { nextCronTime } from './cron.ts';
 import { parseInput } from './parse-input.ts';
+import type { Sandbox } from './ports.ts';
 import { preparedTable } from './prepared-table.ts';
 import type { Session } from './session.ts';
 import { TableHandle } from './table-handle.ts';
@@ -13,14 +14,19 @@ export type FindFunction = (name: string) => Functions[string] | undefined;
 
 const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
 
+/** A handler runs less than this after its op's timestamp, unless log time is behind the wall clock. */
+const opAgeUsMax = 250_000;
+
 /** A handler's `tx`. `context.ts` has its public types. */
 export class Transaction {
   readonly #session: Session;
   readonly #find: FindFunction;
   readonly #timestamp: number;
   readonly #caller: CallerOrVisitor;
+  readonly #sandbox: Sandbox;
 
-  constructor(session: Session, find: FindFunction, timestamp: number, caller: CallerOrVisitor) {
+  constructor(session: Session, find: FindFunction, timestamp: number, caller: CallerOrVisitor, sandbox: Sandbox) {
+    this.#sandbox = sandbox;
     this.#caller = caller;
     this.#session = session;
     this.#find = find;
@@ -69,22 +75,39 @@ export class Transaction {
       const parsed = parseInput(target.input, input);
       if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error.message}`);
       const command = { ...options, type: 'StartAction', name, input, caller: this.#caller };
-      return this.#writeAction('start', convertInput(command, untyped));
+      return this.#writeSince('actions', 'start', convertInput(command, untyped));
     });
   }
 
   retryAction(runId: string): unknown {
-    return this.#session.step(() => this.#writeAction('retryAction', { type: 'RetryAction', runId }));
+    return this.#session.step(() => this.#writeSince('actions', 'retryAction', { type: 'RetryAction', runId }));
   }
 
   cancelAction(runId: string): unknown {
-    return this.#session.step(() => this.#writeAction('cancelAction', { type: 'CancelAction', runId }));
+    return this.#session.step(() => this.#writeSince('actions', 'cancelAction', { type: 'CancelAction', runId }));
   }
 
-  #writeAction(method: string, command: object): unknown {
+  revokeTokens(options: RevokeOptions): void {
+    this.#session.step(() => {
+      const { subject, session, ttlMs, ...others } = options ?? {};
+      if ((subject === undefined) === (session === undefined) || Object.keys(others).length > 0)
+        throw new TypeError('revokeTokens: pass either { subject } or { session }, and optionally ttlMs');
+      const named = session === undefined ? { subject, at: this.#tokenTime() } : { sessions: [session].flat() };
+      this.#writeSince('sign-outs', 'revokeTokens', { type: 'SignOut', ttlMs, ...named });
+    });
+  }
+
+  /** Tokens have their issue time from the wall clock, which log time can leave, as after a test's `advanceTime`. */
+  #tokenTime(): number {
+    const wallMs = this.#sandbox.wallMs?.();
+    const wallUs = wallMs === undefined ? this.#timestamp : wallMs * 1000;
+    return wallUs < this.#timestamp || wallUs > this.#timestamp + opAgeUsMax ? wallUs : this.#timestamp;
+  }
+
+  #writeSince(feature: Feature, method: string, command: object): unknown {
     const { recording } = this.#session;
-    if (recording !== null && !isInForce('actions', recording.version))
-      throw new Error(needsVersion(`tx.${method}`, features.actions).message);
+    if (recording !== null && !isInForce(feature, recording.version))
+      throw new Error(needsVersion(`tx.${method}`, features[feature]).message);
     return this.#session.write(command);
   }
 

@@ -19,6 +19,7 @@ export function vmSandbox(): Sandbox {
   };
   return {
     nowMs: () => performance.now(),
+    wallMs: () => Date.now(),
     cpuMs,
     run: (work, timeoutMs) => {
       before = cpuUsage();

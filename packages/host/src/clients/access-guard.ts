@@ -6,6 +6,7 @@ import {
   clientId,
   encodeUtf8,
   type Role,
+  SegmentUnavailable,
   sessionWindowMax,
 } from '@kimberlite/base';
 import { type ClientReply, type ClientRequest, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
@@ -40,6 +41,14 @@ export interface Credentials {
 
 export const revokedMessage = 'the token was revoked; get a new one';
 
+const revoked: CallDenial = { code: 'Unauthenticated', message: revokedMessage };
+/** For a token that its tenant has revoked. */
+export const signedOut: CallDenial = { ...revoked };
+const unchecked: CallDenial = {
+  code: 'Overloaded',
+  message: "this node cannot read the tenant's revocations now; try again shortly",
+};
+
 /**
  * Stays the same when a token is refreshed. Tokens without a subject are distinguished by what they allow. A mapped
  * tenant is left out: the client must know when its identity changes, and it cannot read the mapping.
@@ -62,6 +71,8 @@ export class AccessGuard<State> {
   readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
+  /** The same for the tenants' sign-outs. */
+  private checkedMark: object | undefined;
 
   constructor(options: HostOptions<State>, replica: () => Replica<State> | undefined) {
     this.options = options;
@@ -88,6 +99,7 @@ export class AccessGuard<State> {
     if (credentials.isVerified) this.callers.set(connection, credentials.caller);
     else this.unverified.set(connection, { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null });
     if (this.version() !== this.checkedVersion) this.checkedVersion = null;
+    if (this.state() === null) this.checkedMark = undefined;
   }
 
   close(connection: ConnectionId): void {
@@ -147,8 +159,8 @@ export class AccessGuard<State> {
       this.options.ports.metrics.count('access_denied_total', 1);
       return { code: 'Unauthenticated', message: notPublicMessage };
     }
-    if (caller.isPerCall === true && this.isRevoked(caller))
-      return { code: 'Unauthenticated', message: revokedMessage };
+    const revocation = this.revocationOf(caller, caller.isPerCall === true);
+    if (revocation !== null) return revocation;
     const { calls } = this.policy;
     assert(calls !== undefined, 'only the policy finds calls');
     const message = calls.denial(caller, call);
@@ -202,24 +214,56 @@ export class AccessGuard<State> {
     return { ...visible, ...blank, warnings: [] };
   }
 
-  /** Logs a denial if the token is revoked. False while the replica has no state, and so no data to serve. */
   isRevoked(caller: Caller): boolean {
+    return this.revocationOf(caller, true) !== null;
+  }
+
+  /**
+   * Logs a denial if the token is revoked. Null while the replica has no state, and so no data to serve. Sign-outs also end
+   * unverified tokens, so that an application behaves the same in development.
+   * @internal
+   */
+  revocationOf(caller: Caller, isVerified: boolean, isLogged = true): CallDenial | null {
     const state = this.state();
+    if (state === null) return null;
     const hasToken = caller.internalRole === undefined ? caller.isVisitor !== true : caller.isPerCall === true;
-    if (state === null || !hasToken || !this.policy.isRevoked(state, caller)) return false;
-    this.audit.denial(caller, revokedMessage);
-    return true;
+    const isListed = isVerified && hasToken && this.policy.isRevoked(state, caller);
+    try {
+      if (!isListed && !(caller.signIn && this.signOuts?.cover(state, caller.signIn))) return null;
+    } catch (error) {
+      if (error instanceof SegmentUnavailable) return unchecked;
+      throw error;
+    }
+    if (isLogged) this.audit.denial(caller, revokedMessage);
+    return isListed ? revoked : signedOut;
+  }
+
+  /** @internal */
+  revocationAt(connection: ConnectionId, isLogged = true): CallDenial | null {
+    const holder = this.holderOf(connection);
+    return holder === undefined ? null : this.revocationOf(holder, this.callers.has(connection), isLogged);
   }
 
   get hasUncheckedRevocations(): boolean {
-    return this.callers.size > 0 && this.version() !== this.checkedVersion;
+    if (this.callers.size + this.unverified.size === 0) return false;
+    return this.version() !== this.checkedVersion || this.mark() !== this.checkedMark;
   }
 
-  /** The connections whose tokens were revoked since the last call. */
+  /** The connections whose tokens were revoked since the last call, or can no longer be checked. */
   newlyRevoked(): readonly ConnectionId[] {
     if (!this.hasUncheckedRevocations) return [];
-    this.checkedVersion = this.version();
-    return [...this.callers].flatMap(([connection, caller]) => (this.isRevoked(caller) ? connection : []));
+    const [state, version, mark] = [this.state(), this.version(), this.checkedMark];
+    const names = state !== null && mark && version === this.checkedVersion ? this.signOuts?.since(state, mark) : null;
+    this.checkedVersion = version;
+    this.checkedMark = this.mark();
+    const found: ConnectionId[] = [];
+    const check = ({ signIn }: Caller, connection: ConnectionId): void => {
+      if (names && !(signIn && (names.has(signIn.subject) || names.has(signIn.session)))) return;
+      if (this.revocationAt(connection) !== null) found.push(connection);
+    };
+    this.callers.forEach(check);
+    this.unverified.forEach(check);
+    return found;
   }
 
   /** True without a state, and on a new primary that has not yet applied every acknowledged revocation. */
@@ -231,6 +275,15 @@ export class AccessGuard<State> {
   private state(): State | null {
     const replica = this.replica();
     return replica === undefined ? null : trustedState(replica);
+  }
+
+  private get signOuts(): AccessPolicy<State>['signOuts'] {
+    return this.options.stateMachine.access?.signOuts;
+  }
+
+  private mark(): object | undefined {
+    const state = this.state();
+    return state === null ? undefined : this.signOuts?.mark(state);
   }
 
   private version(): number | null {

@@ -9,9 +9,9 @@ import {
   trustedState,
 } from '@kimberlite/vsr';
 import type { ClientMessage, ConnectionErrorCode, Hello, StatusRow, WireErrorCode } from '@kimberlite/wire';
-import { type AccessGuard, revokedMessage } from './access-guard.ts';
+import { type AccessGuard, signedOut } from './access-guard.ts';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
-import { covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
+import { type CallDenial, covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
 import { Connections } from './connections.ts';
 import type { HostContext } from '../context/host-context.ts';
 import type { HostOptions } from '../context/host-options.ts';
@@ -203,8 +203,8 @@ export class ClientIntake<State> {
     const credentials = login.ok ? login.value : undefined;
     let refusal = whyNotHere(this.replica, call);
     if (!login.ok) refusal ??= { reason: 'denied', retryAfterMs: 0, ...login.error };
-    if (credentials?.isVerified === true && this.access.isRevoked(credentials.caller))
-      refusal = { reason: 'denied', retryAfterMs: 0, code: 'Unauthenticated', message: revokedMessage };
+    const revocation = credentials && this.access.revocationOf(credentials.caller, credentials.isVerified);
+    if (revocation) refusal = { reason: 'denied', retryAfterMs: 0, ...revocation };
     if (refusal !== null) {
       this.responses.refuse(connection, message, refusal);
       return [];
@@ -342,8 +342,8 @@ export class ClientIntake<State> {
     if (caller && this.connections.clientOf(connection) !== null) {
       return this.responses.disconnect(connection, 'bad-frame', 'a second hello; open a new connection instead');
     }
-    if (caller && this.access.isRevoked(caller))
-      return this.responses.disconnect(connection, 'unauthenticated', revokedMessage);
+    const revocation = this.access.revocationAt(connection);
+    if (revocation !== null) return this.endRevoked(connection, revocation);
     this.connections.identify(connection, this.access.ownClientId(connection, hello.client), version);
     const versionInForce = this.intake.replica()?.versions.inForce ?? 0;
     this.responses.send(connection, {
@@ -357,11 +357,30 @@ export class ClientIntake<State> {
     });
   }
 
+  /** A mutation may sign out its own caller, who cannot ask for the outcome again, so such a connection gets its outcomes first. */
+  private endNewlyRevoked(): void {
+    const answered: ConnectionId[] = [];
+    for (const connection of this.access.newlyRevoked()) {
+      const revocation = this.access.revocationAt(connection, false);
+      if (revocation === signedOut && this.connections.keepOnlyOutcomes(connection)) answered.push(connection);
+      else if (revocation !== null) this.endRevoked(connection, revocation);
+    }
+    if (answered.length > 0) this.responses.flush();
+    for (const connection of answered) if (this.connections.isOpen(connection)) this.endRevoked(connection, signedOut);
+  }
+
+  private endRevoked(connection: ConnectionId, { code, message }: CallDenial): void {
+    this.responses.disconnect(connection, code === 'Unauthenticated' ? 'unauthenticated' : 'auth-unavailable', message);
+  }
+
   /** A revocation can commit, or this replica can become the primary, between a request's arrival and the flush. */
   private isStillAuthorized({ connection, request, caller }: Arrival): boolean {
     if (caller === undefined) return true;
     if (!this.connections.isOpen(connection)) return false;
-    if (!this.access.mayMissRevocations) return !this.access.isRevoked(caller);
+    if (!this.access.mayMissRevocations) {
+      const revocation = this.access.revocationOf(caller, true);
+      if (revocation?.code !== 'Overloaded') return revocation === null;
+    }
     const { client, session, number } = request;
     const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.responses.currentView() } as const;
     this.responses.reply(client, { type: 'refused', session, number, refusal });
@@ -383,8 +402,7 @@ export class ClientIntake<State> {
     }
     this.longQueries.postCancelled();
     // Before anything is sent, so that a token never sees data that committed after its revocation.
-    for (const connection of this.access.newlyRevoked())
-      this.responses.disconnect(connection, 'unauthenticated', revokedMessage);
+    if (this.access.hasUncheckedRevocations) this.endNewlyRevoked();
     this.watches.runSlice();
     this.responses.flush();
   }

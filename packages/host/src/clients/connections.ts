@@ -142,6 +142,14 @@ export class Connections {
     }
   }
 
+  /** Drops the connection's other queued messages, and returns whether any outcome is queued. */
+  keepOnlyOutcomes(id: ConnectionId): boolean {
+    const connection = this.find(id);
+    if (connection === undefined) return false;
+    connection.outbox = connection.outbox.filter((each) => each.type === 'reply' && each.reply.type === 'outcome');
+    return connection.outbox.length > 0;
+  }
+
   /** Empties the outboxes, calling `send` once per connection. */
   flush(send: (id: ConnectionId, messages: readonly ServerMessage[], version: number) => void): void {
     for (const id of this.waiting) {

@@ -19,6 +19,7 @@ import { applyMessage } from '../commands/rows/apply-message.ts';
 import { applyRowCommand, checkedKey } from '../commands/rows/apply-row.ts';
 import { readProblem } from '../commands/rows/check-read.ts';
 import { guardFailure } from '../commands/rows/guard.ts';
+import { applySignOut } from '../commands/tenants/sign-out.ts';
 import type { Draft } from '../draft/draft.ts';
 import { reserveReturned, spend, surcharge } from '../draft/write-limits.ts';
 import { isCurrent, storeChanges } from '../mutations/store-mutation.ts';
@@ -75,6 +76,7 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Pa
   StartAction: { apply: applyStartAction, needsSavepoint: true },
   RetryAction: { apply: applyRetryAction, needsSavepoint: false },
   CancelAction: { apply: applyCancelAction, needsSavepoint: false },
+  SignOut: { apply: applySignOut, needsSavepoint: true },
 };
 
 export const handlerOf = (command: TransactionPart<PackedFields>) =>

@@ -296,6 +296,11 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
     bytes: (_, __, sent) => timerBytes + Math.ceil(Math.min(scheduledBytesMax, sent * cellBytes)),
   },
   StartAction: { ...addsMessage, bytes: (_, __, sent) => actionBytes + Math.ceil(sent) },
+  SignOut: {
+    work: (sum, { sessions }) => (sum.work += bulkWork.row * (sessions?.length ?? 1)),
+    heap: (_, { sessions }) => writeBytes * (sessions?.length ?? 1),
+    bytes: (_, { sessions }, sent) => timerBytes * (sessions?.length ?? 1) + Math.ceil(2 * sent),
+  },
   CreateTenant: addsSchema,
   CreateTable: addsSchema,
   AlterTable: startsBuild,

@@ -1,4 +1,4 @@
-import { assert, err, ok, type Result } from '@kimberlite/base';
+import { assert, err, ok, type Result, type SignIn } from '@kimberlite/base';
 import {
   checkedBytesMax,
   type CommandResult,
@@ -22,6 +22,7 @@ import type { Draft } from '../draft/draft.ts';
 import { rowChecks } from '../rows/row-record.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { isUnaltered } from '../schema/replaced-settings.ts';
+import { isSignedOut } from '../state/sign-outs.ts';
 import type { TableState } from '../state/state.ts';
 import type { Reader } from './reader.ts';
 
@@ -74,6 +75,14 @@ export class Recording implements Reader {
   /** The protocol version in force. */
   get version(): number {
     return this.draft.version;
+  }
+
+  /**
+   * Whether the token is revoked on the fork, perhaps by a run that has not committed yet.
+   * @internal
+   */
+  isSignedOut(signIn: SignIn | undefined): boolean {
+    return isSignedOut(this.draft, signIn);
   }
 
   isTable(name: string): boolean {

@@ -67,6 +67,12 @@ export const actionListColumns: readonly Column[] = [
   column('runId', 'text'),
 ];
 
+/** The subjects and sessions that a tenant has revoked. No query reads it. */
+export const signOutsTable = '$signOuts';
+
+/** The first two are the key. */
+export const signOutColumns: readonly Column[] = [column('kind', 'text'), column('name', 'text'), column('at', 'int')];
+
 /** The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables. */
 export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
   [timersTable, timerColumns],
@@ -74,6 +80,7 @@ export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
   [actionsTable, actionColumns],
   [readyActionsTable, actionListColumns],
   [failedActionsTable, actionListColumns],
+  [signOutsTable, signOutColumns],
 ]);
 
 export const isInternalTable = (name: string): boolean => name[0] === '$' && internalColumns.has(name);

@@ -38,7 +38,19 @@ export interface Revocations {
   readonly expiring: OrderedMap<string>;
   /** Derived: position of the latest revocation, or 0. */
   readonly position: number;
+  readonly signOuts: RecentSignOuts;
 }
+
+/** The latest writes to the tenants' `$signOuts`, so that a node need not check every connection after each. Not encoded or hashed. */
+export interface RecentSignOuts {
+  /** Differs for each state that was decoded. `count` starts there. */
+  readonly origin: object;
+  readonly count: number;
+  /** Subjects and sessions, oldest first. */
+  readonly names: readonly string[];
+}
+
+export const noSignOuts = (): RecentSignOuts => ({ origin: {}, count: 0, names: [] });
 
 /** A draft, or a state that is being decoded. */
 interface Holder {
@@ -67,18 +79,19 @@ export function putRevocation(into: Holder, version: number, cells: Revocation['
   removeRevocation(into, key);
   digestEntity(hash, part.revocation, key, revocationPlain({ version, cells }));
   const entry = { version, cells, a: hash.a, b: hash.b, c: hash.c, d: hash.d };
-  const { entries, expiring, position } = into.revocations;
+  const { entries, expiring, position, signOuts } = into.revocations;
   const start = graceStart(entry);
   into.digest.add(entry);
   into.revocations = {
     entries: entries.set(key, entry, into.edit),
     expiring: start === null ? expiring : expiring.set(intKey(start) + key, key, into.edit),
     position: Math.max(position, version),
+    signOuts,
   };
 }
 
 export function removeRevocation(from: Holder, key: string): void {
-  const { entries, expiring, position } = from.revocations;
+  const { entries, expiring, position, signOuts } = from.revocations;
   const entry = entries.get(key);
   if (entry === undefined) return;
   const start = graceStart(entry);
@@ -87,6 +100,7 @@ export function removeRevocation(from: Holder, key: string): void {
     entries: entries.delete(key, from.edit),
     expiring: start === null ? expiring : expiring.delete(intKey(start) + key, from.edit),
     position,
+    signOuts,
   };
 }
 

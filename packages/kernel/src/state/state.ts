@@ -21,7 +21,7 @@ import {
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Lineage } from './lineage.ts';
 import type { Restored } from './position-gaps.ts';
-import type { Revocations } from './revocations.ts';
+import { noSignOuts, type Revocations } from './revocations.ts';
 import type {
   Alteration,
   AlterationFailure,
@@ -307,7 +307,7 @@ export function initialState(): KernelState {
     turns: OrderedMap.empty(),
     projections: OrderedMap.empty(),
     idempotency: OrderedMap.empty(),
-    revocations: { entries: OrderedMap.empty(), expiring: OrderedMap.empty(), position: 0 },
+    revocations: { entries: OrderedMap.empty(), expiring: OrderedMap.empty(), position: 0, signOuts: noSignOuts() },
     moves: OrderedMap.empty(),
     changes: OrderedMap.empty(),
     changeBytes: 0,

@@ -256,6 +256,12 @@ export const commandDefinitions = {
     addsData: true,
   },
   FreezeTenant: { ...clusterAdmin, members: { 4: [...ofTenant, 'frozen'] }, addsData: false },
+  SignOut: {
+    ...delivery,
+    members: { 5: [...ofTenant, 'subject', 'sessions', 'at', 'ttlMs'] },
+    access: tenantAdmin.access,
+    addsData: true,
+  },
   TimerFired: internal,
   AdvanceActions: internal,
   ContinueWork: internal,

@@ -373,7 +373,14 @@ export interface Cancel extends Idempotent {
 }
 
 /** The commands that a transaction may hold. */
-export type TransactionPart<F = Row> = WriteCommand<F> | Publish<F> | Send<F> | Schedule<F> | Cancel | ActionCommand;
+export type TransactionPart<F = Row> =
+  | WriteCommand<F>
+  | Publish<F>
+  | Send<F>
+  | Schedule<F>
+  | Cancel
+  | ActionCommand
+  | SignOut;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition<F = Row> {
@@ -507,6 +514,20 @@ export interface RevokeTokens extends Idempotent {
    * revocation never lowers it. @default never
    */
   readonly expiresAt?: number;
+}
+
+/** Revokes tokens that are limited to this tenant, as `tx.revokeTokens` does. Needs protocol version 5. */
+export interface SignOut extends Idempotent {
+  readonly type: 'SignOut';
+  readonly tenantId: number;
+  /** Revokes the tokens with this `sub` claim that were issued up to `at`. */
+  readonly subject?: string;
+  /** In place of `subject`: revokes every token with one of these `sid` claims. */
+  readonly sessions?: readonly string[];
+  /** Microseconds since 1970. @default the op's timestamp */
+  readonly at?: number;
+  /** The longest life of these tokens. A week after it, the revocation is removed. @default 30 days for sessions, else unlimited */
+  readonly ttlMs?: number;
 }
 
 /**

@@ -203,6 +203,8 @@ export const revocationsMax = 100_000;
 export const revocationsKept = 10_000;
 /** Log time for which a revocation outlasts its expiry: a week. */
 export const revocationGraceUs = 604_800_000_000;
+/** Sessions that one SignOut revokes. */
+export const signOutSessionsMax = 1_000;
 /** Maximum revocations pruned by one RevokeTokens. More than one, so that the list shrinks. */
 export const revocationsPrunedPerCommand = 4;
 /** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of one without returned rows. */

@@ -27,6 +27,7 @@ const partCodes: Readonly<Record<TransactionPart['type'], number>> = {
   StartAction: 12,
   RetryAction: 13,
   CancelAction: 14,
+  SignOut: 15,
 };
 const listParts = (): MutationChanges['parts'] =>
   Object.keys(partCodes).map((type) => ({ type })) as MutationChanges['parts'];

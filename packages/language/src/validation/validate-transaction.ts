@@ -11,6 +11,7 @@ import { withReturning, writeCheck } from './validate-write.ts';
 import { checkRunCommand, checkStartAction } from './validate-action.ts';
 import { checkRun, checkTimerCall } from './validate-call.ts';
 import { checkDelivery, checkTiming } from './validate-delivery.ts';
+import { checkSignOut } from './validate-revocation.ts';
 import {
   addGiven,
   type Check,
@@ -48,6 +49,7 @@ export const partChecks: Readonly<Record<TransactionPart['type'], Check<Transact
   StartAction: checkStartAction,
   RetryAction: (value, given) => checkRunCommand('RetryAction', value, given),
   CancelAction: (value, given) => checkRunCommand('CancelAction', value, given),
+  SignOut: checkSignOut,
 };
 
 /** Checks one command of a transaction. */

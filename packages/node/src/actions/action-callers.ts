@@ -169,7 +169,17 @@ export class AdmittedCall {
       : randomUUID();
     this.runOwnsShare = route === undefined;
     this.unreserve();
-    const job = { name, tenantId, caller, address, runId, attempt: 1, mayRepeat, input };
+    const job = {
+      name,
+      tenantId,
+      caller,
+      claims: holder?.signIn?.claims,
+      address,
+      runId,
+      attempt: 1,
+      mayRepeat,
+      input,
+    };
     const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, route });
     if (this.runOwnsShare) void handle.ended.then(this.share.end);
     return handle;

@@ -50,7 +50,7 @@ export class RunCalls {
   /** Never rejects. */
   async answer(run: RunRequest, question: Question): Promise<Reply> {
     try {
-      if (question.type === 'sign') return await this.sign(run, question.options);
+      if (question.type === 'sign') return await this.sign(run, question.options, question.seenUs);
       if (!isName(question.name)) throw new TypeError('name: is not a valid name for a function');
       const { token = '' } = question;
       if (token.length <= tokenLengthMax && !/\p{Cs}/u.test(token)) return ok(await this.call(run, question));
@@ -97,8 +97,8 @@ export class RunCalls {
    * A revoked token must not get a new one from a lagging node, so a linearizable read checks it. The check comes last: a later revocation
    * of the subject then covers the new token too.
    */
-  private async sign(run: RunRequest, options: SignTokenOptions): Promise<Reply> {
-    const token = await this.options.signer.sign(run.job.tenantId, options);
+  private async sign(run: RunRequest, options: SignTokenOptions, seenUs: number): Promise<Reply> {
+    const token = await this.options.signer.sign(run.job.tenantId, options, seenUs);
     if (run.holder?.isPerCall !== true) return ok(token);
     const { result } = await this.call(run, emptyRead);
     return result.type === 'failure' ? err(result.failure) : ok(token);

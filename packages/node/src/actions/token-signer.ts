@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Caller, createToken, generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
+import { withUnverifiedSignIn } from '@kimberlite/auth/verifier';
 import type { SignTokenOptions } from '@kimberlite/functions';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
@@ -13,7 +15,10 @@ export interface TokenSignerOptions {
   readonly issuedTokens: Map<string, Caller> | undefined;
 }
 
-const optionNames = ['subject', 'role', 'tables', 'ttlMs'];
+const optionNames = ['subject', 'role', 'tables', 'ttlMs', 'session', 'claims'];
+
+/** The longest wait for this node's clock to pass the primary's. */
+const clockWaitMsMax = 1_000;
 
 /** Signs the tokens that actions give to users. */
 export class TokenSigner {
@@ -24,12 +29,17 @@ export class TokenSigner {
     this.options = options;
   }
 
-  async sign(tenantId: number, given: SignTokenOptions): Promise<string> {
+  /** The token is issued after `seenUs`, the log time that the run has seen, so that no earlier revocation covers it. */
+  async sign(tenantId: number, given: SignTokenOptions, seenUs = 0): Promise<string> {
     const { config, problemOf, issuedTokens } = this.options;
     // Tokens without a subject share one identity.
     if (typeof given?.subject !== 'string' || Object.keys(given).some((name) => !optionNames.includes(name)))
-      throw new TypeError('signToken: pass { subject } as text, and optionally role, tables and ttlMs');
+      throw new TypeError(
+        'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
+      );
     const key = await this.key();
+    const behindMs = seenUs / 1000 - Date.now();
+    if (behindMs >= 0 && behindMs <= clockWaitMsMax) await sleep(behindMs + 2);
     const token = await createToken({
       ...given,
       role: given.role ?? 'call',
@@ -44,7 +54,7 @@ export class TokenSigner {
         `signToken: this node refuses the token (${problem}); add the public key of authSigningKey to authKeys`,
       );
     const holder = issuedTokens && readUnverifiedToken(token);
-    if (holder) issuedTokens?.set(token, holder);
+    if (holder) issuedTokens?.set(token, withUnverifiedSignIn(holder, token));
     return token;
   }
 

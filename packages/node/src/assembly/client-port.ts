@@ -39,7 +39,7 @@ export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: S
     authenticator: node.security.authenticator,
     visitors: node.visitors,
     isPublic: (name) => node.functions.runner.isPublic(name),
-    isRevoked: (caller) => node.host.access.isRevoked(caller),
+    revocationOf: ({ caller, isVerified }) => node.host.access.revocationOf(caller, isVerified),
     inputs: node.inputs,
     subjectLimits: () => node.settings.subjectLimits,
     callWaitMs: (caller) => node.host.callWaitMs(caller),

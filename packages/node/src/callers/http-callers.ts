@@ -1,12 +1,12 @@
-import { type Caller, err, ok, type Result } from '@kimberlite/base';
-import { type Credentials, notPublicMessage, revokedMessage } from '@kimberlite/host';
+import { err, ok, type Result } from '@kimberlite/base';
+import { type CallDenial, type Credentials, notPublicMessage } from '@kimberlite/host';
 import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
 import { type Answer, refusal } from './answers.ts';
 import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
 export interface HttpCallersOptions extends SubjectQuotasOptions {
   readonly authenticator: Authenticator;
-  readonly isRevoked: (caller: Caller) => boolean;
+  readonly revocationOf: (credentials: Credentials) => CallDenial | null;
 }
 
 /** Credentials that can be checked again while their request runs. */
@@ -48,16 +48,16 @@ export class HttpCallers {
       );
     }
     const { credentials, lapsed } = login.value;
-    const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
-    return isRevoked
-      ? err(refusal(401, 'Unauthenticated', revokedMessage))
-      : ok(credentials && { lapsed, ...credentials });
+    const denial = credentials && this.options.revocationOf(credentials);
+    if (!denial) return ok(credentials && { lapsed, ...credentials });
+    const { code, message } = denial;
+    return err(code === 'Unauthenticated' ? refusal(401, code, message) : refusal(503, 'Unavailable', message));
   }
 
   /** Why a caller that was admitted to the tenant has lost its access, as far as this node knows, or null. */
   lapseOf({ caller, isVerified, lapsed }: Identity, tenantId: number): string | null {
     if (caller.isVisitor === true) return this.options.visitors.admits(tenantId) ? null : notPublicMessage;
-    return isVerified && this.options.isRevoked(caller) ? revokedMessage : (lapsed?.() ?? null);
+    return this.options.revocationOf({ caller, isVerified })?.message ?? lapsed?.() ?? null;
   }
 
   /** Counts a request until its share ends. It checks the rights of a visitor, but not those of a token. */

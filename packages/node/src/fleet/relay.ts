@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type Caller, visitorAt, withoutToken } from '@kimberlite/base';
+import { type Caller, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
 import { z } from 'zod';
 
 // A relay is an SDK client inside a node that calls functions for many callers. In place of a token, its calls may carry the caller
@@ -23,8 +23,20 @@ export const relayCaller: Caller = {
 /** The `token` of a relay's call for this caller. A run's caller must name the run's tenant, because another cluster accepts no other. */
 export function vouchFor(caller: Caller, tenantId: number): string {
   const coversAllTenants = caller.internalRole !== undefined && caller.tenantId === 'all';
-  return ownRelayKey + JSON.stringify(coversAllTenants ? { ...caller, tenantId, coversAllTenants } : caller);
+  const named = coversAllTenants ? { ...caller, tenantId, coversAllTenants } : caller;
+  const token = ownRelayKey + JSON.stringify(named);
+  if (token.length <= tokenLengthMax || caller.signIn === undefined) return token;
+  // Only a handler that reads the claims then fails.
+  return ownRelayKey + JSON.stringify({ ...named, signIn: { ...caller.signIn, claims: '' } });
 }
+
+export const signInSchema = z.object({
+  claims: z.string(),
+  tenantId: z.int().positive().nullable(),
+  subject: z.string().nullable(),
+  session: z.string().nullable(),
+  issuedAtMs: z.number(),
+});
 
 const foreignSchema = z.union([
   z.object({ isVisitor: z.literal(true), subject: z.string() }),
@@ -36,6 +48,7 @@ const foreignSchema = z.union([
     internalTables: z.array(z.string()).exactOptional(),
     lacksSubject: z.literal(true).exactOptional(),
     isPerCall: z.literal(true).exactOptional(),
+    signIn: signInSchema.exactOptional(),
     tokenId: z.string().nullable(),
     issuedAtMs: z.number(),
     expiresAtMs: z.number(),

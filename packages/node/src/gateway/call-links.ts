@@ -4,6 +4,7 @@ import type { Deliver, Delivery, DeliveryEnd } from '@kimberlite/client/embedded
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import { z } from 'zod';
+import { signInSchema } from '../fleet/relay.ts';
 import { cork } from '../network/cork-socket.ts';
 import { clientSilentTicksMax, livenessTickMs, serverSocketOptions } from '../network/socket-limits.ts';
 import type { Upgrade } from '../network/websocket-upgrade.ts';
@@ -40,6 +41,7 @@ const callerSchema = z.object({
   isPerCall: z.literal(true).exactOptional(),
   internalRole: z.enum([...roles, 'timer', 'visitor']).exactOptional(),
   internalTables: z.array(z.string()).exactOptional(),
+  signIn: signInSchema.exactOptional(),
   lacksSubject: z.literal(true).exactOptional(),
 });
 const senderSchema = z.object({

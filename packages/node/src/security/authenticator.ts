@@ -1,6 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { readUnverifiedToken } from '@kimberlite/auth';
-import { readUnverifiedSubject, type TokenRefusal, type TokenVerifier } from '@kimberlite/auth/verifier';
+import {
+  readUnverifiedSubject,
+  type TokenRefusal,
+  type TokenVerifier,
+  withUnverifiedSignIn,
+} from '@kimberlite/auth/verifier';
 import { type Caller, callerFields, err, ok, type Result } from '@kimberlite/base';
 import type { Credentials, Logger, Metrics } from '@kimberlite/host';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -33,7 +38,7 @@ const missingToken: TokenRefusal = {
 
 export const notJwtMessage = 'the token is not a JWT; create one with `kimberlite token create`';
 
-/** The size of each of the cache's two generations. One holds about 20,000 usual tokens. */
+/** The size of each of the cache's two generations. One holds about 16,000 usual tokens. */
 const generationBytesMax = 16_777_216;
 const entryBytes = 512;
 
@@ -43,11 +48,11 @@ export const bearerToken = ({ authorization = '' }: IncomingHttpHeaders): string
 /** A node without authentication believes any token's subject, also that of an identity provider's token without a grant. */
 function unverifiedLogin(token: string): Login {
   const caller = readUnverifiedToken(token);
-  if (caller !== null) return { credentials: { caller, isVerified: false } };
+  if (caller !== null) return { credentials: { caller: withUnverifiedSignIn(caller, token), isVerified: false } };
   const holder = readUnverifiedSubject(token);
   if (holder === null) return {};
   const unrestricted: Caller = { role: 'admin', tenantId: 'all', tables: null, ...holder };
-  return { credentials: { caller: unrestricted, isVerified: false, isMapped: true } };
+  return { credentials: { caller: withUnverifiedSignIn(unrestricted, token), isVerified: false, isMapped: true } };
 }
 
 /** Failed logins that are logged per second. Anyone can cause them, from any number of addresses. */
@@ -93,7 +98,7 @@ export class Authenticator {
     if (this.recentBytes > generationBytesMax)
       [this.older, this.recent, this.recentBytes] = [this.recent, new Map(), 0];
     this.recent.set(token, login);
-    this.recentBytes += token.length + entryBytes;
+    this.recentBytes += token.length + (login.credentials?.caller.signIn?.claims.length ?? 0) + entryBytes;
     return ok(login);
   }
 

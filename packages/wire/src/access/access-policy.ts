@@ -1,5 +1,20 @@
-import { type Caller, commandsPerRequestMax, type Grant, protocolVersion, unreachable } from '@kimberlite/base';
-import { type ClientCommand, type Invoke, isRevoked, type KernelState } from '@kimberlite/kernel';
+import {
+  type Caller,
+  commandsPerRequestMax,
+  type Grant,
+  protocolVersion,
+  type SignIn,
+  unreachable,
+} from '@kimberlite/base';
+import {
+  type ClientCommand,
+  type Invoke,
+  isRevoked,
+  isSignedOut,
+  type KernelState,
+  type RecentSignOuts,
+  signOutsBetween,
+} from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeBody, decodeQuery, readCommands } from '../client/commands.ts';
 import { hasCallToken, type QueryCall, readQueryCall } from '../client/query-call.ts';
@@ -42,6 +57,15 @@ export interface AccessPolicy<State> {
   readonly isRevoked: (state: State, caller: Caller) => boolean;
   /** Changes whenever `isRevoked` may have become true for a caller. */
   readonly revocationsVersion: (state: State) => number;
+  /** The revocations that tenants make themselves. */
+  readonly signOuts?: {
+    /** May throw `SegmentUnavailable`. */
+    readonly cover: (state: State, signIn: SignIn) => boolean;
+    /** Another object whenever `cover` may have become true for a token. */
+    readonly mark: (state: State) => object;
+    /** The subjects and sessions that may have been revoked since a mark. Null stands for any. */
+    readonly since: (state: State, mark: object) => ReadonlySet<string | null> | null;
+  };
 }
 
 const allowed: Verdict = { allowed: true, audit: [] };
@@ -149,5 +173,10 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
     calls: callPolicy(admitted),
     isRevoked,
     revocationsVersion: (state) => state.revocations.position,
+    signOuts: {
+      cover: isSignedOut,
+      mark: (state) => state.revocations.signOuts,
+      since: (state, mark) => signOutsBetween(mark as RecentSignOuts, state.revocations.signOuts),
+    },
   };
 }

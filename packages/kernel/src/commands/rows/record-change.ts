@@ -17,8 +17,9 @@ import {
 import { chunksAbove, treeAbove } from '../../history/chunk-tree.ts';
 import { examinedChunksMax, needsExamining, withTrimmed } from '../../history/trimmed-channels.ts';
 import { digestEntity, part } from '../../rows/entry-hash.ts';
-import { isInternalTable, readyActionsTable } from '../../rows/internal-tables.ts';
+import { isInternalTable, readyActionsTable, signOutsTable } from '../../rows/internal-tables.ts';
 import { noteChangedRow } from '../../schema/journal.ts';
+import { type SignOutCells, withSignOut } from '../../state/sign-outs.ts';
 import { effectiveBudgetBytes, type TableState } from '../../state/state.ts';
 import { forkBranch } from '../../storage/collections/ordered-map.ts';
 
@@ -66,6 +67,8 @@ export const tableDropped: RowChange = {
 
 /** Stores and emits a change that the current command has made. Timers and actions have no history. */
 export function recordChange(draft: Draft, table: TableState, change: RowChange, textWork = 0): void {
+  if (table.name === signOutsTable && change.after !== null)
+    draft.revocations = withSignOut(draft.revocations, (change.after.cells as SignOutCells)[1]);
   const phase = draft.tenant(table.tenantId)?.move?.phase;
   // A copy receives the source's history.
   if (phase === 'arriving') return;

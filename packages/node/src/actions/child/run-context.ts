@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
 import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
-import { CallKeys } from '@kimberlite/functions/runtime';
+import { CallKeys, withClaims } from '@kimberlite/functions/runtime';
 import { callsPerRunMax } from '../protocol/limits.ts';
 import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } from '../protocol/messages.ts';
 
@@ -69,15 +69,17 @@ export class RunContext {
     this.job = job;
     this.functions = functions;
     this.send = send;
-    const { tenantId, caller, runId, attempt } = job;
+    const { tenantId, caller, claims, runId, attempt } = job;
     const context: Omit<ActionContext, 'signal'> = {
       tenantId,
-      caller,
+      caller: claims === undefined ? caller : withClaims(caller, claims),
       runId,
       attempt,
       call: (name, input, options = {}) => this.call(name, input, options),
       signToken: async (options) =>
-        valueOf((await this.ask({ type: 'sign', options: structuredClone(options) })) as Reply) as string,
+        valueOf(
+          (await this.ask({ type: 'sign', options: structuredClone(options), seenUs: this.seen.timestamp })) as Reply,
+        ) as string,
     };
     Object.defineProperty(context, getSignal, { value: () => this.control().signal, writable: true });
     this.context = Object.defineProperty(context, 'signal', lazySignal) as ActionContext;

@@ -24,6 +24,8 @@ export interface Job {
   readonly name: string;
   readonly tenantId: number;
   readonly caller: CallerOrVisitor;
+  /** `caller.claims` as JSON text. */
+  readonly claims?: string | undefined;
   /** Where the call came from. Absent for a started action. */
   readonly address?: string;
   readonly runId: string;
@@ -68,7 +70,7 @@ export type Question =
       /** Empty for a visitor, and undefined for the run's own caller. */
       readonly token: string | undefined;
     }
-  | { readonly type: 'sign'; readonly options: SignTokenOptions };
+  | { readonly type: 'sign'; readonly options: SignTokenOptions; readonly seenUs: number };
 
 export interface CallReply {
   readonly result: CallResult;

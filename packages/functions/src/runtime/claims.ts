@@ -1,0 +1,24 @@
+import type { CallerOrVisitor } from '../context.ts';
+
+const source = Symbol('claims');
+
+interface Source {
+  readonly json: string;
+  parsed: unknown;
+}
+
+/** All callers share it, because an accessor of its own would give each another shape. */
+const lazyClaims: PropertyDescriptor & ThisType<{ [source]: Source }> = {
+  get(): unknown {
+    const own = this[source];
+    if (own.json === '') throw new RangeError("the token's claims are too long to pass on to this node; use fewer");
+    // Frozen, because the calls of a token share them.
+    return (own.parsed ??= JSON.parse(own.json, (_, value: unknown) => Object.freeze(value)));
+  },
+};
+
+/** Adds `claims`, which are parsed when a handler first reads them. */
+export function withClaims({ id, role, issuer }: CallerOrVisitor, json: string): CallerOrVisitor {
+  const caller = Object.defineProperty({ id, role, issuer }, source, { value: { json, parsed: undefined } });
+  return Object.defineProperty(caller, 'claims', lazyClaims);
+}

@@ -1,0 +1,45 @@
+import type { SignIn } from '@kimberlite/base';
+import { keyPart, namedKey } from '@kimberlite/language/packed';
+import { signOutsTable } from '../rows/internal-tables.ts';
+import type { RecentSignOuts, Revocations } from './revocations.ts';
+import type { KernelState } from './state.ts';
+
+// A tenant's own revocations are rows, because they are as many as its users: they lie on disk, count against its quota, expire and
+// move with it. The cluster's list is in memory, and has one limit for all tenants.
+
+export type SignOutCells = readonly [kind: 'subject' | 'session', name: string, at: number];
+
+export const signOutKey = (kind: SignOutCells[0], name: string): string =>
+  keyPart('text', false, kind) + keyPart('text', false, name);
+
+/** After more sign-outs than this between two checks, a node checks all its connections. */
+const recentNamesMax = 128;
+
+export function withSignOut({ entries, expiring, position, signOuts }: Revocations, name: string): Revocations {
+  const names = signOuts.names.slice(1 - recentNamesMax);
+  names.push(name);
+  return { entries, expiring, position, signOuts: { origin: signOuts.origin, count: signOuts.count + 1, names } };
+}
+
+/** The subjects and sessions that were revoked between two states, or null if that is not known. */
+export function signOutsBetween(earlier: RecentSignOuts, later: RecentSignOuts): ReadonlySet<string | null> | null {
+  const from = later.names.length - (later.count - earlier.count);
+  return earlier.origin === later.origin && from >= 0 ? new Set(later.names.slice(from)) : null;
+}
+
+/** When each token was last found valid. Every request is checked, and few follow a sign-out. */
+const validAt = new WeakMap<SignIn, RecentSignOuts>();
+
+/** Whether the token's tenant has revoked it. May throw `SegmentUnavailable`. */
+export function isSignedOut(state: Pick<KernelState, 'tables' | 'revocations'>, signIn: SignIn | undefined): boolean {
+  const { signOuts } = state.revocations;
+  if (signIn?.tenantId == null || validAt.get(signIn) === signOuts) return false;
+  const { tenantId, subject, session, issuedAtMs } = signIn;
+  const rows = state.tables.get(namedKey(tenantId, signOutsTable))?.rows;
+  // A session's later tokens are covered too, because a renewal can race with the sign-out.
+  if (session !== null && rows?.get(signOutKey('session', session)) !== undefined) return true;
+  const row = subject === null ? undefined : rows?.get(signOutKey('subject', subject));
+  if (row !== undefined && issuedAtMs * 1000 <= (row.cells as SignOutCells)[2]) return true;
+  validAt.set(signIn, signOuts);
+  return false;
+}
