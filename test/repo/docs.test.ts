@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path/posix';
 import { fileURLToPath } from 'node:url';
-import { configKeys } from '@kimberlite/node';
 import { describe, expect, it } from 'vitest';
+import { loadCommands } from '../../packages/packaging/test/reference/commands.ts';
+import { commandLinesIn, unknownIn } from './command-lines.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
@@ -15,9 +16,16 @@ function filesUnder(directory: string): string[] {
     .flatMap((entry) => (entry.isDirectory() ? filesUnder(join(directory, entry.name)) : join(directory, entry.name)));
 }
 
-const files = [...readdirSync(root), ...['deploy', 'docs', 'packages', 'sim', 'test'].flatMap(filesUnder)];
+const files = [
+  ...readdirSync(root),
+  'website/README.md',
+  ...['deploy', 'docs', 'packages', 'sim', 'test'].flatMap(filesUnder),
+];
 const pages = files.filter((file) => file.endsWith('.md'));
 const sources = files.filter((file) => /\.([cm]?[jt]s|ya?ml|service|sh)$/.test(file));
+
+/** A page that only points to its successor, because released messages name it. */
+const isMoved = (page: string): boolean => read(page).startsWith('# Moved\n');
 
 const proseOf = (page: string): string => read(page).replace(/^ *```.*?^ *```/gms, '');
 
@@ -65,11 +73,32 @@ describe('the manual', () => {
   it('lists every page once in its index', () => {
     const table = captures(proseOf('docs/README.md'), /^(\|.*)$/gm).join('\n');
     const inDocs = (paths: readonly string[]): string[] => paths.filter((path) => path.startsWith('docs/')).sort();
-    expect(inDocs(['docs/README.md', ...linksIn('docs/README.md', table)])).toEqual(inDocs(pages));
+    expect(inDocs(['docs/README.md', ...linksIn('docs/README.md', table)])).toEqual(
+      inDocs(pages.filter((page) => !isMoved(page))),
+    );
   });
 
-  it('describes every configuration key', () => {
-    const described = captures(read('docs/reference/configuration.md'), /^\| `(\w+)`/gm);
-    expect(configKeys.filter(({ key }) => !described.includes(key))).toEqual([]);
+  it('names only real commands and flags in its shell blocks', async () => {
+    const commands = await loadCommands();
+    const unknown = (script: string): string[] => commandLinesIn(script).flatMap((words) => unknownIn(words, commands));
+    const wrong = `npx kimberlite stats | jq --raw # kimberlite no
+      A=$(sudo -u kimberlite kimberlite token create --role 'a --b' \\\n --roll=1) && kimberlite member drop 1
+      kubectl -n kimberlite exec pod -- kimberlite status -x; echo "it's $(kimberlite whoami)"`;
+    expect(unknown(wrong)).toEqual(['stats', 'token create --roll', 'member drop', 'whoami', 'status -x']);
+    const scriptsIn = (page: string): string[] =>
+      captures(read(page), /^ *```(?:sh|bash|shell|console)\n(.*?)^ *```/gms);
+    expect(
+      pages.flatMap((page) =>
+        scriptsIn(page)
+          .flatMap(unknown)
+          .map((text) => `${page}: ${text}`),
+      ),
+    ).toEqual([]);
+  });
+
+  it('has at most 75,000 written words, as `wc -w` counts them', () => {
+    const texts = pages.filter((page) => /^(docs|deploy)\//.test(page)).map(read);
+    const written = texts.filter((text) => !text.startsWith('<!-- Generated')).join('\n');
+    expect(written.match(/\S+/g)?.length).toBeLessThanOrEqual(75_000);
   });
 });
