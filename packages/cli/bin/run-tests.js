@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { run } from './tools.js';
 
 const node = process.execPath;
-const formatPaths = ['packages', 'sim', 'test', 'docs/examples'];
+const formatPaths = ['packages', 'sim', 'test', 'website', 'docs/examples'];
 const lintPaths = [...formatPaths, 'vitest.config.ts'];
 
 /** Each must end with 0. They are not counted as tests that passed, but a failing one counts as a failure. */
