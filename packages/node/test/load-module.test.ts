@@ -242,3 +242,27 @@ it.each(['export const a = ;', 'export const a = (;', 'exports.a = ;'])(
     );
   },
 );
+
+it('resolves the paths of tsconfig.json, after installed packages', async () => {
+  const at = project({
+    'base.json': '{ "compilerOptions": { "paths": { "@/*": ["./none/*", "./lib/*"], "both": ["./lib/a"], } } }',
+    'tsconfig.json': '// A comment.\n{ "extends": "./base.json" }',
+    'server/app.ts': `import a from '@/a.js'; import same from '../lib/a'; import both from 'both';
+      export default [a === same, both];`,
+    'server/wrong.ts': `import '@/b';`,
+    'lib/a.ts': 'export default {};',
+    'node_modules/both/package.json': '{}',
+    'node_modules/both/index.js': 'module.exports = "package";',
+  });
+  const { exports, files, texts } = await loadModule(at('server/app.ts'));
+  expect(exports.default).toEqual([true, 'package']);
+  expect(files).toContain(at('tsconfig.json'));
+  await expect(loadModule(at('server/wrong.ts'))).rejects.toMatchObject({
+    message: expect.stringContaining('@/b'),
+    files: expect.arrayContaining([at('lib/b.ts')]),
+  });
+
+  rmSync(at('base.json'));
+  await expect(loadModule(at('server/app.ts'))).rejects.toThrow('tsconfig.json cannot be read');
+  expect((await loadModule(at('server/app.ts'), undefined, texts)).exports.default).toEqual([true, 'package']);
+});

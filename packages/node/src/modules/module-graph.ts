@@ -12,7 +12,7 @@ import { FileBindings, type Namespace, PackageBindings } from './bindings.ts';
 import { type Compiled, compile } from './compile.ts';
 import { hooks } from './es-module.ts';
 import type { ModuleTexts } from './load-module.ts';
-import { candidatesOf, isFile, isPath, resolveImport } from './resolve-import.ts';
+import { aliasCandidates, candidatesOf, isFile, isPath, resolveImport, type Target } from './resolve-import.ts';
 
 interface Package {
   readonly bindings: PackageBindings;
@@ -75,10 +75,34 @@ export class ModuleGraph {
   }
 
   private find(specifier: string, importer: string): Instance | Package {
-    const target = resolveImport(specifier, importer, this.directory);
+    let target: Target;
+    try {
+      target = resolveImport(specifier, importer, this.directory);
+    } catch (error) {
+      return this.findAlias(specifier, importer, error as Error);
+    }
     if ('candidates' in target) return this.choose(target.candidates, specifier, importer, 'ERR_MODULE_NOT_FOUND');
     const found = this.packages.get(target.id) ?? { bindings: new PackageBindings(), load: target.load };
     this.packages.set(target.id, found);
+    return found;
+  }
+
+  /** An installed package takes precedence over an alias, so an alias never changes an import that Node can resolve. */
+  private findAlias(specifier: string, importer: string, notFound: Error): Instance {
+    // The texts record the result, so that another process loads the same file after tsconfig.json has changed.
+    const alias = `${importer}?${specifier}`;
+    if (this.texts.has(alias)) return this.read(alias);
+    let candidates: readonly string[] = [];
+    try {
+      candidates = aliasCandidates(specifier, importer, this.files);
+    } catch (error) {
+      notFound.message += `; tsconfig.json cannot be read for its paths: ${(error as Error).message}`;
+    }
+    for (const path of candidates) this.files.add(path);
+    const path = candidates.find(isFile);
+    if (path === undefined) throw notFound;
+    const found = this.read(path);
+    this.texts.set(alias, { file: found.file, source: found.source });
     return found;
   }
 

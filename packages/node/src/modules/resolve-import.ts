@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { createPathsMatcher, findTsconfig, parseTsconfig } from 'get-tsconfig';
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
 
 /** One of the application's own files, which is the first candidate that exists, or a package, which Node loads once. */
@@ -41,6 +42,15 @@ export function candidatesOf(specifier: string, importer: string): readonly stri
   const withEndings = (some: string[]): string[] =>
     [path, `${path}${sep}index`].flatMap((stem) => some.map((ending) => stem + ending));
   return [path, ...withEndings(endings), ...withEndings(['.tsx', '.jsx'])];
+}
+
+/** The files that `paths` or `baseUrl` in the importer's nearest tsconfig.json give for a specifier. Adds that file to `watched`. */
+export function aliasCandidates(specifier: string, importer: string, watched: Set<string>): readonly string[] {
+  const path = findTsconfig(dirname(importer));
+  if (path === undefined) return [];
+  watched.add(path);
+  const targets = createPathsMatcher({ path, config: parseTsconfig(path) })?.(specifier) ?? [];
+  return targets.flatMap((target) => candidatesOf(target, importer));
 }
 
 /**
