@@ -10,6 +10,7 @@ import type {
   RouteRole,
 } from './definition.ts';
 import { callSite, composeAsync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
+import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
 
 /** Who may call an action or a route, and how long it may run. */
 export interface ActionOptions<Role> extends FunctionOptions<Role> {
@@ -22,8 +23,15 @@ export interface ActionOptions<Role> extends FunctionOptions<Role> {
 
 /** Defines actions whose handlers run after some middleware, which has added `More` to their context. */
 export interface ActionDefiner<More, Rejected> {
-  <Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
-    input: Schema,
+  <
+    Schema extends z.ZodType<Output, Input>,
+    Returned,
+    Role extends ActionRole = 'call',
+    App = unknown,
+    Input extends AnyValue = unknown,
+    Output extends AnyValue = unknown,
+  >(
+    input: Schema | StandardSchema<Input, Output>,
     handler: (context: ActionContext<App> & More, input: z.output<Schema>) => Returned,
     options?: ActionOptions<Role> & AttemptLimits,
   ): DefinedAction<z.input<Schema>, Awaited<Returned> | Rejected, NoInfer<Role>, App>;
@@ -71,13 +79,27 @@ function limitsOf({ concurrency, perSecond }: AttemptLimits): AttemptLimits {
  *   await call('markPaid', { id });
  * });
  */
-export function action<Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
-  input: Schema,
+export function action<
+  Schema extends z.ZodType<Output, Input>,
+  Returned,
+  Role extends ActionRole = 'call',
+  App = unknown,
+  Input extends AnyValue = unknown,
+  Output extends AnyValue = unknown,
+>(
+  input: Schema | StandardSchema<Input, Output>,
   handler: (context: ActionContext<App>, input: z.output<Schema>) => Returned,
   options: ActionOptions<Role> & AttemptLimits = {},
 ): DefinedAction<z.input<Schema>, Awaited<Returned>, NoInfer<Role>, App> {
   const settings = settingsOf('action', options, ['concurrency', 'perSecond']);
-  return { kind: 'action', input, handler, site: callSite(), ...settings, ...limitsOf(options) } as never;
+  return {
+    kind: 'action',
+    input: asZodSchema(input),
+    handler,
+    site: callSite(),
+    ...settings,
+    ...limitsOf(options),
+  } as never;
 }
 action.use = middlewareFor<ActionDefiner<unknown, never>['use']>(action, composeAsync);
 

@@ -14,6 +14,9 @@ import {
 } from './definition.ts';
 import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
+import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
+
+// Another library's validator does not fit `Schema`, which then becomes its constraint: a zod schema of the same input and output.
 
 /** Makes the compiler refuse an async handler. */
 type Synchronous<Returned> = 0 extends 1 & Returned
@@ -24,8 +27,15 @@ type Synchronous<Returned> = 0 extends 1 & Returned
 
 /** Defines mutations whose handlers run after some middleware. */
 export interface MutationDefiner<Context, Rejected> {
-  <Schema extends z.ZodType, Returned, Role extends MutationRole = 'call', Public extends boolean = false>(
-    input: Schema,
+  <
+    Schema extends z.ZodType<Output, Input>,
+    Returned,
+    Role extends MutationRole = 'call',
+    Public extends boolean = false,
+    Input extends AnyValue = unknown,
+    Output extends AnyValue = unknown,
+  >(
+    input: Schema | StandardSchema<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
     options?: FunctionOptions<Role, Public>,
   ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
@@ -48,8 +58,15 @@ export interface MutationDefiner<Context, Rejected> {
 
 /** Defines queries whose handlers run after some middleware. */
 export interface QueryDefiner<Context, Rejected> {
-  <Schema extends z.ZodType, Returned, Role extends QueryRole = 'call', Public extends boolean = false>(
-    input: Schema,
+  <
+    Schema extends z.ZodType<Output, Input>,
+    Returned,
+    Role extends QueryRole = 'call',
+    Public extends boolean = false,
+    Input extends AnyValue = unknown,
+    Output extends AnyValue = unknown,
+  >(
+    input: Schema | StandardSchema<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
     options?: FunctionOptions<Role, Public>,
   ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
@@ -79,12 +96,14 @@ export interface QueryDefiner<Context, Rejected> {
  * });
  */
 export function mutation<
-  Schema extends z.ZodType,
+  Schema extends z.ZodType<Output, Input>,
   Returned,
   Role extends MutationRole = 'call',
   Public extends boolean = false,
+  Input extends AnyValue = unknown,
+  Output extends AnyValue = unknown,
 >(
-  input: Schema,
+  input: Schema | StandardSchema<Input, Output>,
   handler: ((context: PublicContext<HandlerContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
   options: FunctionOptions<Role, Public> = {},
@@ -92,7 +111,7 @@ export function mutation<
   const access = accessOf('mutation', options);
   return {
     kind: 'mutation',
-    input: input as z.ZodType<unknown, z.input<Schema>>,
+    input: asZodSchema(input),
     handler: handler as Mutation<unknown, Returned>['handler'],
     site: callSite(),
     ...access,
@@ -106,12 +125,14 @@ mutation.use = middlewareFor<MutationDefiner<HandlerContext, never>['use']>(muta
  * const me = query(z.object({}), ({ tx, caller }) => tx.table(users).get({ id: caller.id }));
  */
 export function query<
-  Schema extends z.ZodType,
+  Schema extends z.ZodType<Output, Input>,
   Returned,
   Role extends QueryRole = Exclude<QueryRole, 'internal'>,
   Public extends boolean = false,
+  Input extends AnyValue = unknown,
+  Output extends AnyValue = unknown,
 >(
-  input: Schema,
+  input: Schema | StandardSchema<Input, Output>,
   handler: ((context: PublicContext<QueryContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
   options: FunctionOptions<Role, Public> = {},
@@ -119,7 +140,7 @@ export function query<
   const access = accessOf('query', options);
   return {
     kind: 'query',
-    input: input as z.ZodType<unknown, z.input<Schema>>,
+    input: asZodSchema(input),
     handler: handler as Query<unknown, Returned>['handler'],
     site: callSite(),
     ...access,
@@ -177,7 +198,8 @@ function problemOfFunction(name: string, definition: Functions[string] | null | 
   if (definition.kind === 'route') {
     const problem = problemOfPattern(definition.pattern);
     if (problem !== null) return problem;
-  } else if (typeof definition.input?.safeParse !== 'function') return 'its first argument must be a zod schema';
+  } else if (typeof definition.input?.safeParse !== 'function')
+    return 'its first argument must be a zod schema or another Standard Schema';
   if (typeof definition.handler !== 'function') return 'its second argument must be a function';
   return roles.includes(definition.role) ? null : `its role must be one of ${roles.join(', ')}`;
 }

@@ -17,4 +17,5 @@ export {
 export type * from './definition.ts';
 export type { Added, Extended, Rejections } from './middleware.ts';
 export { type ListPage, pageInput, type PageInput, paginate } from './paginate.ts';
+export type { StandardSchema } from './standard-schema.ts';
 export type * from './table-types.ts';

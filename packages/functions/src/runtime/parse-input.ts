@@ -2,9 +2,11 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { bytesOfBase64, decodeValue, parseIsoTime } from '@kimberlite/client/internal';
 import { type FieldError, inputFieldsMax } from '@kimberlite/kernel';
 import type { z } from 'zod';
+import { wrapperMark } from '../standard-schema.ts';
 import { adaptCoercedDates } from './coerced-dates.ts';
 import { adaptCollections, type IssueBudget } from './issue-budget.ts';
 import { shortened } from './limits.ts';
+import { withinMemory } from './memory-budget.ts';
 
 // Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
 // a value is converted only where the schema has refused it.
@@ -78,20 +80,27 @@ const problemOf = (issues: readonly Issue[]): InputProblem => ({
   fields: issues.slice(0, inputFieldsMax.count).flatMap(fieldsOf).slice(0, inputFieldsMax.count),
 });
 
+const refused = (message: string): Result<never, InputProblem> =>
+  err(problemOf([{ code: 'custom', path: [], message }]));
+
 /** Decodes and checks a call's input. An omitted input counts as `{}` unless the schema accepts `undefined`. */
 export function parseInput(schema: z.ZodType, text: string): Result<unknown, InputProblem> {
   const holder: { input?: unknown } = {};
   try {
     holder.input = decodeValue(text);
   } catch {
-    return err(problemOf([{ code: 'custom', path: [], message: 'must be JSON text' }]));
+    return refused('must be JSON text');
   }
   if (microseconds.test(text)) adaptCoercedDates(schema);
   const isLong = text.length > shortLength;
   if (isLong) adaptCollections(schema);
   for (let round = 0, mayConvert = true; ; round++) {
     const budget: IssueBudget = { held: 0, isExceeded: false };
-    let parsed = schema.safeParse(holder.input, isLong ? ({ budget } as object) : undefined);
+    let parsed =
+      isLong && wrapperMark in schema
+        ? withinMemory(holder.input, () => schema.safeParse(holder.input))
+        : schema.safeParse(holder.input, isLong ? ({ budget } as object) : undefined);
+    if (parsed === null) return refused('takes too much memory to validate; send fewer values');
     if (!parsed.success && text === '') parsed = schema.safeParse({});
     if (parsed.success) return ok(parsed.data);
     const { issues } = parsed.error;
