@@ -24,6 +24,7 @@ export type { FieldError } from '@kimberlite/language';
 export { LiveCall, type LiveCallSnapshot } from './functions/live-call.ts';
 export { LiveQuery } from './live/live-query.ts';
 export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';
+export type { Subscribe } from './live/subscribe.ts';
 export {
   type ColumnDefinition,
   defineTable,

@@ -3,8 +3,10 @@ import { LiveCall } from '@kimberlite/client';
 import { connectFunctions, preload, readPreloaded } from '@kimberlite/client/functions';
 import { createHooks } from '@kimberlite/client/react';
 import { createCodec } from '@kimberlite/wire';
+import { MutationObserver, QueryClient } from '@tanstack/query-core';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
+import { derived, get } from 'svelte/store';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { platform } from '../../../packages/client/src/transport/platform.ts';
 import { range, startBoard } from './board.ts';
@@ -517,6 +519,19 @@ describe('preload', () => {
     await expect(codes(undefined, ...Array(65).fill('count'))).rejects.toThrow('at most 64');
   });
 
+  test('shows after a navigation, except in a query that is already live', async () => {
+    const { client, api } = await start([1], 'ada');
+    const text = await preload(client, [['count'], ['feed', {}, { pageSize: 5 }]]);
+    await api.add(2);
+    const counts = await record([client.live('count')], valueOf);
+    client.hydrate(text);
+    const feed = client.list('feed', {}, { pageSize: 5 });
+    expect(idsOf(feed.getSnapshot())).toEqual([1]);
+    const lengths = await record([feed], ({ rows }) => rows.length);
+    await eventually(() => lengths).toEqual([1, 2]);
+    expect(counts).toEqual([2]);
+  });
+
   test('is not shown to another user', async () => {
     const { client, connect, token } = await start([], 'ada');
     const text = await preload(client, [['me']]);
@@ -525,5 +540,28 @@ describe('preload', () => {
       other.hydrate(text);
       expect(other.live('me').getSnapshot().value?.id).toBe(shown);
     }
+  });
+});
+
+describe('other libraries', () => {
+  test('Svelte follows every kind of store, and a plain listener gets no early call or argument', async () => {
+    const { client, api } = await start([], 'ada');
+    const stores = [api.count.live(), client.live('count'), client.list('feed', {}), client.connection];
+    const plain = vi.fn();
+    for (const store of stores) store.subscribe(plain);
+    expect(plain).not.toHaveBeenCalled();
+    const all = derived(stores, ([own, shared, list, { status }]) => [own.value, shared.value, idsOf(list), status]);
+    onTestFinished(all.subscribe(() => {}));
+    expect(get(all)).toEqual([undefined, undefined, [], expect.stringMatching(/^connect/)]);
+    await api.add(7);
+    await eventually(() => get(all)).toEqual([1, 1, [7], 'connected']);
+    expect(plain).toHaveBeenLastCalledWith();
+  });
+
+  test('TanStack Query takes a function as its mutationFn', async () => {
+    const { api } = await start([], 'ada');
+    const add = new MutationObserver(new QueryClient(), { mutationFn: api.add, mutationKey: ['add'] });
+    for (const id of [1, 2]) expect(await add.mutate(id)).toMatchObject({ ok: true });
+    expect(await api.count()).toBe(2);
   });
 });

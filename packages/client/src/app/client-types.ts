@@ -10,6 +10,7 @@ import type {
 } from '../functions/function-types.ts';
 import type { LiveCallSnapshot } from '../functions/live-call.ts';
 import type { LiveOptions } from '../live/live-types.ts';
+import type { Subscribe } from '../live/subscribe.ts';
 import type { KimberliteError } from '../session/failure.ts';
 
 /** The names of a module's functions of one kind that a client may call. */
@@ -41,10 +42,10 @@ export type ListRow<App, Name> = TypesOf<App, Name>['result'] extends { readonly
   ? Row
   : unknown;
 
-/** A value that changes. Its members fit React's `useSyncExternalStore`. */
+/** A value that changes. It is a Svelte store, and its members fit React's `useSyncExternalStore`. */
 export interface Store<Snapshot> {
   /** Calls `listener` whenever the snapshot changes, and returns a function that unsubscribes. */
-  readonly subscribe: (listener: () => void) => () => void;
+  readonly subscribe: Subscribe<Snapshot>;
   /** Returns the latest state, which is the same object until it changes. */
   readonly getSnapshot: () => Snapshot;
 }
@@ -178,8 +179,8 @@ interface ClientControls<App> {
    */
   setToken(token: Token | null): Promise<void>;
   /**
-   * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. It does nothing
-   * if the client has had live queries, or if the results are another user's.
+   * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. A query that is
+   * already live keeps its result. It does nothing if the results are another user's.
    */
   hydrate(preloaded: string): void;
 }

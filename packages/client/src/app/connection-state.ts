@@ -1,3 +1,4 @@
+import { subscriber } from '../live/subscribe.ts';
 import { inBackground, type Timer } from '../transport/timers.ts';
 import type { ConnectionState, Store } from './client-types.ts';
 import type { Logins } from './logins.ts';
@@ -37,5 +38,5 @@ export function connectionState(logins: Logins, isClosed: () => boolean): Store<
     return () => clearTimeout(timer);
   }
 
-  return { subscribe, getSnapshot };
+  return { subscribe: subscriber(subscribe, getSnapshot), getSnapshot };
 }

@@ -7,6 +7,7 @@ import type { AnyFunctions } from '../functions/function-types.ts';
 import { liveCall, signalOf } from '../functions/live-call.ts';
 import { encodeInput, finishCall } from '../functions/results.ts';
 import { decodeValue } from '../functions/values.ts';
+import { subscriber } from '../live/subscribe.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { functionsDialect } from '../session/dialect.ts';
 import { inBackground } from '../transport/timers.ts';
@@ -31,6 +32,8 @@ import { type Change, copyOf, ShownResults } from './shown-results.ts';
 const frameWaitMsMax = 5_000;
 /** How long preloaded queries run without a subscriber. Parts of a page may hydrate late. */
 const preloadedMs = 30_000;
+/** How many run so at once: those of one full `preload`. Quick navigation would otherwise use up the connection's watches. */
+const preloadedMax = 64;
 
 /** Joins the logins to the shown results. Also returns the first login's driver, which has yet to connect. */
 export function functionsClient(
@@ -43,6 +46,8 @@ export function functionsClient(
   let closed: Promise<void> | undefined;
   /** The user of the preloaded results, until a token function has named its own. */
   let preloadedFor: string | undefined;
+  /** Each stops holding one preloaded query. The oldest comes first. */
+  const holds: (() => void)[] = [];
   /** Ended calls that wait for a frame. Later ones must not overtake them. */
   let waiting = 0;
   let reached: Driver | undefined;
@@ -154,7 +159,7 @@ export function functionsClient(
     const loadMore = (): void => {
       if (getSnapshot().hasMore && !getSnapshot().isLoadingMore) own.loadMore(asked);
     };
-    return { subscribe: live.subscribe, getSnapshot };
+    return { subscribe: subscriber(live.subscribe, getSnapshot), getSnapshot };
   }
 
   function setToken(token: Token | null): Promise<void> {
@@ -166,15 +171,15 @@ export function functionsClient(
     const [caller, seeds] = parsePreloaded(preloaded);
     const { subject = caller } = logins.current;
     const isPublic = caller === 'anonymous';
-    if (!results.isUnused || !lagging.isUnused || (!isPublic && subject !== caller)) return;
+    if (!isPublic && subject !== caller) return;
     if (!isPublic) preloadedFor = caller;
-    for (const [asked, seed] of seeds)
-      inBackground(
-        resultsOf(asked[3])
-          .live(asked, true, undefined, seed)
-          .subscribe(() => {}),
-        preloadedMs,
-      );
+    for (const [asked, seed] of seeds) {
+      const release = resultsOf(asked[3])
+        .live(asked, true, undefined, seed)
+        .subscribe(() => {});
+      inBackground(release, preloadedMs);
+      if (holds.push(release) > preloadedMax) holds.shift()?.();
+    }
   }
 
   const close = (): Promise<void> =>

@@ -75,10 +75,6 @@ export class ShownResults {
     return this.#entries.size === 0;
   }
 
-  get isUnused(): boolean {
-    return this.isEmpty && this.#version === 0;
-  }
-
   /**
    * `preloaded` shows until the first frame. A query that is not shared starts at a read of its own, and keeps its last result
    * between subscribers, unless the user changes.
@@ -148,7 +144,7 @@ export class ShownResults {
       if (forgets) entry.base = loading;
       this.#start(entry, true);
     }
-    this.#version += Number(this.#version > 0);
+    this.#version += 1;
     if (forgets) this.#show(this.#entries.values(), []);
   }
 

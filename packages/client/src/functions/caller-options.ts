@@ -5,4 +5,6 @@ export interface CallerOptions {
    * visitor's, so a user without a token never gets the client's rights.
    */
   readonly token?: string | null | undefined;
+  /** Ignored. TanStack Query passes it to a `mutationFn`, so that a function such as `api.put` can be one. */
+  readonly mutationKey?: unknown;
 }

@@ -18,6 +18,8 @@ export type FunctionOptions = ReadOptions & MutationOptions;
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
 const optionNames = ['idempotencyKey', 'retryRejected', 'consistency', 'timeoutMs', 'signal', 'token'];
+/** TanStack Query passes these to a `mutationFn`, where a call takes its options. */
+const ignoredNames = ['client', 'meta', 'mutationKey'];
 /** Tenants whose calls a client keeps. A cluster has at most this many. */
 const tenantsMax = 10_000;
 
@@ -31,7 +33,7 @@ const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
 function checkOptions(options: FunctionOptions): void {
   if (typeof options !== 'object' || options === null) throw invalid('options: must be an object');
   for (const name in options) {
-    if (!optionNames.includes(name))
+    if (!optionNames.includes(name) && !ignoredNames.includes(name))
       throw invalid(`${name}: is not an option; valid options are ${optionNames.join(', ')}`);
   }
   const { idempotencyKey: key } = options;

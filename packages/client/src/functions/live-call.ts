@@ -7,6 +7,7 @@ import { liveOptionsProblem } from '../live/live-options.ts';
 import { type Follow, LiveStore } from '../live/live-store.ts';
 import type { LiveOptions, RoundSource } from '../live/live-types.ts';
 import { inRounds } from '../live/rounds.ts';
+import { type Subscribe, subscriber } from '../live/subscribe.ts';
 import { closedFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { FunctionCalls } from './function-calls.ts';
@@ -48,7 +49,10 @@ export class LiveCall<T> implements AsyncIterable<T> {
    * @example
    * const { status, value, error } = useSyncExternalStore(live.subscribe, live.getSnapshot);
    */
-  readonly subscribe = (listener: () => void): (() => void) => this.store.subscribe(listener);
+  readonly subscribe: Subscribe<LiveCallSnapshot<T>> = subscriber(
+    (listener) => this.store.subscribe(listener),
+    () => this.getSnapshot(),
+  );
 
   /** Returns the latest state, which is the same object until it changes. It does not start the call. */
   readonly getSnapshot = (): LiveCallSnapshot<T> => this.store.read();

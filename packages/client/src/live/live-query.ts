@@ -9,6 +9,7 @@ import type { LiveOptions, LiveQueryInput, LiveResult, LiveSnapshot, LiveSource 
 import { inRounds } from './rounds.ts';
 import { StableRows } from './stable-rows.ts';
 import { restartedWhenDecided } from './undecided.ts';
+import { type Subscribe, subscriber } from './subscribe.ts';
 
 const loading = { status: 'loading', rows: [] } as const;
 
@@ -44,7 +45,10 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
    * @example
    * const { status, rows, error } = useSyncExternalStore(live.subscribe, live.getSnapshot);
    */
-  readonly subscribe = (listener: () => void): (() => void) => this.store.subscribe(listener);
+  readonly subscribe: Subscribe<LiveSnapshot<R>> = subscriber(
+    (listener) => this.store.subscribe(listener),
+    () => this.getSnapshot(),
+  );
 
   /** Returns the latest state, which is the same object until it changes. It does not start the query. */
   readonly getSnapshot = (): LiveSnapshot<R> => this.store.snapshot;
