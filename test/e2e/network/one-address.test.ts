@@ -127,7 +127,7 @@ it('works through the documented haproxy configuration, in both modes, round-rob
   const program = haproxy.require(test);
   const nodes = await startNodes({ advertise: 'closed' });
   const { base, directory } = nodes;
-  const page = readFileSync(join(repository, 'docs/operations/networking.md'), 'utf8');
+  const page = readFileSync(join(repository, 'docs/operations/deployment.md'), 'utf8');
   const [, example = ''] = /```haproxy\n(.*?)```/s.exec(page) ?? [];
   const variants = ['http', 'tcp'].flatMap((mode) => ['roundrobin', 'source'].map((balance) => ({ mode, balance })));
   const ports = variants.map(({ mode, balance }, i) => {
