@@ -235,7 +235,7 @@ export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Overloaded:
     'A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject). A call with its own `token` fails at once then, or if the token cannot be checked now.',
   DiskFull:
-    'No majority has [disk space](../operations/capacity.md#when-the-disks-fill) for the write. Reads, deletes and drops continue, and growth resumes when there is space. If the message says that the write would rewrite too much, split it.',
+    'No majority has [disk space](../../deploy/runbook.md#full-disk) for the write. Reads, deletes and drops continue, and growth resumes when there is space. If the message says that the write would rewrite too much, split it.',
   SessionEvicted: 'The cluster evicted the session while the call was in flight.',
   Closed: 'The client was closed.',
   RequestTooLarge: 'One command, query or input of a function exceeds the request size limit.',
@@ -243,6 +243,6 @@ export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Unauthenticated:
     'The token is missing, invalid, expired or revoked, or the token function failed (`details.temporary`). See [tokens and TLS](../guides/sdk.md#tokens-and-tls).',
   PermissionDenied: "The token's role, tenant or tables do not allow the call. The message says what it needs.",
-  Resync: 'A watch cannot continue without a gap. See [Resync](../guides/watches.md#resync).',
+  Resync: 'A watch cannot continue without a gap. See [Resync](../guides/live-queries.md#resync).',
   ProtocolError: 'The reply was invalid. Check that the endpoint is a Kimberlite node of a compatible release.',
 };
