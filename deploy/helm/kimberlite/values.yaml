@@ -49,7 +49,8 @@ certManager:
   issuerRef: {}
   duration: 2160h
 
-# Set at most one.
+# Set at most one. For a larger module or a site, set `config.deploys: allow` instead and use `kimberlite deploy`, which restarts
+# no pod. That needs an image of release 0.5.0 or later. The nodes unpack releases on their `storage` volumes.
 functions:
   # The text of a module in one file, up to 1 MiB: --set-file functions.source=app.ts
   source: ""

@@ -74,6 +74,17 @@ describe('the chart', () => {
     await expect(rendered(test, { actions: { memoryMiB: 64 } })).rejects.toThrow(/memoryMiB/);
   });
 
+  it('allows deploys on request, with variables from a secret and a writable volume for releases', async (test) => {
+    const values = { config: { deploys: 'allow', publicTenants: [1] }, actions: { envSecret: 'app' } };
+    const { containers, initContainers } = podOf(await rendered(test, values));
+    const [{ env, envFrom, volumeMounts }] = containers;
+    expect(initContainers[0].args).toContain('--settings={"deploys":"allow","publicTenants":[1]}');
+    expect(envFrom).toEqual([{ secretRef: { name: 'app' } }]);
+    expect(env).toContainEqual({ name: 'KIMBERLITE_DATA_DIR', value: '/var/lib/kimberlite/node' });
+    expect(volumeMounts).toContainEqual({ name: 'data', mountPath: '/var/lib/kimberlite' });
+    expect(JSON.stringify(await rendered(test, {}))).not.toContain('deploys');
+  });
+
   it('grows without changing the pods', async (test) => {
     const [three, five] = await Promise.all([3, 5].map((nodes) => rendered(test, { ...everything, nodes })));
     expect(podOf(five ?? [])).toEqual(podOf(three ?? []));
@@ -137,7 +148,7 @@ describe('the chart', () => {
   it('says where a module goes that no ConfigMap can hold', async (test) => {
     const functions = { source: '/'.repeat(1_048_577) };
     await expect(render(helm.require(test), { functions }).then(() => 'rendered')).rejects.toThrow(
-      /1048577 bytes.*functions\.path/,
+      /1048577 bytes.*kimberlite deploy.*functions\.path/,
     );
   });
 

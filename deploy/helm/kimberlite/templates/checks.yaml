@@ -15,7 +15,7 @@
 {{- fail "functions.source and functions.path are both set; remove one" }}
 {{- end }}
 {{- if gt (len $v.functions.source) 1048576 }}
-{{- fail (printf "functions.source has %d bytes, but a ConfigMap holds 1048576; add the module to your image, and set functions.path instead" (len $v.functions.source)) }}
+{{- fail (printf "functions.source has %d bytes, but a ConfigMap holds 1048576; set config.deploys=allow and use `kimberlite deploy`, or add the module to your image and set functions.path" (len $v.functions.source)) }}
 {{- end }}
 {{- /* A rollout begins with the last pod. One without the hook, as from release 0.3.0, stops even if the cluster needs it. */}}
 {{- if and .Release.IsUpgrade (include "kimberlite.waitSeconds" . | int64) }}
