@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readlinkSync, symlinkSync, utimesSync, writeFil
 import https from 'node:https';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { connect } from 'node:tls';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -147,6 +148,16 @@ test('hidden files and files outside the site are not served', async () => {
   for (const path of [...paths, `/${'a'.repeat(5000)}.png`]) expect((await get(path)).status, path).toBe(404);
 });
 
+test('pipelined requests are answered in order', async () => {
+  const paths = ['/assets/app-B3xK_9aZ.js', '/gone.js', ...Array(80).fill('/about'), '/taken.txt'];
+  const socket = connect({ host: '127.0.0.1', port: cluster.basePort, ca: cluster.ca });
+  socket.write(
+    `${paths.map((path) => `GET ${path} HTTP/1.1\r\nhost: localhost`).join('\r\n\r\n')}\r\nconnection: close\r\n\r\n`,
+  );
+  const statuses = String(await buffer(socket)).match(/(?<=HTTP\/1.1 )\d+/g);
+  expect(statuses).toEqual(paths.map((path) => (path === '/gone.js' ? '404' : '200')));
+});
+
 test('stalled downloads hold no files and delay no other, and never mix two versions', async () => {
   const stalled = await Promise.all(Array.from({ length: 12 }, () => begin('/video.mp4')));
   cleanUp(() => stalled.forEach((response) => response.destroy()));
@@ -156,7 +167,7 @@ test('stalled downloads hold no files and delay no other, and never mix two vers
   if (process.platform === 'linux') await expect.poll(isOpen, { timeout: 30_000 }).toBe(false);
   expect((await buffer(stalled[0])).equals(video)).toBe(true);
   write('video.mp4', Buffer.alloc(video.length + 1), [0]);
-  await expect(buffer(stalled[1])).rejects.toThrow('aborted');
+  await expect(buffer(stalled[1]).then(({ length }) => length)).rejects.toThrow('aborted');
 });
 
 test("a page may connect under the cluster's other names, but not from another port or without TLS", async () => {
