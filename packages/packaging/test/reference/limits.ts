@@ -19,6 +19,7 @@ import * as http from '../../../node/src/callers/http-limits.ts';
 import { addressBytesMax, subjectMax, visitorsMax } from '../../../node/src/callers/subject-quotas.ts';
 import { runningMax } from '../../../node/src/fleet/request-forwarder.ts';
 import { keyLengthMax } from '../../../node/src/http-api/idempotency-key.ts';
+import { outputLengthMax } from '../../../node/src/logging/handler-output.ts';
 import * as sockets from '../../../node/src/network/socket-limits.ts';
 import { connectionShare, pressureShare, visitorConnectionsDefault } from '../../../node/src/security/visitors.ts';
 import { queryRunMsMax } from '../../../vsr/src/protocol/timing.ts';
@@ -184,12 +185,14 @@ once all visitors have used half of their burst of calls, or ${percent(pressureS
       'Silence during a body, and time to read the response': ms(sockets.transferTimeoutMs),
       'Running requests on a node': `${count(http.requestsMax)}, with ${bytes(http.bodyBytesTotalMax)} of bodies`,
       'Running requests for tenants that moved to one other cluster': count(runningMax),
+      'Downloads of the site on a node; the longest stalled one gives way': count(sockets.downloadsMax),
       'Idle connections of a port': `${count(sockets.idleKnownMax)}, and ${count(sockets.idleAnonymousMax)} without a token`,
     }),
     section('Connections', '`clientsMax` and the open file limit decide how many clients a node serves.', {
       Token: `${count(tokenLengthMax)} characters`,
       'Connections that have not logged in': `${count(sockets.unauthenticatedMax)}, which may send ${bytes(sockets.unauthenticatedBytesMax)} each`,
       'Sessions of clients that write': `${count(largeSessionTable.max)}; idle ones are evicted beyond ${count(largeSessionTable.kept)}`,
+      'Output that a node keeps for `kimberlite logs`': `${count(outputLengthMax.kept)} characters, and ${count(outputLengthMax.entry)} of one entry`,
       'Watches of a connection': count(base.watchesPerConnectionMax),
       'Pending calls of a client': `${count(sdk.pendingCallsMax)}, with ${bytes(sdk.pendingBytesMax)}`,
       'Queries in progress on a node; the SDK resends further ones': count(base.queryQueueMax),
