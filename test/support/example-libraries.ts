@@ -5,7 +5,12 @@ import { repository } from './files.ts';
 /** Lends the examples the libraries that a user would install, because the project has no access to a registry. */
 export function linkLibraries(examples: string): void {
   const owners = { react: 'test', 'react-dom': 'test', '@types/react': 'test', '@types/react-dom': 'test' };
-  for (const [name, owner] of Object.entries({ ...owners, '@types/node': '.', 'fast-check': '.' })) {
+  for (const [name, owner] of Object.entries({
+    ...owners,
+    '@aws-sdk': 'test',
+    '@types/node': '.',
+    'fast-check': '.',
+  })) {
     const link = join(examples, 'node_modules', name);
     mkdirSync(dirname(link), { recursive: true });
     symlinkSync(realpathSync(join(repository, owner, 'node_modules', name)), link);
