@@ -8,6 +8,7 @@ export function linkLibraries(examples: string): void {
   for (const [name, owner] of Object.entries({
     ...owners,
     '@aws-sdk': 'test',
+    hono: 'test',
     '@types/node': '.',
     'fast-check': '.',
   })) {

@@ -16,9 +16,22 @@ function kindOf(path: string, language: string, text: string): string | null {
   return path === 'README.md' && text.includes('npx kimberlite query') ? 'shell' : null;
 }
 
+export interface Fence {
+  readonly language: string;
+  readonly text: string;
+  /** The line of the opening fence, from 1. */
+  readonly line: number;
+}
+
+/** The code blocks of a page. */
+export const fencesOf = (page: string): Fence[] =>
+  [...page.matchAll(/^ *(`{3,}|~{3,}) *(\w*)[^\n]*\n(.*?)^ *\1/gms)].map(
+    ({ 2: language = '', 3: text = '', index }) => ({ language, text, line: page.slice(0, index).split('\n').length }),
+  );
+
 function blocksOf(path: string, page: string): (readonly [string, string])[] {
   const counts = new Map<string, number>();
-  return [...page.matchAll(/^ *```(\w*)\n(.*?)^ *```/gms)].flatMap(([, language = '', text = '']) => {
+  return fencesOf(page).flatMap(({ language, text }) => {
     const kind = kindOf(path, language, text);
     if (kind === null) return [];
     const index = counts.get(kind) ?? 0;

@@ -1,15 +1,12 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
-import { linkLibraries } from '../../support/example-libraries.ts';
-import { repository } from '../../support/files.ts';
 import { clientOf } from '../../support/nodes.ts';
-import { startProcess } from '../../support/process.ts';
 import { releases } from '../release/releases.ts';
 import { applicationScenarios } from './application-scenarios.ts';
 import { examplesOf } from './documented.ts';
 import { moduleScenarios } from './module-scenarios.ts';
-import { createProject, plainNode, runScenario } from './run-scenario.ts';
+import { createProject, expectCompiles, plainNode, runScenario } from './run-scenario.ts';
 import { tableScenarios } from './table-scenarios.ts';
 
 /** By protocol version, the examples that show compiler errors, leave parts out, or need a browser or another library. */
@@ -119,14 +116,5 @@ test("the releases' example applications compile", async () => {
     compilerOptions: { skipLibCheck: true },
     exclude: ['**/*.test.ts'],
   };
-  // The starter's own project gets this from Vite.
-  const vite = 'interface ImportMeta { readonly env: Record<string, string | undefined> }';
-  const cwd = createProject({
-    'tsconfig.json': JSON.stringify(settings),
-    'vite.d.ts': vite,
-    ...Object.fromEntries(files),
-  });
-  linkLibraries(cwd);
-  const compiler = startProcess(process.execPath, [join(repository, 'node_modules/typescript/bin/tsc')], { cwd });
-  expect([(await compiler.ended).code, compiler.out]).toEqual([0, '']);
+  await expectCompiles({ 'tsconfig.json': JSON.stringify(settings), ...Object.fromEntries(files) });
 });

@@ -15,6 +15,8 @@ import type { Scenario } from './scenario.ts';
 /** Texts by path. */
 export type Files = Readonly<Record<string, string>>;
 
+type Run = Pick<Scenario, 'cluster' | 'module' | 'prints'>;
+
 function writeFiles(directory: string, files: Files): void {
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });
@@ -29,6 +31,19 @@ export function createProject(files: Files): string {
   mkdirSync(join(directory, 'node_modules'));
   symlinkSync(repository, join(directory, 'node_modules/kimberlite'));
   return directory;
+}
+
+/** Expects the project of these files, which include a `tsconfig.json`, to compile. Errors that match `allowed` do not count. */
+export async function expectCompiles(files: Files, allowed?: RegExp): Promise<void> {
+  // The starter's own project gets this from Vite.
+  const vite = 'interface ImportMeta { readonly env: Record<string, string | undefined> }';
+  const cwd = createProject({ 'vite.d.ts': vite, ...files });
+  linkLibraries(cwd);
+  const compiler = startProcess(process.execPath, [join(repository, 'node_modules/typescript/bin/tsc')], { cwd });
+  const { code } = await compiler.ended;
+  const errors = compiler.out.split(/^(?=\S)/m).filter((error) => !allowed?.test(error));
+  expect(errors.join('') + compiler.err).toBe('');
+  if (compiler.out === '') expect(code).toBe(0);
 }
 
 /** Starts a node in this process, and returns its endpoint. */
@@ -56,7 +71,7 @@ async function secureNodes(directory: string): Promise<string> {
   return endpoint;
 }
 
-async function startClusterOf({ cluster, module }: Scenario, directory: string): Promise<string> {
+async function startClusterOf({ cluster, module }: Run, directory: string): Promise<string> {
   if (cluster === 'none') return '';
   if (cluster === 'secure') return secureNodes(directory);
   if (cluster === 'processes') return String((await clusterForTest()).endpoints[0]);
@@ -64,7 +79,7 @@ async function startClusterOf({ cluster, module }: Scenario, directory: string):
 }
 
 /** Runs `main.tsx` of the files against a new cluster, and checks what it prints. */
-export async function runScenario(scenario: Scenario, files: Files): Promise<void> {
+export async function runScenario(scenario: Run, files: Files): Promise<void> {
   const cwd = createProject(files);
   linkLibraries(cwd);
   const endpoint = await startClusterOf(scenario, cwd);
