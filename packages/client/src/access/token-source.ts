@@ -7,12 +7,17 @@ import { readHints, type TokenHints } from './token-hints.ts';
 /** A signed JWT, or a function that returns a current one. */
 export type Token = string | (() => string | Promise<string>);
 
+/** Returns a current token, or null while the user is signed out. It throws if it cannot tell. */
+export type SessionToken = () => string | null | Promise<string | null>;
+
 /** Time allowed for one call of a token function. */
 const fetchTimeoutMs = 10_000;
 /** The shortest time between two calls of a token function. */
 const fetchIntervalMs = 100;
 /** After a failure, calls fail at once for a pause that doubles up to this length. */
 const pauseMaxMs = 1_000;
+/** While the function returns null, it is called after pauses that double up to this length. */
+const signedOutPauseMaxMs = 10_000;
 /** The share of a token's remaining life after which it is replaced. The rest allows for retries and reconnecting. */
 const refreshShare = 0.6;
 /** The shortest delay of an early refresh, as a share of the token's lifetime. */
@@ -25,7 +30,7 @@ interface Held extends Credential, TokenHints {
 /** The token that all connections of one client share. Decides when to call the token function, and when to give up. */
 export class TokenSource implements Credentials {
   /** It must stay a `#` member, which `console.log` does not show. */
-  #token: Token | undefined;
+  #token: Token | SessionToken | undefined;
   readonly #listeners = new Set<() => void>();
   #held: Held | null = null;
   #isUsable = false;
@@ -40,8 +45,14 @@ export class TokenSource implements Credentials {
   #isClosed = false;
   /** Set once the application uses `mutate` or changes the user with `setToken`. */
   isPatient = false;
+  /** Whether null from the function connects as a visitor. Otherwise it is a temporary failure. */
+  mayVisit = false;
+  /** Set from a revocation or a visit until the next token. */
+  isSignedOut = false;
+  wasAccepted = false;
+  #visits = 0;
 
-  constructor(token: Token | undefined) {
+  constructor(token: Token | SessionToken | undefined) {
     this.#token = token;
   }
 
@@ -83,6 +94,7 @@ export class TokenSource implements Credentials {
 
   accepted(credential: Credential): void {
     if (credential !== this.current()) return;
+    this.wasAccepted = true;
     this.#refusedMs = null;
     this.#failures = 0;
   }
@@ -94,8 +106,19 @@ export class TokenSource implements Credentials {
     const isRepeat = this.#refusedMs !== null && nowMs - this.#refusedMs < 2 * fetchTimeoutMs;
     this.#refusedMs = nowMs;
     this.#isUsable = false;
+    // A cluster that admits no visitors may admit the function's next token.
+    if (this.mayVisit) return this.#fail(reason);
+    this.isSignedOut = /revoked/.test(reason);
     if (this.canRefresh && (!isRepeat || this.#isFetching)) this.#renew();
     else this.#fail(reason, false);
+  }
+
+  /** Calls the function now, and resolves when it has returned or failed. */
+  askAgain(): Promise<void> {
+    this.#renew();
+    return new Promise((resolve) => {
+      const unsubscribe = this.subscribe(() => resolve(unsubscribe()));
+    });
   }
 
   /** Takes later tokens from another source. */
@@ -135,15 +158,30 @@ export class TokenSource implements Credentials {
     if (token !== this.#token) this.#renew();
     else if (result.ok) this.#receive(result.value, 'the result of the token function');
     else this.#fail(`the token function failed: ${describeError(result.error)}`);
+    if (!this.mayVisit || !this.canRefresh) return;
+    this.#notify();
+    this.#timer = inBackground(
+      () => this.#renew(),
+      backoffMs(fetchIntervalMs, this.#visits++, { maxMs: signedOutPauseMaxMs }),
+    );
   }
 
   #receive(value: unknown, what: string): void {
+    if (value === null && this.mayVisit) return this.#visit();
     const token = parseToken(value);
     if (token.ok) this.#use(token.value);
     else this.#fail(`${what} is ${token.error}; use a token from \`kimberlite token create\` or createToken`);
   }
 
+  #visit(): void {
+    if (this.#visits > 0 && !this.#isUsable)
+      this.#fail('the token function returned null, and this cluster requires a token');
+    else this.#use(undefined);
+    this.isSignedOut = true;
+  }
+
   #use(token: string | undefined): void {
+    this.isSignedOut = false;
     const held = this.#held;
     this.#isUsable = true;
     this.#notify();
@@ -167,7 +205,7 @@ export class TokenSource implements Credentials {
   #fail(message: string, isTemporary: boolean = this.canRefresh): void {
     // An early refresh failed, and the old token still works.
     if (this.#isUsable && this.#held !== null) return this.#refreshIn(this.#held, 0);
-    clearTimeout(this.#timer);
+    if (!this.mayVisit) clearTimeout(this.#timer);
     const pauseMs = backoffMs(fetchIntervalMs, this.#failures++, { maxMs: pauseMaxMs });
     this.#failure = { message: redactTokens(message), untilMs: performance.now() + pauseMs, isTemporary };
     this.#notify();

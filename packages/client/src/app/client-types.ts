@@ -173,11 +173,13 @@ interface ClientControls<App> {
     options?: ListOptions,
   ): Store<ListSnapshot<ListRow<App, Name>>>;
   /**
-   * Signs in, or out with `null`. Later calls use the new token, and earlier ones keep their user. Resolves once the live queries
+   * Signs in, or out with `null` or a function that returns it.
+   * Later calls use the new token, and earlier ones keep their user. Resolves once the live queries
    * have switched, or after five seconds. A refused token shows in them and in {@link connection}.
    * @throws `TypeError` if the token is not a string, a function or `null`.
    */
-  setToken(token: Token | null): Promise<void>;
+  // A `SessionToken` fits the second type. Naming it would break the fakes that keep their argument as a `Token`.
+  setToken(token: Token | (() => ReturnType<JSON['parse']>) | null): Promise<void>;
   /**
    * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. A query that is
    * already live keeps its result. It does nothing if the results are another user's.

@@ -17,7 +17,8 @@ export function connectionState(logins: Logins, isClosed: () => boolean): Store<
     const nowMs = performance.now();
     let { status } = state;
     if (isClosed()) status = 'closed';
-    else if (tokens.problem !== null && !tokens.isProblemTemporary()) status = 'unauthenticated';
+    else if (tokens.problem !== null && (tokens.isSignedOut || !tokens.isProblemTemporary()))
+      status = 'unauthenticated';
     else if (calls.driver.isConnected(calls.tenantId)) [status, connectedMs] = ['connected', nowMs];
     else if (nowMs - connectedMs > graceMs && status !== 'unauthenticated') status = 'offline';
     const pending = logins.all().reduce((sum, login) => sum + login.pending, 0);

@@ -4,5 +4,6 @@ export type * from '../functions/function-types.ts';
 export type { Subscribe } from '../live/subscribe.ts';
 export { KimberliteError } from '../session/failure.ts';
 export type * from './client-types.ts';
+export type { SessionToken } from '../access/token-source.ts';
 export { connectFunctions } from './connect-functions.ts';
 export { preload, readPreloaded } from './preload.ts';

@@ -1,6 +1,6 @@
 import { parseToken } from '@kimberlite/base';
 import { readHints, subjectOf } from '../access/token-hints.ts';
-import { type Token, TokenSource } from '../access/token-source.ts';
+import { type SessionToken, type Token, TokenSource } from '../access/token-source.ts';
 import type { FunctionCalls } from '../functions/function-calls.ts';
 import { sleep } from '../transport/timers.ts';
 
@@ -78,9 +78,29 @@ export class Logins {
   }
 
   /** The `TokenSource` rejects a result that is no token, and ignores any once the login is retired. */
-  async #fetch(login: Login, source: Exclude<Token, string>): Promise<string> {
-    const token = await source();
-    if (login !== this.current || !login.tokens.canRefresh || !parseToken(token).ok) return token;
+  async #fetch(login: Login, source: Exclude<Token, string>): Promise<string | null> {
+    const { tokens, calls } = login;
+    let token: string | null;
+    try {
+      token = await (source as SessionToken)();
+    } catch (error) {
+      // The results of a revoked token must go, even if the function cannot say who the user is now.
+      if (login === this.current && login.identity && tokens.isSignedOut) this.#changed({ ...login });
+      throw error;
+    }
+    if (login !== this.current || !tokens.canRefresh) return token;
+    if (token === null) this.#signOut(login, source);
+    if (token === null || !parseToken(token).ok) return token;
+    if (tokens.mayVisit) {
+      if (calls.driver.isConnected(calls.tenantId)) {
+        this.set(source);
+        return null;
+      }
+      // `connectFunctions` and calls may be waiting for this login to connect.
+      tokens.mayVisit = false;
+      delete login.identity;
+      this.#changed(login);
+    }
     if (login.identity === undefined) {
       login.earlier = this.#renew(token);
       this.#note(login, token);
@@ -91,6 +111,18 @@ export class Logins {
     else this.set(source);
     while (login.earlier?.calls.driver.router.pending) await sleep(drainMs);
     return token;
+  }
+
+  /** A token that still works is kept, because a function may also return null for a failed request. */
+  #signOut(login: Login, source: Token): void {
+    const { tokens, identity } = login;
+    if (identity === null || tokens.current() !== null) return;
+    if (identity !== undefined && (tokens.wasAccepted || login.pending > 0)) return this.set(source);
+    const before = identity === undefined ? undefined : { ...login };
+    tokens.mayVisit = true;
+    login.earlier = undefined;
+    this.#note(login, undefined);
+    this.#changed(before);
   }
 
   async #retire(login: Login): Promise<void> {
