@@ -4,7 +4,9 @@ export type { JsonColumn, LinkedSchema, LinkedTable, TableDefinition } from '@ki
 /** [zod](https://zod.dev), for the schemas of inputs. */
 export { z } from 'zod';
 export type * from './action-types.ts';
+export * from './checked.ts';
 export type * from './context.ts';
+export * from './crons/define-crons.ts';
 export { action, type ActionDefiner, type ActionOptions, route } from './define-actions.ts';
 export {
   defineFunctions,

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { protocolVersion } from '@kimberlite/base';
+import { type Omittable, protocolVersion } from '@kimberlite/base';
 import { type BigintDatabase, connect, type Database } from '@kimberlite/client';
+import type { Crons } from '@kimberlite/functions';
+import { isCrons, scheduleCrons } from '@kimberlite/functions/runtime';
 import { connectMachine, type MachineClient } from '@kimberlite/client/machine';
 import type { AnyMachine } from '@kimberlite/machine';
 import {
@@ -18,8 +20,14 @@ import { TestClock } from './test-clock.ts';
 import { newClusterId, openTestDirectory } from './test-directory.ts';
 import { TestTokens, type TestUser } from './test-tokens.ts';
 
+/** The member of {@link TestControls} for cron jobs. A fake may omit it. */
+interface CronControls {
+  /** Brings a tenant's cron jobs to the module's export `crons`, as `kimberlite migrate` does. Returns a line for each change. */
+  scheduleCrons(tenantId: number, crons: Crons): Promise<string[]>;
+}
+
 /** What `startDatabase` adds to the client that it returns. */
-export interface TestControls<Client> {
+export interface TestControls<Client> extends Omittable<CronControls> {
   /** The node's `ws://` URL, for further clients and the CLI. */
   readonly endpoint: string;
   /** The same port's `http://` URL, for routes and the HTTP API. */
@@ -184,6 +192,10 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
       settleActions: () => clock.advance(node, 0, signal),
       close,
       connectAs: async (user: TestUser) => open({ token: await tokens.issue(user) }),
+      scheduleCrons: async (tenantId: number, crons: Crons) => {
+        if (!isCrons(crons)) throw new TypeError('scheduleCrons: pass a tenant id and the result of defineCrons.');
+        return scheduleCrons(database, tenantId, crons, { nowUs: clock.read().realtimeUs });
+      },
       advanceTime: (ms: number) => clock.advance(node, ms, signal),
     });
   } catch (error) {

@@ -9,18 +9,19 @@ import { freeBasePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
 const moduleWith = (columns: string, more = ''): string => `
-  import { action, defineFunctions, defineTable, mutation, query, z } from 'kimberlite/functions';
+  import { action, defineCrons, defineFunctions, defineTable, mutation, query, z } from 'kimberlite/functions';
   const notes = defineTable('notes', { columns: { id: 'int', ${columns} }, primaryKey: ['id'] });
   export const tables = [notes];
-  ${more}
-  export default defineFunctions({
+  const app = defineFunctions({
     add: mutation(z.any(), ({ tx }, row) => {
       console.log('adding', row.text);
       tx.table(notes).insert(row);
     }),
     signIn: action(z.any(), ({ signToken }) => signToken({ subject: 'ada' }), { public: true }),
     all: query(z.any(), ({ tx }) => tx.table(notes).query().rows),
-  });`;
+  });
+  export default app;
+  ${more}`;
 
 function createProject() {
   const cwd = directoryForTest();
@@ -58,6 +59,12 @@ test('dev --tenant keeps the tables current, and shows what handlers log', async
   const steps = `export const migration = { steps: [{ name: 'a', table: notes, rename: { text: 'body' } }] };`;
   expect(await reload(moduleWith(`body: 'text', stars: 'int?'`, steps))).toMatch(/add column notes\.stars.*Reloaded/s);
   expect(JSON.parse((await run('call', 'all', '--tenant', '7')).out)).toEqual([{ id: 1, body: text, stars: null }]);
+
+  const crons = `export const crons = defineCrons(app, { yearly: { cron: '0 0 1 7 *', mutation: 'add' } });`;
+  save(moduleWith(`body: 'text', stars: 'int?'`, steps + crons), 'next.ts');
+  expect(await run('migrate', 'next.ts', '--tenant', '7')).toMatchObject({ out: 'add cron job yearly\n' });
+  const changed = moduleWith(`body: 'text', stars: 'int?'`, steps + crons.replace('1 7', '1 8'));
+  expect(await reload(changed)).toMatch(/change cron job yearly.*Reloaded/s);
 
   const grant = ['--key', '.kimberlite/signing-key.pem', '--role', 'admin', '--tenant', '7'];
   save((await run('token', 'create', ...grant)).out, 'tenant.token');

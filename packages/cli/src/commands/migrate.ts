@@ -1,4 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
+import { scheduleCrons } from '@kimberlite/node';
 import { withClient } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { besideModule } from '../beside-module.ts';
@@ -17,7 +18,8 @@ export function addMigrate(program: Command, context: Context): void {
     .summary("create or update the tenant and tables of an application's module")
     .description(
       'Create the tenant if it is missing, and bring its tables to the definitions that the module exports as `tables`.\n' +
-        'The export `migration` may hold steps and a version. Data is dropped only by a step.',
+        'The export `migration` may hold steps and a version. Data is dropped only by a step.\n' +
+        'Cron jobs are added, changed and removed to match the export `crons`.',
     )
     .argument('<module>', 'read the tables from this module of functions')
     .option('--dry-run', 'print the plan and change nothing')
@@ -33,8 +35,13 @@ export function addMigrate(program: Command, context: Context): void {
 async function migrate(context: Context, path: string, flags: Flags): Promise<ExitCode> {
   const endpoints = endpointsOf(context, flags);
   const tenantId = tenantOf(flags, endpoints);
-  const schema = schemaOf(await requireFunctions(context, path));
-  const migration = await withClient(endpoints, (client) => migrateModule(client, tenantId, schema, flags.dryRun));
+  const module = await requireFunctions(context, path);
+  const schema = schemaOf(module);
+  const migration = await withClient(endpoints, async (client) => {
+    const tables = await migrateModule(client, tenantId, schema, flags.dryRun);
+    const jobs = await scheduleCrons(client, tenantId, module.exports['crons'], { dryRun: flags.dryRun === true });
+    return { ...tables, changes: [...tables.changes, ...jobs] };
+  });
   const { changes, refused, kept = [] } = migration;
   const ok = refused.length === 0;
   if (flags.json === true) printJson(context, { ok, tenantId, changes, refused, kept });

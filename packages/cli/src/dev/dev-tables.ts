@@ -1,5 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
-import { type LoadedFunctions, loadFunctions } from '@kimberlite/node';
+import { type LoadedFunctions, loadFunctions, scheduleCrons } from '@kimberlite/node';
 import { type Endpoints, printableMessage, withClient } from '@kimberlite/tooling';
 import { devEndpoints } from '../endpoints.ts';
 import { migrateModule, schemaOf } from '../migrate-module.ts';
@@ -25,7 +25,10 @@ export async function updateTables(
     tls: credentials === null ? undefined : { ca: () => credentials.ca },
   };
   try {
-    const { changes } = await withClient(endpoints, (client) => migrateModule(client, tenantId, schemaOf(module)));
+    const changes = await withClient(endpoints, async (client) => [
+      ...(await migrateModule(client, tenantId, schemaOf(module))).changes,
+      ...(await scheduleCrons(client, tenantId, module.exports['crons'])),
+    ]);
     for (const change of changes) line(err, `${colors.cyan('migrate')} ${escapeControls(change)}`);
   } catch (error) {
     line(err, colors.red(`The tables of tenant ${tenantId} are not up to date: ${printableMessage(error)}`));

@@ -5,6 +5,7 @@ export { Router } from '../route-pattern.ts';
 export { CallKeys } from './call-keys.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export { withClaims } from './claims.ts';
+export { isCrons, scheduleCrons } from './declared-crons.ts';
 export * from './limits.ts';
 export { parseInput } from './parse-input.ts';
 export type * from './ports.ts';

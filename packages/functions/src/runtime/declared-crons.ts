@@ -1,0 +1,70 @@
+import type { Database } from '@kimberlite/client';
+import { type CommandInput, isRecord, unpackStored } from '@kimberlite/kernel';
+import { nextCronTime } from './cron.ts';
+
+// A declared job is an ordinary timer with a reserved prefix. It is set by a plain Schedule, which does not look for the mutation,
+// because tables are migrated before the nodes load the module.
+
+export const cronsKind = 'kimberlite.crons';
+/** Jobs of one module. Their commands are sent at once. */
+export const cronsMax = 1_000;
+const prefix = 'kimberlite.cron:';
+
+export interface DeclaredCall {
+  readonly name: string;
+  readonly input: string;
+  readonly cron: string;
+  readonly timeZone: string;
+}
+
+const callMembers = ['name', 'input', 'cron', 'timeZone'] as const;
+
+/** Empty for a timer that has finished. */
+type StoredJob = Partial<DeclaredCall>;
+
+export const isCrons = (value: unknown): value is { readonly jobs: Record<string, DeclaredCall> } =>
+  isRecord(value) && value['kind'] === cronsKind;
+
+async function readJobs(client: Database, tenantId: number): Promise<Map<string, StoredJob>> {
+  const found = new Map<string, StoredJob>();
+  const asked = { where: { timer: { gt: prefix, lt: `${prefix}~` } }, select: ['timer', 'transaction'] };
+  for await (const { timer, transaction } of client.tenant(tenantId).table('$timers').scan(asked)) {
+    const stored = transaction instanceof Uint8Array ? unpackStored(transaction) : null;
+    const call = stored?.ok === true ? (stored.value as { call?: DeclaredCall }).call : undefined;
+    found.set(String(timer).slice(prefix.length), call ?? {});
+  }
+  return found;
+}
+
+/**
+ * Brings a tenant's declared timers to a module's export `crons`, and returns a line for each change. Any value that is not from
+ * `defineCrons` declares no jobs. The timer of an unchanged job is left alone.
+ */
+export async function scheduleCrons(
+  client: Database,
+  tenantId: number,
+  crons: unknown,
+  { dryRun = false, nowUs = Date.now() * 1000 } = {},
+): Promise<string[]> {
+  const declared = new Map(isCrons(crons) ? Object.entries(crons.jobs) : []);
+  const stored = await readJobs(client, tenantId).catch((error: { readonly code?: string }) => {
+    // A module without jobs needs neither a token for the whole tenant nor a cluster that can list them.
+    const isUnneeded =
+      !isCrons(crons) && ['PermissionDenied', 'InvalidCommand', 'ColumnNotFound'].includes(`${error.code}`);
+    if (isUnneeded || (dryRun && error.code === 'TenantNotFound')) return new Map<string, StoredJob>();
+    throw error;
+  });
+  const changes = new Map<string, CommandInput>();
+  for (const job of stored.keys())
+    if (!declared.has(job)) changes.set(`remove cron job ${job}`, { type: 'Cancel', tenantId, timer: prefix + job });
+  for (const [job, call] of declared) {
+    const old = stored.get(job);
+    if (callMembers.every((member) => old?.[member] === call[member])) continue;
+    const at = nextCronTime(call.cron, nowUs, call.timeZone);
+    if (at === null) continue;
+    const line = `${old === undefined ? 'add' : 'change'} cron job ${job}`;
+    changes.set(line, { type: 'Schedule', tenantId, timer: prefix + job, at, call, commands: [] });
+  }
+  if (!dryRun) await Promise.all([...changes.values()].map((command) => client.exec(command)));
+  return [...changes.keys()];
+}
