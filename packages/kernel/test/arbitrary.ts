@@ -405,6 +405,12 @@ const moving = { type: 'MoveTenant', tenantId: 2, move: '1'.repeat(32) };
 /** They stop most other commands of their tenants, so `rawCommand` leaves them out. */
 export const holdingCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
   ...[true, false].map((frozen) => ({ type: 'FreezeTenant', tenantId: 1, frozen })),
+  ...[[], ['a'.repeat(32)]].map((remove) => ({
+    type: 'StoreRelease',
+    ifHead: 0,
+    put: [{ name: 'ab'[remove.length].repeat(32), data: Uint8Array.of(1) }],
+    remove,
+  })),
   { ...moving, step: 'receive', cluster: 'b'.repeat(32), endpoints: ['ws://b'] },
   ...['discard', 'finish', 'forget'].map((step) => ({ ...moving, step })),
 );

@@ -252,6 +252,7 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
     TenantNotFound: [{ type: 'StartAction', tenantId: 9, name: 'mail', input: '' }],
     QuotaExceeded: [noRoom, { type: 'StartAction', tenantId: 1, name: 'mail', input: '' }],
   },
+  StoreRelease: { PreconditionFailed: [{ type: 'StoreRelease', ifHead: 1, put: [], remove: [] }] },
   FreezeTenant: { TenantNotFound: [{ type: 'FreezeTenant', tenantId: 9, frozen: true }] },
   MoveTenant: {
     TenantNotFound: [{ ...moving, ...peer, tenantId: 9, step: 'begin' }],

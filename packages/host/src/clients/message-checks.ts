@@ -42,6 +42,7 @@ export interface MessageChecksOptions<State> {
 }
 
 const prematureMessage = 'the request needs a protocol version that is not in force on this replica yet';
+const deploysDeniedMessage = 'this node does not allow deploys; set `deploys: allow` on every node, and restart them';
 const noLimits: SubjectLimits = { ...subjectLimitsDefault, roles: [] };
 
 const invalid = (message: string): RefusalCause => ({ reason: 'invalid', retryAfterMs: 0, message });
@@ -223,6 +224,9 @@ export class MessageChecks<State> {
       return command === undefined ? invalid(message) : { command, ...invalid(message) };
     }
     const caller = access.callerOf(connection);
+    // This also binds callers without a token, who could otherwise plant code for the day that deploys are allowed.
+    if (host.allowsDeploys !== true && host.stateMachine.access?.storesRelease?.(request) === true)
+      return denied({ message: deploysDeniedMessage });
     const calls = caller === undefined ? 1 : (host.stateMachine.bodyOf?.(request).commands.length ?? 1);
     if (caller !== undefined && calls > 1) this.rates.charge(caller, calls - 1);
     return null;
@@ -252,6 +256,11 @@ export class MessageChecks<State> {
   }
 
   private denial(connection: ConnectionId, message: ClientMessage, caller: Caller | undefined): RefusalCause | null {
+    // This comes first, because only the module tells which functions are public.
+    const { callsProblem, stateMachine } = this.options.host;
+    const problem = callsProblem?.() ?? null;
+    if (problem !== null && stateMachine.access?.calls?.of(message).some(Boolean) === true)
+      return { reason: 'recovering', retryAfterMs: 50, message: problem };
     if (caller?.isVisitor === true) return this.visitorDenial(caller, message);
     const denial = this.options.access.authorize(connection, message);
     if (denial === null) return null;

@@ -53,6 +53,9 @@ export class Responses<State> {
       this.send(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
     } else if (message.type === 'query') {
       this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
+    } else if (reason === 'recovering') {
+      // A client does not reopen a watch that has ended, but takes those of a closed connection to another node.
+      this.disconnect(connection, 'stopping', text);
     } else if (message.type === 'watch') {
       this.send(connection, {
         type: 'watch-ended',

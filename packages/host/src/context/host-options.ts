@@ -57,6 +57,10 @@ export interface HostOptions<State> {
   readonly subjectLimits?: () => SubjectLimits;
   /** Whether visitors may call the function, or with a null name any of the tenant's. Without it, they may call none. */
   readonly isPublic?: (tenantId: number, name: string | null) => boolean;
+  /** Whether clients may store releases. @default false */
+  readonly allowsDeploys?: boolean;
+  /** Why calls to functions must wait or go to another node, or null. */
+  readonly callsProblem?: () => string | null;
   /** Whether the process has little time to spare. A primary then asks its clients to read at backups. */
   readonly isBusy?: () => boolean;
   readonly ports: Ports;

@@ -17,6 +17,7 @@ import {
 import { applyOrSkip } from '../commands/schema/skip-schema.ts';
 import { reclaimHistoryTo } from '../commands/tenants/reclaim.ts';
 import { applyRevokeTokens } from '../commands/tenants/revoke-tokens.ts';
+import { applyStoreRelease } from '../commands/tenants/store-release.ts';
 import type { CommandContext } from '../draft/bookkeeping.ts';
 import type { Draft } from '../draft/draft.ts';
 import { eraseTenantNames } from '../draft/erase-outcomes.ts';
@@ -80,6 +81,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   RevokeTokens: applyRevokeTokens,
   ClaimKey: applyClaimKey,
   MoveTenant: applyMoveTenant,
+  StoreRelease: applyStoreRelease,
   FreezeTenant: applyFreezeTenant,
   // The primary replaces the calls that it runs, so this one was left out.
   Invoke: () => callNotRun(),

@@ -136,7 +136,7 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
     const table = at.value;
     sum.add(table.digest);
     rows.set(table.tenantId, (rows.get(table.tenantId) ?? 0) + table.rows.size);
-    // The rows of a move's tables are outside the budget.
+    // The rows of moves and releases are outside the budget.
     if (add(part.table, at.key, tablePlain(table), table.tenantId, table.tenantId === 0 ? 0 : table.rowBytes)) yield;
     const constraints = constraintsPlain(table);
     if (constraints === undefined) continue;

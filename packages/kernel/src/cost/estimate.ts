@@ -306,6 +306,11 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
   AlterTable: startsBuild,
   CreateIndex: { ...startsBuild, bytes: indexBudgetBytes },
   CreateProjection: { ...startsBuild, bytes: projectionBudgetBytes },
+  StoreRelease: {
+    ...addsNothing,
+    heap: (_, command) => (addsData(command) ? command.put.length * writeBytes : 0),
+    bytes: (_, command, sent) => (addsData(command) ? Math.ceil(sent) : 0),
+  },
   MoveTenant: {
     // The small parts at the end of a move are no bulk work, so that they do not prolong its fence.
     work(sum, command) {

@@ -8,6 +8,7 @@ import { FieldReader, RowCells } from '../commands/rows/row-cells.ts';
 import { windowTenant } from '../draft/idempotency.ts';
 import { entryParts } from '../indexes/index-entry.ts';
 import { wordEntries } from '../indexes/words/word-entries.ts';
+import { findReleaseRows, releaseRowKey } from '../schema/release-rows.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
 
 const keyCells = new RowCells();
@@ -83,7 +84,10 @@ function announceWrites(state: KernelState, command: Parsed | TransactionPart<Pa
   else if (type === 'Update') announceRows(state, command, [command.key], command.set);
   else if (type === 'Delete' || type === 'Increment') announceRows(state, command, [command.key]);
   else if (type === 'InsertMany') announceRows(state, command, command.rows);
-  else if (type === 'Transaction') {
+  else if (type === 'StoreRelease') {
+    for (const name of [...command.remove, ...command.put.map((row) => row.name)])
+      findReleaseRows(state)?.rows.readAhead(releaseRowKey(name));
+  } else if (type === 'Transaction') {
     const changes = runOf(command)?.changes;
     if (changes != null) announceChanges(state, command.tenantId, changes);
     for (const part of command.commands) announceWrites(state, part);

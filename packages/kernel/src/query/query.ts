@@ -223,7 +223,7 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   if (!found.ok) return found;
   const table = found.value;
   // Any other system table has just been built row by row.
-  if (isSystemTable(table.name) && table.name !== '$moves') {
+  if (isSystemTable(table.name) && table.name !== '$moves' && table.name !== '$releases') {
     effort.examined += table.rows.size;
     effort.work += table.rows.size * lookupWork;
   }

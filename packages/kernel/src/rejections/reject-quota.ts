@@ -79,3 +79,9 @@ export const tooManyRevocations = defineRejection('tooManyRevocations', (max: nu
 export const tooManyTables = defineRejection('tooManyTables', (tenantId: number, max: number) =>
   stateTransitionFailed(`tenant ${tenantId} has reached the limit of ${max} tables; drop one first`),
 );
+
+export const releasesTooLarge = defineRejection('releasesTooLarge', (limitBytes: number) =>
+  stateTransitionFailed(
+    `the stored releases have reached the limit of ${limitBytes} bytes; deploy fewer or smaller files`,
+  ),
+);

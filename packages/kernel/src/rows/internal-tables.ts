@@ -99,8 +99,16 @@ export const moveTableColumns: readonly Column[] = [
   column('data', 'bytes'),
 ];
 
-export const isMoveTable = (name: string): boolean =>
+const isMoveTable = (name: string): boolean =>
   moveTableKinds.some((kind) => name.startsWith(kind) && /^\d+$/.test(name.slice(kind.length)));
+
+/** What `kimberlite deploy` has stored. Tenant 0 holds it, so no handler, import or move reaches it. The name is the key. */
+export const releasesTable = '$releases';
+export const releaseColumns: readonly Column[] = [column('name', 'text'), column('data', 'bytes')];
+
+/** Undefined unless tenant 0 can hold a table of this name. */
+export const clusterColumns = (name: string): readonly Column[] | undefined =>
+  name === releasesTable ? releaseColumns : isMoveTable(name) ? moveTableColumns : undefined;
 
 /** A message has either a topic or an inbox. */
 export const messageColumns: readonly Column[] = [

@@ -4,7 +4,8 @@ import type { Draft } from '../draft/draft.ts';
 import { foreignCursor } from '../rejections/reject-copy.ts';
 import type { TableState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
-import { dropMoveTables, ownMoveTable, putMoveRow, removeMoveRow } from './move-tables.ts';
+import { removeClusterRow } from './cluster-tables.ts';
+import { dropMoveTables, ownMoveTable, putMoveRow } from './move-tables.ts';
 import { parseCursor } from './part-cursor.ts';
 
 // While a tenant is leaving, `$journal` numbers the keys of its changed rows. The first entry only marks how far the journal has
@@ -62,6 +63,6 @@ export function trimJournal(draft: Draft, tenantId: number, text: string): Kerne
   if (cursor.sequence > last) return foreignCursor(tenantId);
   if (cursor.sequence === last) return void beginJournal(draft, tenantId, last);
   const end = Math.min(cursor.sequence, first + trimmedEntriesMax);
-  for (let sequence = first; sequence < end; sequence++) removeMoveRow(draft, journal, intKey(sequence));
+  for (let sequence = first; sequence < end; sequence++) removeClusterRow(draft, journal, intKey(sequence));
   return undefined;
 }

@@ -2,9 +2,9 @@ import { Digest, intKey, keyPart, namedKey, tags, tenantKey } from '@kimberlite/
 import type { Draft } from '../draft/draft.ts';
 import { digestEntity, part } from '../rows/entry-hash.ts';
 import { type MoveTableKind, moveTableColumns, moveTableKinds } from '../rows/internal-tables.ts';
-import { RowRecord } from '../rows/row-record.ts';
 import { tablePlain } from '../state/entry-digest.ts';
 import type { KernelState, TableState } from '../state/state.ts';
+import { addClusterTable, putClusterRow } from './cluster-tables.ts';
 import { newTable } from './schema.ts';
 
 // A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it, and the tenant's
@@ -13,7 +13,6 @@ import { newTable } from './schema.ts';
 /** The places of `moveTableColumns`. */
 export const movePlaces = { sequence: 0, table: 1, textWork: 2, data: 3 } as const;
 
-const record = new RowRecord();
 const hash = new Digest();
 
 export const findMoveTable = (
@@ -31,15 +30,6 @@ export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[
   return found;
 }
 
-/** The bytes of all moves' rows. They take disk space although the budget leaves them out. */
-export function moveTableBytes({ tables, moves }: Pick<KernelState, 'tables' | 'moves'>): number {
-  if (moves.size === 0) return 0;
-  const prefix = tenantKey(0);
-  let bytes = 0;
-  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) bytes += at.value.rowBytes;
-  return bytes;
-}
-
 /**
  * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of fragments, which
  * a decoder reads before that data.
@@ -53,11 +43,7 @@ export function ownMoveTable(draft: Draft, kind: MoveTableKind, tenantId: number
   if (found !== undefined) return draft.ownTable(found);
   const keyPlaces = [kind === '$redefined' ? movePlaces.table : movePlaces.sequence];
   const table = newTable({ tenantId: 0, name: kind + tenantId, columns: moveTableColumns, keyPlaces, created: 0 });
-  table.edit = draft.edit;
-  draft.tables = draft.tables.set(table.key, table, draft.edit);
-  draft.count(0, digestEntity(hash, part.table, table.key, tablePlain(table)));
-  draft.digest.add(hash);
-  return table;
+  return addClusterTable(draft, table);
 }
 
 /** Adds or replaces a row. `data` may be a byte string. */
@@ -70,30 +56,15 @@ export function putMoveRow(
   textWork = 0,
 ): void {
   const key = own.inKey[movePlaces.sequence] ? intKey(sequence) : keyPart('text', false, name);
-  removeMoveRow(draft, own, key);
-  const writer = record.begin(draft.position, undefined);
-  writer.cell(sequence);
-  writer.cell(name);
-  writer.cell(textWork);
-  if (typeof data === 'string') {
-    writer.u8(tags.bytes);
-    writer.byteString(data);
-  } else writer.cell(data);
-  const bytes = record.seal(own.seed, key).countedBytes(draft.accounting);
-  own.rowBytes += bytes;
-  draft.counters.changedBytes += bytes;
-  own.digest.add(record.hash);
-  draft.digest.add(record.hash);
-  own.rows = own.rows.put(key, writer.data, record.at, draft.edit);
-}
-
-export function removeMoveRow(draft: Draft, own: TableState, key: string): void {
-  const row = own.rows.get(key);
-  if (row === undefined) return;
-  own.rowBytes -= row.countedBytes(draft.accounting);
-  own.digest.subtract(hash.read(row.memory.data, row.to));
-  draft.digest.subtract(hash);
-  own.rows = own.rows.delete(key, draft.edit);
+  putClusterRow(draft, own, key, (writer) => {
+    writer.cell(sequence);
+    writer.cell(name);
+    writer.cell(textWork);
+    if (typeof data === 'string') {
+      writer.u8(tags.bytes);
+      writer.byteString(data);
+    } else writer.cell(data);
+  });
 }
 
 /** Drops those that exist. It costs nothing per row. */

@@ -262,6 +262,12 @@ export const commandDefinitions = {
     access: tenantAdmin.access,
     addsData: true,
   },
+  StoreRelease: {
+    ...unremembered,
+    members: { 5: ['type', 'ifHead', 'put', 'remove'] },
+    access: 'custom',
+    addsData: true,
+  },
   TimerFired: internal,
   AdvanceActions: internal,
   ContinueWork: internal,
@@ -290,6 +296,7 @@ const typeAddsData = ({ type }: Pick<LoggedCommand, 'type'>): boolean => command
 
 /** Whether the command can grow the state. */
 export function addsData(command: LoggedCommand): boolean {
+  if (command.type === 'StoreRelease') return command.put.some(({ name }) => name !== 'head');
   // A full cluster must be able to move a tenant away.
   if (command.type === 'MoveTenant') return command.step === 'receive' || command.step === 'store';
   return command.type === 'Transaction' ? partsOf(command).some(typeAddsData) : typeAddsData(command);

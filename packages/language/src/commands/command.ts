@@ -6,6 +6,7 @@ import type { PackedWhere } from '../queries/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import type { FreezeTenant, MoveTenant } from './move-types.ts';
+import type { StoreRelease } from './release-types.ts';
 
 // Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
 // survives JSON and MessagePack, and `validate` accepts its own output unchanged.
@@ -570,6 +571,7 @@ export type Command<F = Row> =
   | ClaimKey
   | Invoke
   | MoveTenant
+  | StoreRelease
   | FreezeTenant;
 
 export type CommandType = Command['type'];
@@ -678,4 +680,6 @@ interface Loose {
 }
 
 /** The input form of a command. `validate` normalises it to a `Command`. */
-export type CommandInput = WithNulls<Exclude<Command, { readonly type: keyof Loose }>> | Loose[keyof Loose];
+export type CommandInput =
+  | WithNulls<Exclude<Command, { readonly type: keyof Loose } | StoreRelease>>
+  | Loose[keyof Loose];

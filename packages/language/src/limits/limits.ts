@@ -312,3 +312,10 @@ export const moveEndpointsMax = 16;
 export const moveEndpointsLengthMax = 1_024;
 /** The longest fence, and so the longest that a mover which has died delays a tenant's writes. */
 export const fenceMsMax = 5_000;
+
+/** The data of one row of `$releases`. With the next limit, it bounds the pages that a StoreRelease reads. */
+export const releaseRowBytesMax = 65_536;
+/** The rows that one StoreRelease puts, and those that it removes. */
+export const releaseRowsPerCommand = 64;
+/** All of `$releases`. It is outside the budget, so that a full cluster can be given the code that frees space. */
+export const releasesBytesMax = 2_147_483_648;

@@ -26,6 +26,7 @@ function rulesOf(version: number) {
       1: ['$tenants', '$tables', '$indexes', '$projections', '$sessions'],
       2: ['$revocations', '$timers'],
       4: ['$actions', '$moves'],
+      5: ['$releases'],
     }),
     specialColumns: since<string>({ 1: ['$version', '$expiresAt'], 2: ['*'] }),
     quotaNames: since({ 1: version1Quotas, 2: ['idempotencyWindow'] }),

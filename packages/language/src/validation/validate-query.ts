@@ -215,7 +215,8 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
   const isSystem = isSystemTable(table) && rulesIn(version).systemTables.includes(table);
-  const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations' || table === '$moves');
+  const hasNoTenant =
+    isSystem && (table === '$sessions' || table === '$revocations' || table === '$moves' || table === '$releases');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
   if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);
   const tenantId = anyTenant ? ok(0) : checkTenantId(givenTenant);

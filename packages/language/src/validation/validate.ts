@@ -26,6 +26,7 @@ import {
 } from './validate-value.ts';
 import { checkWithTypes } from './validate-types.ts';
 import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
+import { checkStoreRelease } from './validate-release.ts';
 import { quotaNames, rulesIn } from './rules.ts';
 
 type Checked = Result<Command, KernelError>;
@@ -211,6 +212,7 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, common: CommonMembe
   ClaimKey: checkClaimKey,
   Invoke: checkInvoke,
   MoveTenant: checkMoveTenant,
+  StoreRelease: checkStoreRelease,
   FreezeTenant: checkFreezeTenant,
 };
 

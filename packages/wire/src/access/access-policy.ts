@@ -54,6 +54,8 @@ export interface AccessPolicy<State> {
   readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
   /** Without it, visitors can do nothing. */
   readonly calls?: CallPolicy;
+  /** The request must have passed `admit`. */
+  readonly storesRelease?: (request: Parameters<AdmittedCommands['bodyOf']>[0]) => boolean;
   readonly isRevoked: (state: State, caller: Caller) => boolean;
   /** Changes whenever `isRevoked` may have become true for a caller. */
   readonly revocationsVersion: (state: State) => number;
@@ -76,9 +78,13 @@ const auditedFields =
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
-/** A move has thousands of the steps that only copy. */
+/** A move has thousands of the steps that only copy, and a deploy of those that only upload. */
 const isAudited = (command: ClientCommand): boolean =>
-  command.type === 'MoveTenant' ? command.step !== 'store' && command.step !== 'confirm' : needsAdmin(command);
+  command.type === 'MoveTenant'
+    ? command.step !== 'store' && command.step !== 'confirm'
+    : command.type === 'StoreRelease'
+      ? command.put.some(({ name }) => name === 'head')
+      : needsAdmin(command);
 
 const hasToken = (command: ClientCommand): boolean => isInvoke(command) && command.token !== undefined;
 
@@ -171,6 +177,7 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
     screen,
     authorize,
     calls: callPolicy(admitted),
+    storesRelease: (request) => admitted.bodyOf(request).commands.some(({ type }) => type === 'StoreRelease'),
     isRevoked,
     revocationsVersion: (state) => state.revocations.position,
     signOuts: {

@@ -114,6 +114,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
     need(grant, type, 'admin', tenantId, table) ?? parentsDenial(grant, addReferences),
   CreateProjection: (grant, { type, tenantId, table, projection }) =>
     need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
+  StoreRelease: (grant, { type }) => clusterDenial(grant, type, 'deploy'),
   // Any writer of a tenant can take its idempotency keys.
   ClaimKey: (grant, { type, tenantId }) =>
     tenantId === 0
@@ -181,6 +182,8 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
       if (member(condition, 'ignoreCase') === true) return need(grant, table, 'read', tenantId, all);
       return need(grant, table, 'read', tenantId, member(condition, 'eq') ?? condition);
     }
+    case '$releases':
+      return clusterDenial(grant, table, 'deploy');
     default:
       return clusterDenial(grant, 'this system table', 'admin');
   }

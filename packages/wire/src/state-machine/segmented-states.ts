@@ -2,7 +2,7 @@ import { type ClientId, protocolVersion } from '@kimberlite/base';
 import {
   type KernelState,
   mergedRunBytes,
-  moveTableBytes,
+  clusterTableBytes,
   openState,
   PageCache,
   type ParsedCommand,
@@ -71,7 +71,7 @@ export function segmentedStates(
         (state.usedBytes +
           state.changeBytes +
           state.spareOutcomeBytes +
-          moveTableBytes(state) +
+          clusterTableBytes(state) +
           mergedRunBytes(state)) *
           storedPerCountedByte,
       ),

@@ -13,7 +13,7 @@ import { makeProjection } from '../../indexes/projection.ts';
 import { isDropped } from '../../rows/columns.ts';
 import { readColumns } from '../../rows/decode-columns.ts';
 import { columnsHash, digestEntity, type Part, part } from '../../rows/entry-hash.ts';
-import { internalColumns, isInternalTable, isMoveTable, moveTableColumns } from '../../rows/internal-tables.ts';
+import { clusterColumns, internalColumns, isInternalTable } from '../../rows/internal-tables.ts';
 import { isUnfinishedCopy } from '../../schema/move-tables.ts';
 import { referenceIndexName } from '../../schema/relations.ts';
 import { newTable } from '../../schema/schema.ts';
@@ -151,13 +151,13 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
   if (!isWhole(tenantId) || !isWhole(created)) return false;
-  if (typeof name !== 'string' || !(tenantId === 0 ? isMoveTable(name) : isInternalTable(name) || isName(name)))
+  if (typeof name !== 'string' || !(tenantId === 0 ? clusterColumns(name) : isInternalTable(name) || isName(name)))
     return false;
   const tenant = into.tenants.get(tenantKey(tenantId));
   const columns = readColumns(table['columns']);
   if ((tenant === undefined && tenantId !== 0) || columns === undefined || key !== namedKey(tenantId, name))
     return false;
-  const fixed = tenantId === 0 ? moveTableColumns : internalColumns.get(name);
+  const fixed = tenantId === 0 ? clusterColumns(name) : internalColumns.get(name);
   if (fixed !== undefined && !isSameHash(columnsHash(columns), columnsHash(fixed))) return false;
   const keyPlaces = readPlaces(table['key'], columns.length);
   if (keyPlaces === undefined) return false;

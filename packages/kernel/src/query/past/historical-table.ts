@@ -142,7 +142,7 @@ export function* historicalTable(
   if (!found.ok) return found;
   if (heldTables.includes(asked.table)) return pastTimers(state, found.value, at);
   const table = state.tables.get(found.value.key);
-  if (table === undefined) return err(projectionHasNoPast());
+  if (table === undefined || table.tenantId === 0) return err(projectionHasNoPast());
   const relating = outer ?? (relatedTablesOf(state, table, asked).length > 0 ? asked : undefined);
   const indexes = new PastIndexes(
     table,

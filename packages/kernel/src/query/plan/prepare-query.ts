@@ -15,6 +15,7 @@ import {
 import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../../rejections/reject-schema.ts';
 import { columnNames } from '../../rows/columns.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
+import { releaseRows } from '../../schema/release-rows.ts';
 import { findTenant, type KernelState, type QueryTable } from '../../state/state.ts';
 import { rulesIn } from '../../versions/rules.ts';
 import { movesTable } from '../system/move-status.ts';
@@ -85,6 +86,7 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   }
   if (system === '$revocations') return ok(revocationsTable(state.revocations));
   if (system === '$moves') return ok(movesTable(state));
+  if (system === '$releases') return ok(releaseRows(state));
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));

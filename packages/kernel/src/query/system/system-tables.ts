@@ -23,7 +23,7 @@ import { rulesIn } from '../../versions/rules.ts';
 // are bounded by tenantsMax, tablesPerTenantMax, indexesPerTableMax and base's sessionsMax.
 
 /** The system tables that are built from the kernel's catalogue. */
-type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations' | '$moves'>;
+type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations' | '$moves' | '$releases'>;
 export type Catalogue = Pick<
   KernelState,
   'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'idempotency' | 'accounting' | 'timestamp'
@@ -31,7 +31,9 @@ export type Catalogue = Pick<
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
-const schemas: Readonly<Record<Exclude<SystemTable, '$timers' | '$actions' | '$moves'>, readonly Column[]>> = {
+const schemas: Readonly<
+  Record<Exclude<SystemTable, '$timers' | '$actions' | '$moves' | '$releases'>, readonly Column[]>
+> = {
   $tenants: [
     column('tenantId', 'int'),
     column('name', 'text'),
