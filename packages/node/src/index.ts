@@ -43,7 +43,10 @@ export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './secur
 export { checkSecurityFiles } from './security/node-security.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
-export { type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
+export { aliasCandidates, candidatesOf, isFile, isPath, resolveImport } from './modules/resolve-import.ts';
+export * from './releases/release-format.ts';
+export { decodeSchemaExports } from './releases/schema-exports.ts';
+export { bundleName, type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
 export { type LoadedFunctions, loadFunctions } from './functions/load-functions.ts';
 export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';

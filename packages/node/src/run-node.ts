@@ -55,7 +55,7 @@ export async function runNode(options: RunOptions): Promise<number> {
   // Handle signals before starting, so that one that arrives while the ports open still stops the node cleanly.
   const { requested, release: releaseStop } = watchForStop();
   let node: RunningNode | undefined;
-  const runsApplication = config.functions !== undefined || config.machine !== undefined;
+  const runsApplication = config.functions !== undefined || config.machine !== undefined || config.deploys === 'allow';
   if (runsApplication) endOnOwnErrors(() => node, complain);
   const starting = startNode({ config, rereadConfig, ...(pages === undefined ? {} : { pages }) });
   const releaseReload = reloadOnHangup(starting);

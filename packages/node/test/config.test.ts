@@ -45,6 +45,15 @@ it('refuses a machine together with functions', () => {
   expect(problemsOf({ functions: '/app.ts', machine: '/auction.ts' })).toContain('is set together with `machine`');
 });
 
+it('allows deploys only where callers need a token, or on loopback', () => {
+  const open = 'any caller could run code';
+  const remote = { deploys: 'allow', client: '10.0.0.2:7001' };
+  expect(problemsOf(remote)).toContain(open);
+  expect(problemsOf({ ...remote, authKeys: '/keys.pem', authMode: 'allow' })).toContain(open);
+  expect(problemsOf({ ...remote, authKeys: '/keys.pem' })).not.toContain(open);
+  expect(problemsOf({ deploys: 'allow', machine: '/auction.ts' })).toContain('cannot store releases');
+});
+
 describe('sources', () => {
   it('takes the flag before the variable before the file before the default, for every key', () => {
     const texts =
@@ -54,7 +63,7 @@ describe('sources', () => {
     const security = {
       ...Object.fromEntries(texts.map((key) => [key, ['/a', '/b', '/c']])),
       tlsMode: ['allow', 'prefer', 'require'],
-      authMode: ['allow', 'require', 'allow'],
+      authMode: ['require', 'allow', 'require'],
       authJwksUrl: ['https://a', 'https://b', 'https://c'],
       ...Object.fromEntries(
         ['Audience', 'Grant', 'Role', 'Tenant'].map((name) => [`auth${name}Claim`, ['a', 'b', 'c']]),
@@ -99,6 +108,7 @@ describe('sources', () => {
       checkpointInterval: ['16', '17', '18'],
       actionsMax: ['1', '2', '3'],
       actionMemoryBytes: ['300000001', '300000002', '300000003'],
+      deploys: ['deny', 'allow', 'deny'],
       startedActionsProcess: ['own', 'shared', 'own'],
       cacheBytes: ['5000001', '5000002', '5000003'],
       scrubSeconds: ['1', '2', '3'],

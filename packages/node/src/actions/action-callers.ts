@@ -19,6 +19,8 @@ export interface ActionCallersOptions {
   readonly callers: () => HttpCallers;
   /** Whether the replica cannot tell yet if a token was revoked. */
   readonly mayMissRevocations: () => boolean;
+  /** Waits while the node loads its release. Resolves with why it has not, or null. */
+  readonly releaseReady?: () => Promise<string | null> | undefined;
   /** Why the token's tenant or list rules out the name, or null. */
   readonly grantDenial: (caller: Caller, tenantId: number, name: string | null) => string | null;
   /** `TenantMoved`, if another cluster serves the tenant. */
@@ -74,6 +76,8 @@ export class ActionCallers {
   }
 
   readonly identify: HttpCallers['identify'] = (token, address) => this.options.callers().identify(token, address);
+
+  readonly releaseReady = (): Promise<string | null> | undefined => this.options.releaseReady?.();
 
   admit(arrival: Arrival): Result<AdmittedCall, Answer> {
     const { kind, name, tenantId, credentials } = arrival;

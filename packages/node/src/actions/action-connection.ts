@@ -105,6 +105,8 @@ export class ActionConnection {
   /** The connection's token is checked for each call too, because the connection may outlast it. */
   private async identify(own: string | undefined): Promise<Result<Identity | undefined, Answer>> {
     const { callers, address } = this.options;
+    const problem = await callers.releaseReady();
+    if (problem != null) return err(refusal(503, 'Overloaded', problem));
     if (own === '') return ok({ caller: visitorAt(address), isVerified: true });
     const login = await callers.identify(own ?? this.login?.token, address);
     if (!login.ok) return login;

@@ -113,7 +113,8 @@ export class NodeActions {
 
   private async prepare(source: FunctionSource): Promise<void> {
     const launch = this.launchOf(source);
-    if (launch !== null && !this.isStopping) await this.runs.supervisor.prepare(launch);
+    if (launch === null) this.runs.supervisor.discardNext();
+    else if (!this.isStopping) await this.runs.supervisor.prepare(launch);
   }
 
   private use(source: FunctionSource): void {

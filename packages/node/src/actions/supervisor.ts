@@ -76,7 +76,8 @@ export class Supervisor {
     this.endIfUnused(process);
   }
 
-  private discardNext(why = 'was stopped'): void {
+  /** Ends the process that `prepare` has started. */
+  discardNext(why = 'was stopped'): void {
     this.next?.process.kill();
     this.next?.settle(why);
     this.next = null;

@@ -9,6 +9,8 @@ import type { LoadedCredentials } from '../security/loaded-credentials.ts';
 
 export const actionPath = '/admin';
 
+export const isDeployRoute = (route: string): boolean => route.startsWith('/releases/');
+
 type Answer = ActionAnswer | LoadedCredentials;
 
 /** Runs the action of an admin route for the cluster that the caller named. Null: there is no such route. */

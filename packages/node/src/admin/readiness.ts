@@ -17,6 +17,8 @@ export interface NodeCondition {
   readonly divergence: string | null;
   /** A problem that needs an operator, or null. */
   readonly operatorProblem: string | null;
+  /** Why the release in force is not loaded, or null. Undefined unless the node allows deploys. */
+  readonly releaseProblem?: string | null | undefined;
   readonly fatal: Error | null;
   readonly stopping: boolean;
   readonly replica: number;
@@ -40,6 +42,7 @@ export const readyChecks = (condition: NodeCondition): readonly HealthCheck[] =>
   ...startedChecks(condition),
   { name: 'replica', problem: replicaProblem(condition) },
   { name: 'peers', problem: peersProblem(condition) ?? contactProblem(condition) },
+  ...(condition.releaseProblem === undefined ? [] : [{ name: 'release', problem: condition.releaseProblem }]),
   { name: 'serving', problem: condition.stopping ? 'this node is stopping' : null },
 ];
 

@@ -23,6 +23,7 @@ export const createActionCallers = (node: NodeAssembly): ActionCallers =>
   new ActionCallers({
     actions: node.appActions,
     callers: () => node.api.callers,
+    releaseReady: () => node.releases?.ready(),
     mayMissRevocations: () => node.host.access.mayMissRevocations,
     grantDenial: (caller, tenantId, name) =>
       node.host.access.authorizeCall(caller, { tenantId, name, input: '' })?.message ?? null,

@@ -81,6 +81,7 @@ function conditionOf(node: NodeAssembly): NodeCondition {
     divergence: status === undefined || status.divergence === null ? null : describeDivergence(status.divergence),
     health: node.host.health(),
     operatorProblem: node.host.operatorProblem(),
+    releaseProblem: node.releases?.problem,
     fatal: node.fatal,
     stopping: node.stopping !== undefined,
     replica: node.config.replica,

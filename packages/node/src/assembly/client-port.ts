@@ -1,3 +1,4 @@
+import { isDeployRoute } from '../admin/action-socket.ts';
 import { runAction } from '../admin/admin-actions.ts';
 import { credentialsPath, loadedCredentials } from '../monitoring/diagnostics/routes.ts';
 import { allowsClientPortActions } from '../config/config.ts';
@@ -9,6 +10,7 @@ import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import { versionInForce } from './gateway-parts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
+import { answerDeploy, serveWithRelease } from './release-parts.ts';
 
 /** Sends a due heartbeat at once. Call it during work that keeps timers from firing. */
 function keepHeartbeat({ timers }: NodeAssembly): void {
@@ -69,7 +71,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     connectionsMax: clientsMax,
     descriptorsMax: node.descriptors.clients,
     budget,
-    request: (request, response) => node.api.serve(request, response),
+    request: (request, response) => serveWithRelease(node, request, response),
     forwarding: node.peers.forwarding,
     primary: () => {
       const status = node.host.status();
@@ -79,7 +81,9 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     act: async (route, meant) =>
       route === credentialsPath
         ? loadedCredentials({ config: node.config, security: node.security })
-        : runAction(node.actions, route, { meant, own: clusterId }),
+        : isDeployRoute(route)
+          ? answerDeploy(node, route)
+          : runAction(node.actions, route, { meant, own: clusterId }),
     queueBytesMax: clientQueueBytes,
     queueBytesTotalMax: clientQueueBytesTotal,
     inputs: node.inputs,

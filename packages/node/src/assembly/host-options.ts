@@ -55,6 +55,8 @@ export function hostOptionsOf(
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,
     subjectLimits: () => node.settings.subjectLimits,
+    allowsDeploys: node.releases !== undefined,
+    callsProblem: () => node.releases?.problem ?? null,
     isBusy: createBusyMeter(),
     isPublic: (tenantId, name) =>
       node.visitors.admits(tenantId) && (name === null || node.functions.runner.isPublic(name)),
@@ -75,6 +77,7 @@ export function hostOptionsOf(
       applied: {
         execute: (applied) => {
           node.identity.noteApplied();
+          node.releases?.noteApplied();
           effects.execute(applied);
         },
       },
@@ -88,6 +91,7 @@ export function hostOptionsOf(
       ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
       ...node.security.warnings(),
       ...node.functions.warnings(),
+      ...(node.releases?.warnings() ?? []),
       ...node.appActions.warnings(),
       ...node.refusals.warnings(),
       ...timerWarnings({ host: node.host, machineName: program?.machine.name }),

@@ -37,6 +37,7 @@ export function run(node: NodeAssembly): RunningNode {
       // Dial only now, because the handshake must report what the data directory holds.
       node.peers.dial();
       node.zones.start();
+      node.releases?.start();
       node.security.opened();
       resolve();
     }),

@@ -45,6 +45,8 @@ import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
 import { createClock } from '../platform/clock.ts';
 import { ProcessHeap } from '../platform/process-heap.ts';
 import { NodeTimers } from '../platform/timers.ts';
+import type { NodeReleases } from '../releases/node-releases.ts';
+import { createReleases } from './release-parts.ts';
 import type { StartOptions } from './running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
@@ -79,6 +81,8 @@ export class NodeAssembly {
   readonly heap = new ProcessHeap();
   readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   readonly functions: NodeFunctions;
+  /** Undefined unless the node allows deploys. */
+  readonly releases: NodeReleases | undefined;
   readonly site: Site = new Site(() => this.settings.current.site);
   /** Undefined for an application's machine, which has no tenants. */
   readonly usage: NodeUsage | undefined;
@@ -137,8 +141,9 @@ export class NodeAssembly {
     this.usage = program === null ? new NodeUsage(() => this.host, this.logger, this.closing.signal) : undefined;
     this.usage?.configure(config);
     this.settings.onChange((changed) => this.usage?.configure(changed));
+    const allowsDeploys = config.deploys === 'allow' && !inMemory;
     this.functions = new NodeFunctions(
-      functions,
+      allowsDeploys ? { functions: undefined } : functions,
       this.logger,
       this.metrics,
       this.refusals,
@@ -146,6 +151,7 @@ export class NodeAssembly {
       () => this.host.segments,
       this.usage?.meter,
     );
+    this.releases = allowsDeploys ? createReleases(this, functions) : undefined;
     this.fleet = new Fleet({
       config,
       state: () => {
@@ -195,7 +201,7 @@ export class NodeAssembly {
     const access = originCheckOf(
       this.settings,
       () => this.members(),
-      () => !this.appActions.router.isEmpty,
+      () => allowsDeploys || !this.appActions.router.isEmpty,
       () => !this.site.isEmpty,
     );
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;

@@ -16,7 +16,7 @@ import type { ActionCallers } from '../actions/action-callers.ts';
 import { ActionConnection, readActionLogin } from '../actions/action-connection.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
-import { type Act, actionPath, serveAction } from '../admin/action-socket.ts';
+import { type Act, actionPath, isDeployRoute, serveAction } from '../admin/action-socket.ts';
 import type { Address } from '../config/address.ts';
 import { actionHeader } from '../admin/admin-actions.ts';
 import { ClientLink, policyViolation } from './client-link.ts';
@@ -345,7 +345,7 @@ export class ClientNetwork implements Clients {
     webSocket.once('close', () => this.actions.delete(webSocket));
     limitUntilLogin(request.socket);
     serveAction(webSocket, request.headers[actionHeader], async (route, cluster) => {
-      const refusal = await this.options.authorize(request, route, 'admin');
+      const refusal = await this.options.authorize(request, route, isDeployRoute(route) ? 'deploy' : 'admin');
       if (refusal !== null) return refusal;
       this.takeSlot(request.socket);
       return this.options.act(route, cluster);

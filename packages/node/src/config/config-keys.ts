@@ -76,6 +76,12 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
+  deploys: optional(type.oneOf(['allow', 'deny']), {
+    help: 'allow or deny `kimberlite deploy`, which runs code on this node (default deny)',
+    details: 'a deployed release takes the place of `functions` and `site`',
+    defaultText: '`deny`',
+    report: asIs,
+  }),
   actionsMax: optional(type.integer('runs', 1, 16_384), {
     help: 'actions and routes that run at once on this node (default 2048)',
     details: 'see [Actions and routes](limits.md#actions-and-routes)',

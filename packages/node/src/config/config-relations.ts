@@ -4,7 +4,7 @@ import { replicasMax } from '@kimberlite/base';
 import { type Address, formatAddress, isLoopback, isWildcard } from './address.ts';
 import type { NodeConfig } from './config.ts';
 import type { ConfigProblem } from './config-problem.ts';
-import { exposures, securityErrors, tlsModeOf } from './security-config.ts';
+import { authModeOf, exposures, securityErrors, tlsModeOf } from './security-config.ts';
 
 // Checks that involve several keys. Each value is already valid by itself.
 
@@ -24,6 +24,7 @@ export function checkRelations(config: NodeConfig): readonly ConfigProblem[] {
     ...checkExposure(config),
     ...checkQueues(config),
     ...checkModules(config),
+    ...checkDeploys(config),
     ...checkSite(config),
     ...securityErrors(config),
     ...exposures(config).values(),
@@ -155,6 +156,17 @@ function checkSite(config: NodeConfig): readonly ConfigProblem[] {
   );
   if (exposed !== undefined) return [error('site', `contains \`${exposed}\`, which anyone could then download`, fix)];
   return existsSync(site + sep) ? [] : [warning('site', `is ${site}, which is not a directory`, fix)];
+}
+
+function checkDeploys(config: NodeConfig): readonly ConfigProblem[] {
+  if (config.deploys !== 'allow') return [];
+  if (config.machine !== undefined)
+    return [error('deploys', 'is allowed together with `machine`, which cannot store releases', 'Remove one of them.')];
+  const mode = authModeOf(config);
+  if (mode === 'require' || (mode === null && isLoopback(config.client.host) && isLoopback(config.peer.host)))
+    return [];
+  const message = 'is allowed although tokens are not required, so any caller could run code on this node';
+  return [error('deploys', message, 'Set `authKeys`, and leave `authMode` at require.')];
 }
 
 function checkQueues({ clientQueueBytes, clientQueueBytesTotal }: NodeConfig): readonly ConfigProblem[] {

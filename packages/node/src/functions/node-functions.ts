@@ -16,8 +16,10 @@ import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
 
 /** What a node starts with: a module that it can reload, functions that the calling process has given it, or none. */
 export type FunctionSource =
-  | (LoadedFunctions & { readonly path: string })
+  | (LoadedFunctions & { readonly path: string; readonly isDeployed?: true })
   | { readonly functions: Functions | undefined };
+
+type Module = Extract<FunctionSource, { readonly path: string }>;
 
 export async function functionSourceOf(path: string | undefined, functions?: Functions): Promise<FunctionSource> {
   if (functions !== undefined || path === undefined) return { functions };
@@ -41,9 +43,12 @@ interface Follower {
   readonly use: (source: FunctionSource) => void;
 }
 
+/** How often a node that loads a module warns its peers, and of how long a pause. */
+const loadNotice = { everyMs: 250, pauseMs: 2000 } as const;
+
 const code = 'functions-reload-failed';
 /** A module's error may have any length, and clients refuse a status row with a long text. */
-const problemBytesMax = 2000;
+export const problemBytesMax = 2000;
 
 /** A node's functions: it reloads their module, and reports their runs. */
 export class NodeFunctions {
@@ -56,11 +61,12 @@ export class NodeFunctions {
   private owners: ReadonlyMap<string, Owner> = new Map();
   /** Owns the functions that the runner defines itself. */
   private readonly builtIn = new Owner('the functions module');
-  private module: { readonly path: string; readonly hash: string } | null = null;
+  private readonly mayBlock: ((ms: number) => void) | undefined;
   private source: FunctionSource;
   private follower: Follower | undefined;
   private warning: StatusWarning | null = null;
-  private reloading: Promise<Reloaded | null> = Promise.resolve(null);
+  /** The end of the loads and switches so far. They take turns, so that older files never replace newer ones. */
+  private changes: Promise<unknown> = Promise.resolve();
 
   /** `mayBlock` is called before a handler that may block the process for this many milliseconds. */
   constructor(
@@ -74,6 +80,7 @@ export class NodeFunctions {
   ) {
     this.source = source;
     this.refusals = refusals;
+    this.mayBlock = mayBlock;
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
     this.failures = new FailureLog(logger, this.output);
@@ -99,11 +106,14 @@ export class NodeFunctions {
     });
     if (source.functions !== undefined) this.use(source.functions);
     if ('path' in source) {
-      this.module = { path: source.path, hash: source.hash };
       logModuleWarnings(logger, source);
       refusals.start(source.hash, [...this.owners.values()]);
     }
     metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
+  }
+
+  private get module(): Module | null {
+    return 'path' in this.source ? this.source : null;
   }
 
   /** Counts a run, and logs its failure. */
@@ -130,28 +140,64 @@ export class NodeFunctions {
     return this.warning === null ? [] : [this.warning];
   }
 
-  /** Starts after any reload that is running, so that older files never replace newer ones. Null without a module. Never rejects. */
+  /** A deployed release runs again as it is. Null without a module. Never rejects. */
   reload(): Promise<Reloaded | null> {
-    this.reloading = this.reloading.then(() => this.module && this.replace(this.module.path, this.module.hash));
-    return this.reloading;
+    return this.inTurn(async () => this.module && this.replace(this.module));
   }
 
-  private async replace(path: string, previous: string): Promise<Reloaded> {
+  /** Loads a module for `adopt`, and starts its process in place of any that was staged before. The current one serves on. */
+  stage(load: () => Promise<FunctionSource>): Promise<FunctionSource> {
+    return this.inTurn(async () => {
+      const source = await this.announcing(load);
+      await this.follower?.prepare(source);
+      return source;
+    });
+  }
+
+  /** Takes the module that was staged last, or none. */
+  adopt(source: FunctionSource): Promise<void> {
+    return this.inTurn(async () => this.switchTo(source));
+  }
+
+  private inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.changes.then(change);
+    this.changes = result.catch(() => {});
+    return result;
+  }
+
+  /** The top level of a large package runs for longer than the failure timeout. */
+  private announcing<T>(load: () => Promise<T>): Promise<T> {
+    const announce = (): void => this.mayBlock?.(loadNotice.pauseMs);
+    const timer = setInterval(announce, loadNotice.everyMs).unref();
+    announce();
+    return load().finally(() => clearInterval(timer));
+  }
+
+  private switchTo(source: FunctionSource): void {
+    const isFirst = this.module === null;
+    this.use(source.functions ?? {});
+    this.source = source;
+    this.follower?.use(source);
+    this.warning = null;
+    if (!('path' in source)) return;
+    // The first module may be the one in which the previous process has died.
+    if (!isFirst) this.refusals.clear();
+    this.refusals[isFirst ? 'start' : 'watch'](source.hash, [...this.owners.values()]);
+    this.refusals.announce();
+    logModuleWarnings(this.logger, source);
+  }
+
+  private async replace({ path, hash: previous, texts, isDeployed }: Module): Promise<Reloaded> {
     let files: readonly string[] = [path];
     try {
-      const loaded = { path, ...(await loadFunctions(path)) };
-      const { functions, hash } = loaded;
+      const loaded = isDeployed
+        ? { ...(await this.announcing(() => loadFunctions(path, texts))), path, hash: previous, isDeployed }
+        : { path, ...(await loadFunctions(path)) };
+      const { hash } = loaded;
       files = loaded.files;
       await this.follower?.prepare(loaded);
-      this.use(functions);
-      this.source = loaded;
-      this.follower?.use(loaded);
-      this.refusals.clear();
-      this.refusals.watch(hash, [...this.owners.values()]);
-      this.module = { path, hash };
-      this.warning = null;
+      this.switchTo(loaded);
       this.logger.write('info', 'reloaded the functions', { hash, previous });
-      logModuleWarnings(this.logger, loaded);
       return { hash, problem: null, files };
     } catch (error) {
       const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);

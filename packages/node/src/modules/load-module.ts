@@ -6,7 +6,22 @@ import { StartError } from '../platform/start-error.ts';
 import { isFile } from './resolve-import.ts';
 
 /** The real path and the text of each of a module's own files, by the path under which it was found. */
-export type ModuleTexts = ReadonlyMap<string, { readonly file: string; readonly source: string }>;
+export type ModuleTexts = ReadonlyMap<string, ModuleText>;
+
+export interface ModuleText {
+  readonly file: string;
+  readonly source: string;
+  /** In a link: `file` is a bundle of packages, and its export of this name is a function that loads one. */
+  readonly member?: string | undefined;
+}
+
+/** Under this key, the texts may hold a link: an entry without a source, which says where an import leads. */
+export const linkKey = (importer: string, kind: 'import' | 'require', specifier: string): string =>
+  `${kind} ${importer}?${specifier}`;
+
+/** Holds a release's packages. An error names the application's own file rather than this one. */
+export const bundleName = 'bundled-packages.cjs';
+export const isBundle = (file: string): boolean => file.endsWith(bundleName);
 
 /** An application's module after it has run. */
 export interface LoadedModule {
@@ -46,7 +61,7 @@ const loadMsMax = 60_000;
 function explain(error: unknown, files: readonly string[]): string {
   if (!(error instanceof Error)) return String(error);
   const places = [...(error.stack ?? '').matchAll(/(?:^|\(|at )((?:\/|[A-Z]:\\).*?):(\d+)(?::\d+\)?)?$/gm)];
-  const place = places.find(([, file = '']) => files.includes(file));
+  const place = places.find(([, file = '']) => files.includes(file) && !isBundle(file));
   return place === undefined ? error.message : `${error.message} (${place[1]}:${place[2]})`;
 }
 

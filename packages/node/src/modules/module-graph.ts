@@ -11,7 +11,7 @@ import { decodeTextFile } from '../platform/text-file.ts';
 import { FileBindings, type Namespace, PackageBindings } from './bindings.ts';
 import { type Compiled, compile } from './compile.ts';
 import { hooks } from './es-module.ts';
-import type { ModuleTexts } from './load-module.ts';
+import { isBundle, linkKey, type ModuleText, type ModuleTexts } from './load-module.ts';
 import { aliasCandidates, candidatesOf, isFile, isPath, resolveImport, type Target } from './resolve-import.ts';
 
 interface Package {
@@ -47,7 +47,7 @@ export class ModuleGraph {
   /** The text of each file, before that of its imports, in the order of running. */
   readonly sources: string[] = [];
   readonly warnings = new Set<string>();
-  readonly texts: Map<string, { readonly file: string; readonly source: string }>;
+  readonly texts: Map<string, ModuleText>;
   private readonly instances = new Map<string, Instance>();
   private readonly packages = new Map<string, Package>();
   private readonly sandbox = applicationSandbox();
@@ -77,7 +77,7 @@ export class ModuleGraph {
   private find(specifier: string, importer: string): Instance | Package {
     let target: Target;
     try {
-      target = resolveImport(specifier, importer, this.directory);
+      target = this.linked(specifier, importer) ?? resolveImport(specifier, importer, this.directory);
     } catch (error) {
       return this.findAlias(specifier, importer, error as Error);
     }
@@ -85,6 +85,18 @@ export class ModuleGraph {
     const found = this.packages.get(target.id) ?? { bindings: new PackageBindings(), load: target.load };
     this.packages.set(target.id, found);
     return found;
+  }
+
+  private linked(specifier: string, importer: string): Target | undefined {
+    const link = this.texts.get(linkKey(importer, 'import', specifier));
+    if (link === undefined) return undefined;
+    const { file, member } = link;
+    if (member === undefined) return { candidates: [file] };
+    return { id: member, load: async () => this.loadBundled(file, member) as Promise<object> };
+  }
+
+  private loadBundled(file: string, member: string): unknown {
+    return (this.require(file, file) as Record<string, () => unknown>)[member]?.();
   }
 
   /** An installed package takes precedence over an alias, so an alias never changes an import that Node can resolve. */
@@ -115,7 +127,7 @@ export class ModuleGraph {
     this.texts.set(path, { file, source });
     if (known !== undefined) return known;
     this.files.add(file);
-    noteApplicationFile(file);
+    if (!isBundle(file)) noteApplicationFile(file);
     const compiled = compile(source, file);
     const bindings = new FileBindings(file, compiled, this.warnings);
     const main = this.instantiate(file, compiled, bindings);
@@ -180,6 +192,9 @@ export class ModuleGraph {
   }
 
   private require(specifier: string, importer: string): unknown {
+    const link = this.texts.get(linkKey(importer, 'require', specifier));
+    if (link !== undefined)
+      return link.member === undefined ? this.require(link.file, importer) : this.loadBundled(link.file, link.member);
     if (!isPath(specifier) || specifier.endsWith('.node')) return createRequire(importer)(specifier);
     const instance = this.choose(candidatesOf(specifier, importer), specifier, importer, 'MODULE_NOT_FOUND');
     const { file, compiled, bindings } = instance;

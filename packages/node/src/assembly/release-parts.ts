@@ -1,0 +1,41 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { replyJson } from '../admin/admin-route.ts';
+import type { FunctionSource } from '../functions/node-functions.ts';
+import { NodeReleases } from '../releases/node-releases.ts';
+import type { ReleaseAnswer } from '../releases/release-format.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+export const createReleases = (node: NodeAssembly, configured: FunctionSource): NodeReleases =>
+  new NodeReleases({
+    directory: join(node.directory.path, 'releases'),
+    replica: () => node.host.inspect(),
+    functions: node.functions,
+    configured,
+    useSites: (directories) => node.site.use(directories),
+    stepDown: () => void (node.host.status()?.role === 'primary' && node.actions.transfer()),
+    logger: node.logger,
+    closed: node.closing.signal,
+  });
+
+/** Serves `/releases/ID/POSITION`. */
+export function answerDeploy({ releases }: NodeAssembly, route: string): ReleaseAnswer {
+  if (releases === undefined)
+    return { ok: false, reason: 'it does not allow deploys; set `deploys: allow`, and restart it', again: false };
+  const [, , id = '', position] = route.split('/');
+  return releases.answer(id, Number(position));
+}
+
+/** Holds a request for a function, a route or the site while the node loads its release. */
+export function serveWithRelease(
+  { releases, api }: NodeAssembly,
+  request: IncomingMessage,
+  response: ServerResponse,
+): void {
+  if (releases?.problem == null || /^\/v1\/(?!call\/)/.test(request.url ?? '')) return api.serve(request, response);
+  void releases.ready().then((message) => {
+    if (message === null) return api.serve(request, response);
+    const error = { code: 'Unavailable', message, outcome: 'not-applied', retryable: true };
+    replyJson(response.setHeader('retry-after', '1').setHeader('connection', 'close'), 503, { ok: false, error });
+  });
+}

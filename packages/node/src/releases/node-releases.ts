@@ -1,0 +1,218 @@
+import { backoffMs } from '@kimberlite/base';
+import type { Logger } from '@kimberlite/host';
+import type { Replica } from '@kimberlite/vsr';
+import type { StatusWarning } from '@kimberlite/wire';
+import { describeThrown } from '../containment/places.ts';
+import { loadFunctions } from '../functions/load-functions.ts';
+import { type FunctionSource, type NodeFunctions, problemBytesMax } from '../functions/node-functions.ts';
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import { moduleOf, ReleaseFiles } from './release-files.ts';
+import { type Head, type ReleaseAnswer, shortId } from './release-format.ts';
+import { ReleaseState } from './release-state.ts';
+import { encodeSchemaExports } from './schema-exports.ts';
+
+export interface NodeReleasesOptions {
+  readonly directory: string;
+  readonly replica: () => Replica<unknown> | undefined;
+  readonly functions: NodeFunctions;
+  /** What the node runs until the first deploy. */
+  readonly configured: FunctionSource;
+  readonly useSites: (directories: readonly string[]) => void;
+  /** Gives up the primary role, if this node has it. */
+  readonly stepDown: () => void;
+  readonly logger: Logger;
+  readonly closed: AbortSignal;
+}
+
+/** One deploy's request to load its release. */
+interface Trial {
+  readonly id: string;
+  readonly position: number;
+  readonly askedAtMs: number;
+  answer?: ReleaseAnswer;
+  source?: FunctionSource;
+}
+
+/** Catching up and state sync change the state without applying an op. */
+const checkMs = { waiting: 25, serving: 1000 } as const;
+/** Between attempts to load the release in force, whose missing package may be installed meanwhile. */
+const retryMs = { min: 2000, max: 60_000 } as const;
+/** Frees the process of an abandoned deploy. A deploy asks again after its migration. */
+const trialMsMax = 900_000;
+/** How long an HTTP request or an action waits for the release, and how many may. */
+const held = { msMax: 10_000, countMax: 10_000 } as const;
+
+const code = 'release-load-failed';
+const notYet = (reason: string): ReleaseAnswer => ({ ok: false, reason, again: true });
+
+/** Keeps a node's functions and site at the release in force, and loads the next one on trial. */
+export class NodeReleases {
+  /** Why the node serves neither functions nor the site, or null. */
+  problem: string | null = 'this node is catching up, and does not know the release in force yet';
+  private readonly options: NodeReleasesOptions;
+  private readonly state: ReleaseState;
+  private readonly files: ReleaseFiles;
+  private readonly waiting = new Set<() => void>();
+  /** The id of the release in use, null for the configured files, and undefined for nothing. */
+  private inUse: string | null | undefined;
+  private trial: Trial | null = null;
+  private failure: { readonly id: string | null; readonly count: number; readonly retryAtMs: number } | null = null;
+  private tidied = '';
+  private seen: Head | null = null;
+  private isWorking = false;
+
+  constructor(options: NodeReleasesOptions) {
+    this.options = options;
+    this.state = new ReleaseState(options.replica, options.closed);
+    this.files = new ReleaseFiles(options.directory, this.state.readChunk);
+  }
+
+  start(): void {
+    if (this.options.closed.aborted) return;
+    this.check();
+    setTimeout(() => this.start(), this.problem === null ? checkMs.serving : checkMs.waiting).unref();
+  }
+
+  /** Call it after each op. */
+  noteApplied(): void {
+    if (this.seen !== null) queueMicrotask(this.checkIfChanged);
+  }
+
+  warnings(): readonly StatusWarning[] {
+    return this.failure === null || this.problem === null ? [] : [{ code, message: this.problem }];
+  }
+
+  /** Resolves with null once the node serves, or with the problem if that takes too long. */
+  ready(): Promise<string | null> {
+    if (this.problem === null || this.failure !== null || this.waiting.size >= held.countMax)
+      return Promise.resolve(this.problem);
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        this.waiting.delete(end);
+        resolve(this.problem);
+      };
+      const timer = setTimeout(end, held.msMax).unref();
+      this.waiting.add(end);
+    });
+  }
+
+  /** Tells a deploy whose last write has this position whether its release has loaded: on trial if it is pending, or else for good. */
+  answer(id: string, position: number): ReleaseAnswer {
+    const head = this.state.head();
+    if (head === null || !this.state.has(position)) return notYet('it is catching up with the log');
+    if (head.pending !== id) {
+      if (head.kept[0] !== id) return { ok: false, reason: 'another deploy has taken over', again: false };
+      if (this.inUse === id) return { ok: true };
+      return { ok: false, reason: this.problem ?? 'it is switching', again: this.failure?.id !== id };
+    }
+    if (this.trial?.id !== id || this.trial.position < position)
+      this.trial = { id, position, askedAtMs: performance.now() };
+    this.check();
+    return this.trial?.answer ?? notYet('it is still loading the release');
+  }
+
+  private readonly checkIfChanged = (): void => {
+    if (this.state.head() !== this.seen) this.check();
+  };
+
+  /** Starts the next piece of work, unless one is running. */
+  private check(): void {
+    const head = (this.seen = this.state.head());
+    if (head === null || this.options.closed.aborted) return;
+    const wanted = head.kept[0] ?? null;
+    if (this.failure?.id !== wanted) this.failure = null;
+    if (this.failure === null)
+      this.problem = wanted === this.inUse ? null : 'this node is loading the release in force';
+    if (this.problem === null || this.failure !== null) for (const end of this.waiting) end();
+    const work = this.isWorking ? null : this.nextWork(head, wanted);
+    if (work === null) return;
+    this.isWorking = true;
+    void work.then(() => {
+      this.isWorking = false;
+      this.check();
+    });
+  }
+
+  private nextWork(head: Head, wanted: string | null): Promise<unknown> | null {
+    const [{ trial }, nowMs] = [this, performance.now()];
+    if (trial?.id === head.pending && trial.answer === undefined && (wanted === this.inUse || this.failure !== null))
+      return this.try(trial, head);
+    // Another attempt at a release that has failed would displace the process of the one that may repair it.
+    const mayLoad =
+      this.failure === null || (trial?.source === undefined ? nowMs >= this.failure.retryAtMs : trial.id === wanted);
+    if (wanted !== this.inUse && mayLoad) return this.switchTo(wanted, head);
+    if (trial !== null && (trial.id !== head.pending || nowMs - trial.askedAtMs > trialMsMax)) {
+      this.trial = null;
+      return this.options.functions.stage(async () => ({ functions: undefined })).then(() => this.useSites(head));
+    }
+    const ids = head.pending === null ? head.kept : [...head.kept, head.pending];
+    if (this.tidied === ids.join()) return null;
+    this.tidied = ids.join();
+    this.useSites(head);
+    return this.files.removeOthers(ids).catch((error) => this.warn('cannot remove the files of old releases', error));
+  }
+
+  private async try(trial: Trial, head: Head): Promise<void> {
+    try {
+      const source = await this.stage(trial.id);
+      trial.answer = { ok: true, schema: encodeSchemaExports('exports' in source ? source.exports : {}) };
+      trial.source = source;
+      this.useSites(head);
+    } catch (error) {
+      trial.answer = { ok: false, reason: this.warn('a new release does not load', error), again: false };
+    }
+  }
+
+  private async switchTo(id: string | null, head: Head): Promise<void> {
+    const { functions, logger, stepDown } = this.options;
+    try {
+      const tried = this.trial?.id === id ? this.trial.source : undefined;
+      this.trial = null;
+      for (const earlier of head.kept.slice(1))
+        await this.files.unpack(earlier).catch((error) => this.warn('cannot unpack an earlier release', error));
+      await functions.adopt(tried ?? (await this.stage(id)));
+      [this.inUse, this.failure] = [id, null];
+      this.useSites(head);
+      if (id !== null) logger.write('info', 'switched to a release', { release: shortId(id) });
+    } catch (error) {
+      if (this.options.closed.aborted) return;
+      const count = this.failure?.count ?? 0;
+      const retryAtMs = performance.now() + backoffMs(retryMs.min, count, { maxMs: retryMs.max });
+      this.failure = { id, count: count + 1, retryAtMs };
+      // Callers see `problem`, and the module's error may hold a secret.
+      this.problem = 'this node cannot load the release in force; see its log, then repair the host or deploy again';
+      this.warn('the release in force does not load', error);
+      this.inUse = undefined;
+      // Timers and started actions must not go on with replaced code.
+      await functions.adopt({ functions: undefined });
+      stepDown();
+    }
+  }
+
+  private async stage(id: string | null): Promise<FunctionSource> {
+    const { functions, configured } = this.options;
+    if (id === null) return functions.stage(async () => configured);
+    const { path, texts } = moduleOf(await this.files.unpack(id));
+    return functions.stage(async () => ({
+      ...(await loadFunctions(path, texts)),
+      path,
+      hash: shortId(id),
+      isDeployed: true,
+    }));
+  }
+
+  /** The release on trial comes last, for the pages from a node that switches a moment earlier. */
+  private useSites({ kept }: Head): void {
+    const { inUse, trial } = this;
+    const ids = typeof inUse === 'string' ? [inUse, ...kept, ...(trial?.source === undefined ? [] : [trial.id])] : [];
+    this.options.useSites(this.files.sitesOf([...new Set(ids)]));
+  }
+
+  /** Logs an error, and returns its text with the paths that the files have in the project. */
+  private warn(message: string, error: unknown): string {
+    const problem = truncateUtf8(this.files.withProjectPaths(describeThrown(error).message), problemBytesMax);
+    this.options.logger.write('warn', message, { code, problem });
+    return problem;
+  }
+}

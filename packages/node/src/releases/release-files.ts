@@ -1,0 +1,88 @@
+import { link, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { linkKey, type ModuleTexts } from '../modules/load-module.ts';
+import { type Manifest, type ReadChunk, readManifest, shortId } from './release-format.ts';
+
+/** A release on disk. */
+export interface Unpacked {
+  readonly directory: string;
+  readonly manifest: Manifest;
+}
+
+/** The arguments of `loadFunctions`. */
+export function moduleOf({ directory, manifest }: Unpacked): { readonly path: string; readonly texts: ModuleTexts } {
+  const at = (path: string): string => join(directory, 'code', path);
+  const links = manifest.imports.map(
+    ({ importer, kind, specifier, file, member }) =>
+      [linkKey(at(importer), kind, specifier), { file: at(file), source: '', member }] as const,
+  );
+  return { path: at(manifest.entry), texts: new Map(links) };
+}
+
+/**
+ * Unpacks releases into a directory. The files are not synced, so a process trusts only those that it has written. It does one
+ * operation at a time, which leaves the thread pool to the log. Calls must not overlap.
+ */
+export class ReleaseFiles {
+  private readonly root: string;
+  private readonly read: ReadChunk;
+  private readonly unpacked = new Map<string, Unpacked>();
+
+  constructor(root: string, read: ReadChunk) {
+    this.root = root;
+    this.read = read;
+  }
+
+  /** Leaves out the releases that are not unpacked. */
+  sitesOf(ids: readonly string[]): readonly string[] {
+    return ids.flatMap((id) => this.unpacked.get(id) ?? []).map(({ directory }) => join(directory, 'site'));
+  }
+
+  withProjectPaths(text: string): string {
+    return [...this.unpacked.values()].reduce(
+      (rest, { directory }) => rest.replaceAll(join(directory, 'code/'), ''),
+      text,
+    );
+  }
+
+  async unpack(id: string): Promise<Unpacked> {
+    const known = this.unpacked.get(id);
+    if (known !== undefined) return known;
+    const manifest = await readManifest(id, this.read);
+    await mkdir(this.root, { recursive: true });
+    // The loader names files by their real paths.
+    const directory = join(await realpath(this.root), shortId(id));
+    await remove(directory);
+    const equal = new Map<string, string>();
+    for (const other of this.unpacked.values())
+      for (const { path, chunks } of other.manifest.files) equal.set(chunks.join(), `${other.directory}/${path}`);
+    for (const folder of new Set(manifest.files.map(({ path }) => dirname(path))))
+      await mkdir(join(directory, folder), { recursive: true });
+    for (const { path, chunks } of manifest.files) {
+      const [target, same] = [join(directory, path), equal.get(chunks.join())];
+      const write = (): Promise<void> => writeFile(target, this.contents(chunks), { flag: 'wx' });
+      await (same === undefined ? write() : link(same, target).catch(write));
+    }
+    this.unpacked.set(id, { directory, manifest });
+    return { directory, manifest };
+  }
+
+  async removeOthers(ids: readonly string[]): Promise<void> {
+    for (const id of this.unpacked.keys()) if (!ids.includes(id)) this.unpacked.delete(id);
+    for (const name of await readdir(this.root).catch(() => []))
+      if (/^[0-9a-f]{12}$/.test(name) && !ids.map(shortId).includes(name)) await remove(join(this.root, name));
+  }
+
+  private async *contents(chunks: readonly string[]): AsyncGenerator<Uint8Array> {
+    for (const name of chunks) yield await this.read(name);
+  }
+}
+
+/** A recursive `rm` alone would queue the removal of every file at once. */
+async function remove(directory: string): Promise<void> {
+  for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
+    const path = join(directory, entry.name);
+    await (entry.isDirectory() ? remove(path) : rm(path, { force: true }));
+  }
+  await rm(directory, { recursive: true, force: true });
+}
