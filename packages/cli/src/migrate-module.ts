@@ -11,7 +11,7 @@ export interface ModuleSchema {
 const optionNames: readonly string[] = ['steps', 'version', 'extraColumns'];
 
 /** Reads the exports `tables` and `migration`. */
-export function schemaOf({ exports: { tables, migration = {} } }: LoadedFunctions): ModuleSchema {
+export function schemaOf({ exports: { tables, migration = {} } }: Pick<LoadedFunctions, 'exports'>): ModuleSchema {
   if (typeof tables !== 'object' || tables === null) {
     throw fail('FunctionsInvalid', 'The module does not export its tables.', 'Add `export const tables = [ … ]`.');
   }

@@ -124,6 +124,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/timers.ts')).addCancel,
       },
       {
+        name: 'deploy',
+        summary: "put an application's module and site in force on all nodes",
+        load: async () => (await import('./commands/deploy.ts')).addDeploy,
+      },
+      {
         name: 'migrate',
         summary: "create or update the tenant and tables of an application's module",
         load: async () => (await import('./commands/migrate.ts')).addMigrate,

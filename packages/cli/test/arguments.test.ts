@@ -3,6 +3,7 @@ import { run } from './harness.ts';
 
 const commands = [
   'new',
+  'deploy',
   'migrate',
   'dev',
   'init',

@@ -21,4 +21,4 @@ export { type Authority, readAuthority, readCredential, readSigningKey } from '.
 export { replaceWithBackup } from './directory/replace-files.ts';
 export { exportLines, shellWord } from './directory/shell-lines.ts';
 export type { Messages } from './messages.ts';
-export { askPrimary, newestOf, pause } from './operate.ts';
+export { askPrimary, newestOf, pause, relayAction } from './operate.ts';

@@ -21,7 +21,11 @@ const scopes = {
   'other tenant': { tenantId: 2 },
   'table of every tenant': { tenantId: 'all', tables: ['notes', 'totals', '_locks'] },
 };
-const callers = (roles, ...among) => among.flatMap((scope) => roles.map((role) => `${scope} ${role}`));
+/** The deployer is a cluster's admin with the right to deploy. */
+const callers = (roles, ...among) =>
+  among
+    .flatMap((scope) => roles.map((role) => `${scope} ${role}`))
+    .flatMap((name) => (name === 'cluster admin' ? [name, 'deployer'] : name));
 const [read, write, admin] = [['read', 'write', 'admin'], ['write', 'admin'], ['admin']];
 const [everyRole, mayMutate] = [
   ['call', ...read],
@@ -65,6 +69,7 @@ const queries = [
   [{ tenantId: 1, table: '$projections' }, ofTenant(read)],
   [{ tenantId: 1, table: '$projections', where: { projection: 'totals' } }, ofTable(read)],
   [{ tenantId: 0, table: '$sessions' }, ofCluster(admin)],
+  [{ tenantId: 0, table: '$releases' }, ['deployer']],
   [{ tenantId: 0, table: '$moves' }, ofCluster(admin)],
   [{ tenantId: 0, table: '$revocations' }, ofCluster(admin)],
 ];
@@ -140,6 +145,7 @@ const commands = [
   ['FreezeTenant', { tenantId: 1, frozen: false }, ofCluster(admin)],
   ['MoveTenant', { tenantId: 1, move: '1'.repeat(32), step: 'cancel' }, ofCluster(admin)],
   ['DeleteTenant', { tenantId: 1 }, ofCluster(admin)],
+  ['StoreRelease', { ifHead: 0, put: [], remove: [] }, ['deployer']],
   ['Checkpoint', {}, ofCluster(admin)],
   ['Compact', {}, ofCluster(admin)],
 ];
@@ -199,12 +205,13 @@ const tokens = {};
 
 beforeAll(async () => {
   // Thousands of TLS handshakes would take most of the time.
-  cluster = await SecureCluster.start(1, { tlsMode: 'allow' });
+  cluster = await SecureCluster.start(1, { tlsMode: 'allow', deploys: 'allow' });
   cluster.scheme = 'ws';
   for (const [scope, limits] of Object.entries(scopes)) {
     for (const role of everyRole)
       tokens[`${scope} ${role}`] = await cluster.token({ role, subject: `${scope} ${role}`, ...limits });
   }
+  tokens.deployer = await cluster.token({ subject: 'deployer', deploy: true });
   const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 5000);
   const expired = cluster.token({ ttlMs: 1000 });
   clock.mockRestore();
@@ -302,6 +309,13 @@ it('/credentials, on the admin port and on the client port', async () => {
   await expectAllowed(ofCluster(admin), overHttp('GET', '/credentials'));
   await expectAllowed(ofCluster(admin), overClientPort('/credentials'));
 });
+
+it('the trial of a release', () => expectAllowed(['deployer'], overClientPort(`/releases/${'0'.repeat(32)}/0`)));
+
+it.each([{ role: 'write' }, { tenantId: 1 }, { tables: ['notes'] }])(
+  'a token with %j cannot have the right to deploy',
+  (limit) => expect(cluster.token({ deploy: true, ...limit })).rejects.toThrow('needs the admin role for all tenants'),
+);
 
 it('hides the details of a status from a token that may only call functions', async () => {
   const raw = await cluster.hello(tokens['cluster call'], { more: [status] });

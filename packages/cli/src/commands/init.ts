@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { writeNewFiles } from '@kimberlite/operations';
+import { fileNames, writeNewFiles } from '@kimberlite/operations';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { clientEndpoints, clusterFiles, type ClusterPlan } from '../init/cluster-files.ts';
@@ -13,10 +13,13 @@ interface Flags extends Omit<ClusterPlan, 'clusterId' | 'basePort' | 'settings'>
   readonly basePort?: number;
   readonly primaryZones?: readonly string[];
   readonly clusterId?: string;
+  readonly deploys?: boolean;
   readonly fleet?: string;
   readonly out: string;
   readonly json?: boolean;
 }
+
+const deploySettings = { deploys: 'allow', publicTenants: ['1'], authSigningKey: fileNames.signingKey };
 
 export function addInit(program: Command, context: Context): void {
   const command = program
@@ -38,6 +41,7 @@ export function addInit(program: Command, context: Context): void {
     .addOption(layoutOptions.zones())
     .option('--primary-zones <a,b>', 'keep the primary in these zones, best first', listOf('--primary-zones'))
     .option('--allowed-origins <a,b>', 'let web pages from these origins connect', listOf('--allowed-origins'))
+    .option('--deploys', 'allow `kimberlite deploy`, admit visitors to tenant 1, and let actions sign users in')
     .option('--cluster-id <id>', 'use the id of an existing cluster (default: a new id)', parseClusterId)
     .option('--fleet <dir>', "share the CA, token keys and token settings of this cluster's directory")
     .action((flags: Flags) => init(context, flags));
@@ -55,13 +59,17 @@ async function init(context: Context, flags: Flags): Promise<void> {
     ...flags,
     clusterId,
     basePort,
-    settings: { ...fleet?.settings, ...(primaryZones && { primaryZones }) },
+    settings: {
+      ...(flags.deploys === true && deploySettings),
+      ...fleet?.settings,
+      ...(primaryZones && { primaryZones }),
+    },
   };
   checkLayout(context, plan);
   const directory = resolve(context.directory, flags.out);
   const files = writeNewFiles(directory, await clusterFiles(plan, fleet?.keys));
   if (flags.json === true) {
-    const nodes = hosts.map((host, replica) => ({ replica, host, files: filesOfNode(replica) }));
+    const nodes = hosts.map((host, replica) => ({ replica, host, files: filesOfNode(plan, replica) }));
     return printJson(context, { ok: true, clusterId, directory, endpoints: clientEndpoints(plan), files, nodes });
   }
   const data = { type: flags.clusterId === undefined ? 'none' : 'may-exist' } as const;

@@ -4,10 +4,13 @@ import { isLoopback } from '@kimberlite/node';
 import { adminTokenDays, exportLines, fileNames, securityKeys, shellWord } from '@kimberlite/operations';
 import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';
 
+const signsOnNodes = ({ settings }: ClusterPlan): boolean => settings?.['authSigningKey'] === fileNames.signingKey;
+
 /** The files that one node's host needs. */
-export const filesOfNode = (replica: number): readonly string[] => [
+export const filesOfNode = (plan: ClusterPlan, replica: number): readonly string[] => [
   `node-${replica}.yaml`,
   ...Object.values(securityKeys(replica)),
+  ...(signsOnNodes(plan) ? [fileNames.signingKey] : []),
 ];
 
 function startLines({ hosts }: ClusterPlan, directory: string, isRestored: boolean): readonly string[] {
@@ -44,10 +47,10 @@ export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterDat
     `Wrote the files for cluster ${clusterId} to ${directory}.`,
     '',
     'Each node needs these files in one directory on its machine:',
-    ...hosts.map((host, replica) => `  ${host.padEnd(width)}  ${filesOfNode(replica).join(' ')}`),
+    ...hosts.map((host, replica) => `  ${host.padEnd(width)}  ${filesOfNode(plan, replica).join(' ')}`),
     ...(data.type === 'restored' ? data.dataLines : []),
     '',
-    'Keep these secret, and off the nodes:',
+    `Keep these secret, and${signsOnNodes(plan) ? ' all but the signing key' : ''} off the nodes:`,
     `  ${fileNames.caKey}       renews the node certificates, which last ${certificateDaysDefault} days (kimberlite cert create)`,
     `  ${fileNames.signingKey}  signs tokens (kimberlite token create)`,
     `  ${fileNames.adminToken}      administers the cluster for ${adminTokenDays} days`,
@@ -58,6 +61,9 @@ export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterDat
     ...exportLines(directory, clientEndpoints(plan)),
     '  kimberlite status',
     '',
+    ...(plan.settings?.['deploys'] === 'allow'
+      ? ["Deploy from the application's directory:", `  kimberlite deploy --cluster ${shellWord(directory)}`, '']
+      : []),
     `Give each application ${fileNames.ca} and its own token:`,
     `  kimberlite token create --key ${signingKey} --role write --tenant 1 --subject app --ttl 30d`,
   ];

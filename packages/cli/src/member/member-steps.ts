@@ -28,6 +28,7 @@ export function filesOfMember({ config, values, tokenName }: PreparedMember): re
     [isPeerOnly ? 'tlsPeerKey' : 'tlsKey']: `${pair}-key.pem`,
     tlsCa: fileNames.ca,
     authKeys: fileNames.authKeys,
+    ...(values['authSigningKey'] === fileNames.signingKey && { authSigningKey: fileNames.signingKey }),
   };
   const named = Object.entries(byKey).flatMap(([key, file]) =>
     key in values ? { file, path: String(values[key]) } : [],

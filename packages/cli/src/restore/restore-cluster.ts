@@ -94,7 +94,12 @@ export async function restoreCluster(
   });
   if (flags.json === true) {
     const { clusterId, hosts } = plan;
-    const nodes = hosts.map((host, replica) => ({ replica, host, files: filesOfNode(replica), data: dataOf(replica) }));
+    const nodes = hosts.map((host, replica) => ({
+      replica,
+      host,
+      files: filesOfNode(plan, replica),
+      data: dataOf(replica),
+    }));
     const endpoints = clientEndpoints(plan);
     return printJson(context, { ok: true, clusterId, directory, endpoints, files, nodes, ...restored });
   }

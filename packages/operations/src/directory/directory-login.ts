@@ -28,6 +28,8 @@ export interface LoginOptions {
 export const ownSubject = 'kimberlite cli';
 /** Outlasts the longest `--wait`. */
 const ownTokenTtlMs = 2 * 3_600_000;
+/** Outlasts a long migration. */
+const deployTokenTtlMs = 24 * 3_600_000;
 const statusTimeoutMs = 2000;
 
 /** Leaves out what cannot be read. A lost or damaged key is a reason to rotate, and must not prevent it. */
@@ -46,7 +48,7 @@ async function tokensOf(
   context: LoginContext,
   directory: ClusterDirectory,
   options: LoginOptions,
-  role: Role,
+  role: Role | 'deploy',
 ): Promise<readonly string[]> {
   const tokenIn = (path: string): string =>
     tokenReader({ source: '--token-file', path: resolve(context.directory, path) })();
@@ -54,12 +56,13 @@ async function tokensOf(
   const keys = readable([fileNames.signingKey, rotationFiles('signing-key').newKey], (name) =>
     readSigningKey(directory.file(name)),
   );
-  const claims = { role, tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
+  const rights = role === 'deploy' ? ({ role: 'admin', deploy: true, ttlMs: deployTokenTtlMs } as const) : { role };
+  const claims = { ...rights, tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
   const signed = [...new Set(keys)].map((key) => createToken({ key, ttlMs: ownTokenTtlMs, ...claims }).catch(() => []));
   const { KIMBERLITE_TOKEN: text = '', KIMBERLITE_TOKEN_FILE: file = '' } = context.env;
   return [
     ...(await Promise.all(signed)).flat(),
-    ...readable([directory.file(fileNames.adminToken), file], tokenIn),
+    ...readable(role === 'deploy' ? [file] : [directory.file(fileNames.adminToken), file], tokenIn),
     ...readable([text], (token) => checkToken(token, 'KIMBERLITE_TOKEN')),
   ];
 }
@@ -104,7 +107,7 @@ export class DirectoryLogin {
     context: LoginContext,
     directory: ClusterDirectory,
     options: LoginOptions,
-    role: Role = 'read',
+    role: Role | 'deploy' = 'read',
   ): Promise<DirectoryLogin> {
     const hasTls = directory.configs.some(({ tlsCert }) => tlsCert !== undefined);
     const ca = hasTls ? authoritiesOf(context, directory, options) : undefined;
@@ -121,6 +124,12 @@ export class DirectoryLogin {
     this.urls = urls;
     this.tls = ca === undefined ? undefined : { ca: () => ca };
     this.tokens = tokens.length === 0 ? [undefined] : [...new Set(tokens)];
+  }
+
+  /** With the likeliest token. */
+  get endpoints(): Endpoints {
+    const [token] = this.tokens;
+    return { urls: this.urls, tls: this.tls, token: token === undefined ? undefined : () => token };
   }
 
   /** Its `cluster` is null if no node answered. */

@@ -55,6 +55,7 @@ export const signingKeyCredential = (directory: ClusterDirectory): Credential =>
       done: `${signingKey} is now the new key, and has signed a new ${adminToken}. Both keys' tokens work.`,
       todo: [
         `Copy ${signingKey} to each backend that creates tokens, and ${adminToken} over its other copies.`,
+        'A node whose authSigningKey is that file needs the new one too.',
         'Give every other application, and the archiver, a new token from `kimberlite token create`.',
         'An open connection keeps its old token, so restart them, or pass --cut-off in step 3. Prometheus needs no token.',
       ],

@@ -21,6 +21,7 @@ import { runningMax } from '../../../node/src/fleet/request-forwarder.ts';
 import { keyLengthMax } from '../../../node/src/http-api/idempotency-key.ts';
 import { outputLengthMax } from '../../../node/src/logging/handler-output.ts';
 import * as sockets from '../../../node/src/network/socket-limits.ts';
+import { releaseBytesMax, releaseFilesMax, releasesKept } from '../../../node/src/releases/release-format.ts';
 import { connectionShare, pressureShare, visitorConnectionsDefault } from '../../../node/src/security/visitors.ts';
 import { queryRunMsMax } from '../../../vsr/src/protocol/timing.ts';
 import { largeSessionTable } from '../../../vsr/src/sessions/eviction.ts';
@@ -147,6 +148,10 @@ See also [Known limitations](guarantees.md#known-limitations).`,
         'Calls of one run in flight; further ones wait': count(actions.callsPerRunMax),
       },
     ),
+    section('Deploys', '', {
+      Release: `${count(releaseFilesMax)} files, ${bytes(releaseBytesMax)}`,
+      'Releases kept, outside the budget': count(releasesKept),
+    }),
     section('Started actions', '', {
       'Input, as JSON': bytes(started.actionInputBytesMax),
       'Attempts (`attempts`)': `${count(started.actionAttemptsDefault)} by default, at most ${count(started.actionAttemptsMax)}`,

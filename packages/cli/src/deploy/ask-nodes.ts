@@ -1,0 +1,47 @@
+import { type ReleaseAnswer, shortId } from '@kimberlite/node';
+import { newestOf, pause, relayAction } from '@kimberlite/operations';
+import { type AnsweredRow, type Endpoints, fail, statusOf } from '@kimberlite/tooling';
+
+/** How long a node may take to catch up, unpack, and load a module in two processes. */
+const loadMsMax = 300_000;
+const pollMs = 100;
+
+export interface Loaded {
+  /** After a trial, the exports that a migration needs. */
+  readonly schema: string;
+  /** The replicas that did not answer. Each loads the release in force before it serves again. */
+  readonly down: readonly number[];
+}
+
+async function askNode(endpoints: Endpoints, row: AnsweredRow, route: string): Promise<ReleaseAnswer> {
+  for (const untilMs = performance.now() + loadMsMax; ; await pause(pollMs)) {
+    const request = { cluster: row.cluster, route, token: endpoints.token?.(), ca: endpoints.tls?.ca?.() };
+    const relayed = await relayAction({ row, members: row.voters.length }, request);
+    if (relayed.type !== 'answered') {
+      const why = relayed.type === 'unknown' ? relayed.reason : relayed.problems.join('; ');
+      return { ok: false, reason: `it did not answer: ${why}`, again: false };
+    }
+    const answer = relayed.answer as ReleaseAnswer;
+    if (answer.ok || !answer.again || performance.now() > untilMs) return answer;
+  }
+}
+
+/**
+ * Waits until every node that is up has loaded a release. It asks one at a time and the primary last, so that a release that ends its
+ * process costs one backup.
+ */
+export async function awaitLoaded(endpoints: Endpoints, id: string, position: number): Promise<Loaded> {
+  const { replicas, primary } = await statusOf(endpoints);
+  const up = replicas.flatMap((row) => (row.reachable ? [row] : []));
+  const { voters } = newestOf(replicas);
+  if (up.filter(({ replica }) => voters.includes(replica)).length <= voters.length / 2)
+    throw fail('Unavailable', 'Fewer than a majority of the nodes answer.', 'See `kimberlite status`.');
+  let schema = '';
+  for (const row of up.sort((a, b) => Number(a.replica === primary) - Number(b.replica === primary))) {
+    const answer = await askNode(endpoints, row, `/releases/${id}/${position}`);
+    if (!answer.ok)
+      throw fail('ReleaseFailed', `Node ${row.replica} cannot load release ${shortId(id)}: ${answer.reason}`);
+    schema = answer.schema ?? schema;
+  }
+  return { schema, down: replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) };
+}

@@ -1,0 +1,89 @@
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import {
+  bundleName,
+  isSafePath,
+  type PackedRelease,
+  packRelease,
+  releaseBytesMax,
+  releaseFilesMax,
+} from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import { bundlePackages } from './bundle-packages.ts';
+import { bundlerFor } from './bundler.ts';
+import { HostPackages } from './host-packages.ts';
+import { type Import, traceModule } from './trace-module.ts';
+
+/** The paths are real and absolute. */
+export interface Project {
+  readonly directory: string;
+  readonly module: string;
+  readonly site: string | undefined;
+  /** Files and directories that the module reads. */
+  readonly include: readonly string[];
+  readonly external: readonly string[];
+}
+
+const isInside = (directory: string, path: string): boolean => join(path, sep).startsWith(join(directory, sep));
+const nameIn = (directory: string, path: string): string => relative(directory, path).replaceAll(sep, '/');
+const refuse = (problem: string, fix: string): Error => fail('ReleaseInvalid', `${problem}.`, `${fix}.`);
+
+/** Leaves out hidden files such as `.env`. `parents` are the real paths of the directories above, from the outermost. */
+function* filesIn(path: string, parents: readonly string[] = []): Generator<string> {
+  const real = realpathSync(path);
+  if (!isInside(parents[0] ?? real, real) || parents.includes(real))
+    throw refuse(`The link ${path} leads out of its directory, to ${real}`, 'Replace it with a copy');
+  const stats = statSync(real);
+  if (stats.isFile()) yield path;
+  for (const name of stats.isDirectory() ? readdirSync(path) : [])
+    if (!name.startsWith('.') || name === '.well-known') yield* filesIn(join(path, name), [...parents, real]);
+}
+
+/** Reads files by their names in the release. */
+function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<string, Uint8Array> {
+  const bytes = [...paths.values()].reduce((sum, path) => sum + statSync(path).size, otherBytes);
+  if (paths.size >= releaseFilesMax || bytes > releaseBytesMax) {
+    const limit = `the limits are ${releaseFilesMax} files and ${releaseBytesMax} bytes`;
+    throw refuse(
+      `The release has ${paths.size + 1} files of ${bytes} bytes, and ${limit}`,
+      'Keep large media in object storage',
+    );
+  }
+  const contents = new Map<string, Uint8Array>();
+  for (const [name, path] of paths) {
+    if (!isSafePath(name))
+      throw refuse(`${JSON.stringify(path)} has a name that some systems cannot store`, 'Rename it');
+    const data = readFileSync(path);
+    if (/^-----BEGIN [A-Z ]*PRIVATE KEY/.test(data.toString('latin1', 0, 64)))
+      throw refuse(`${path} is a private key`, "Keep it out of the release; secrets belong in the nodes' environment");
+    contents.set(name, data);
+  }
+  return contents;
+}
+
+/** Runs none of the application's code. */
+export async function buildRelease(project: Project): Promise<PackedRelease & { readonly onHosts: readonly string[] }> {
+  const { directory, module, site } = project;
+  const [bundle, onHosts] = [bundlerFor(directory, module), new HostPackages(project.external)];
+  const traced = await traceModule(bundle, module, onHosts);
+  const code = [...traced.files, ...project.include.flatMap((path) => [...filesIn(path)])];
+  let root = directory;
+  while (root !== dirname(root) && !code.every((path) => isInside(root, path))) root = dirname(root);
+
+  const [members, names] = [new Map<string, Import>(), new Map<string, string>()];
+  const imports = traced.imports.map((each) => {
+    const { kind, specifier, file } = each;
+    const asked = { importer: nameIn(root, each.importer), kind, specifier };
+    if (!each.isPackage) return { file: nameIn(root, file), ...asked };
+    const member = names.get(kind + file) ?? `package${names.size}`;
+    names.set(kind + file, member);
+    members.set(member, each);
+    return { file: bundleName, member, ...asked };
+  });
+  const packages = await bundlePackages(bundle, directory, members, onHosts);
+
+  const paths = new Map(code.map((path) => [`code/${nameIn(root, path)}`, path]));
+  if (site !== undefined) for (const path of filesIn(site)) paths.set(`site/${nameIn(site, path)}`, path);
+  const contents = readAll(paths, packages.length).set(`code/${bundleName}`, packages);
+  return { onHosts: [...onHosts.used].sort(), ...packRelease({ entry: nameIn(root, module), imports }, contents) };
+}
