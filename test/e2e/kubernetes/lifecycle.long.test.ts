@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { repository } from '../../support/files.ts';
 import { chart, parseManifest, type Resource } from './chart.ts';
 import { TestNamespace } from './test-namespace.ts';
 
@@ -72,6 +73,27 @@ it('formats once, and never again after a lost volume, a rollback, a sync or a r
   await k.uninstall('shop');
   await k.install('shop');
   await refuses(...all);
+});
+
+it('deploys a module that no ConfigMap could hold, without restarting a pod', { timeout }, async (test) => {
+  const k = await TestNamespace.start(test, ['shop']);
+  await k.init('shop');
+  await k.applySecrets('shop');
+  await k.kubectl(['create', 'secret', 'generic', 'app', '--from-literal=GREETING=hello']);
+  await k.install('shop', '--set=config.deploys=allow,config.publicTenants={1},actions.envSecret=app');
+  await k.rolledOut('shop');
+  const before = k.podsOf('shop');
+  symlinkSync(join(repository, 'test/node_modules'), join(k.directory, 'node_modules'));
+  writeFileSync(
+    join(k.directory, 'shop/app.ts'),
+    `import { defineFunctions, query, z } from 'kimberlite/functions';
+     const large = '${'x'.repeat(2_000_000)}';
+     export default defineFunctions({ greet: query(z.object({}), () => console.log(process.env.GREETING, large.length)) });`,
+  );
+  await k.cli('shop', 'deploy', 'app.ts', '--cluster=.', `--endpoints=wss://${k.hostOf('shop', 0)}:7001`);
+  await k.cli('shop', 'call', 'greet', '{}', '--tenant=1');
+  expect(await k.cli('shop', 'logs', '--cluster=.', '--no-follow')).toContain('greet: hello 2000000');
+  expect(k.podsOf('shop')).toEqual(before);
 });
 
 it('rolls out functions, renews certificates and grows to five nodes', { timeout }, async (test) => {
