@@ -1,11 +1,12 @@
 import { escapeControls } from '@kimberlite/base';
 import { onInterrupt } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
+import { type Context, examples, wholeNumber, withCluster } from '../context.ts';
+import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../deploy/cluster-access.ts';
 import { LogFollower, type NodeEntry } from '../logs/log-follower.ts';
 import { type Colors, line, stdoutOf } from '../terminal.ts';
 
-interface Flags extends ClusterOptions {
+interface Flags extends ClusterAccessFlags {
   readonly lines: number;
   readonly follow: boolean;
 }
@@ -18,13 +19,14 @@ export function addLogs(program: Command, context: Context): void {
         "The token needs the right to deploy, because the output may hold any tenant's secrets.\n" +
         'With --json, each line is { time, replica, stream, text }, with function and tenantId where they are known.',
     )
+    .option(...clusterOption)
     .option('--lines <n>', 'print this many recent entries first', wholeNumber('--lines', 0, 1_000_000), 100)
     .option('--no-follow', 'exit after the recent entries')
     .action(async (flags: Flags) => {
       const { terminal } = context;
       const stdout = stdoutOf(terminal);
       const follower: LogFollower = new LogFollower({
-        endpoints: endpointsOf(context, flags),
+        endpoints: await deployEndpoints(context, flags),
         recent: flags.lines,
         follows: flags.follow,
         print: async (entries) => {
@@ -39,7 +41,7 @@ export function addLogs(program: Command, context: Context): void {
       await follower.run().finally(release);
     });
   examples(command, [
-    ['follow all nodes', 'kimberlite logs'],
+    ['follow all nodes', 'kimberlite logs --cluster cluster'],
     ['list recent errors', `kimberlite logs --no-follow --lines 5000 --json | jq 'select(.stream == "error")'`],
   ]);
 }
