@@ -98,6 +98,11 @@ export interface RouteContext<App = unknown, Pattern extends string = string> ex
   readonly params: { readonly [Name in ParameterName<Pattern>]: string };
   /** The caller's IPv4 address or IPv6 network, such as `2001:db8:0:1::/64`, also behind `trustedProxies`. A node always sets it. */
   readonly address?: string | undefined;
+  /**
+   * The site's origin, for links that you send out. A caller can choose the port in `request.url`, or name loopback. This is undefined
+   * unless that URL is a node's own, or has a name of `allowedHosts` with the default port or the node's.
+   */
+  readonly origin?: string | undefined;
 }
 
 /** How a node treats a route's requests and responses. */

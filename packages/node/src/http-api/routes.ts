@@ -186,6 +186,7 @@ export async function serveRoute(
       method,
       params,
       url: sent.url,
+      origin: options.access.ownOrigin(sent.url === url.href ? url : new URL(sent.url), request.socket.localPort),
       headers: sent.headers,
       streamedBytes: streams ? (length ?? bytesMax) : 0,
       trustsLength: route.exactLength === true || method === 'HEAD',

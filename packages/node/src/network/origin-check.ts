@@ -46,6 +46,7 @@ export class OriginCheck {
   private hosts: ReadonlySet<string> = new Set();
   /** Nearly all requests have the same header, and parsing it is slow. */
   private lastHost: { readonly header?: string | undefined; readonly host?: string | undefined } = {};
+  private lastOwnOrigin: string | undefined;
   private readonly origins: () => readonly string[];
   private readonly routeOrigins: OriginCheckOptions['routeOrigins'];
 
@@ -57,6 +58,7 @@ export class OriginCheck {
 
   setHosts(hosts: readonly string[]): void {
     this.hosts = new Set(hosts.map(canonicalHost));
+    this.lastOwnOrigin = undefined;
   }
 
   /** Why the client port refuses a request with these headers, or null. */
@@ -82,6 +84,18 @@ export class OriginCheck {
     const members = this.routeOrigins?.() ?? null;
     if (members === null) return false;
     return [`http://${host}`, `https://${host}`, ...members].map(canonicalOrigin).includes(canonicalOrigin(origin));
+  }
+
+  /**
+   * The origin of a request's URL, if links may point there. `hostAllowed` is not enough for that, because it lets a caller choose any
+   * port, and loopback.
+   */
+  ownOrigin({ origin, host, port }: URL, localPort: number | undefined): string | undefined {
+    if (origin === this.lastOwnOrigin) return origin;
+    const name = hostOf(host) ?? '';
+    const isNamed = this.hosts.has(name) && !isLoopback(name) && (port === '' || Number(port) === localPort);
+    const isOwn = isNamed || this.routeOrigins?.()?.map(canonicalOrigin).includes(canonicalOrigin(origin));
+    return isOwn ? (this.lastOwnOrigin = origin) : undefined;
   }
 
   /** `localAddress`: where the connection arrived; it counts as a name of this node. */

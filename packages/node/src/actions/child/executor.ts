@@ -134,7 +134,11 @@ export class Executor {
     if (definition?.kind !== 'route' || typeof input === 'string' || exchange === undefined)
       return Promise.resolve({ type: 'notRun', message: `a reload has removed "${name}"` });
     // If a proxy names no caller, the node's key for it ends in the connection's port.
-    const own: RouteContext = Object.assign(context.context, { params: input.params, address: address?.split('#')[0] });
+    const own: RouteContext = Object.assign(context.context, {
+      params: input.params,
+      origin: input.origin,
+      address: address?.split('#')[0],
+    });
     return Promise.resolve(definition.handler(own, exchange.source.request())).then((response) =>
       exchange.respond(response),
     );

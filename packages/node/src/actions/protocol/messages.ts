@@ -11,6 +11,8 @@ export type HeaderList = [name: string, value: string][];
 export interface RouteRequest {
   readonly method: string;
   readonly url: string;
+  /** That of `url`, if the configuration names it. */
+  readonly origin?: string | undefined;
   readonly headers: HeaderList;
   /** The most bytes of a body that the executor pulls. Zero if the body comes with the run. */
   readonly streamedBytes: number;
