@@ -5,6 +5,7 @@ packages:
 # npm reads the root manifest during a git install and rejects `workspace:*`, so these are linked by hoisting.
 publicHoistPattern:
   - '@kimberlite/auth'
+  - '@kimberlite/better-auth'
   - '@kimberlite/cli'
   - '@kimberlite/client'
   - '@kimberlite/functions'
@@ -16,3 +17,6 @@ allowBuilds:
   bufferutil: false
   esbuild: false
   msgpackr-extract: false
+# better-auth accepts kysely 0.29 too, which needs Node 22.
+overrides:
+  kysely: ^0.28.17

@@ -21,6 +21,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'language', 'wire', 'machine'], pure: false },
   functions: { path: 'packages/functions', may: ['base', 'kernel', 'vsr', 'wire', 'client'], pure: false },
+  'better-auth': { path: 'packages/better-auth', may: ['functions'], pure: false },
   tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'auth', 'client'], pure: false },
   sim: {
     path: 'sim',

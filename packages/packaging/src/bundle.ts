@@ -59,3 +59,20 @@ export async function bundle(repository: string): Promise<void> {
     writeFileSync(path, await inFunctionScope(readFileSync(path, 'utf8'), statements.length));
   }
 }
+
+/**
+ * `kimberlite/better-auth` stays outside the bundle, and uses only the public API. A release can then hold it together with the
+ * application's own better-auth, which the hosts lack.
+ */
+export async function bundleBetterAuth(repository: string): Promise<void> {
+  await build({
+    absWorkingDir: repository,
+    entryPoints: ['packages/better-auth/dist/index.js'],
+    outfile: 'dist/node/better-auth.js',
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    alias: { '@kimberlite/functions': 'kimberlite/functions' },
+  });
+}

@@ -37,6 +37,7 @@ export function writeEntryPoint(directory: string, name: string, code: string, t
  */
 export function writeRootEntryPoints(directory: string): void {
   rmSync(directory, { recursive: true, force: true });
+  writeEntryPoint(directory, 'better-auth', './node/better-auth.js', '@kimberlite/better-auth');
   for (const [name, specifier] of Object.entries(entryPoints)) {
     writeEntryPoint(directory, name, `#entry/${name}`, specifier);
     const bundled = `@kimberlite/cli/bundle/${name}.js`;

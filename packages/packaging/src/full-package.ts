@@ -5,6 +5,7 @@ import { vendor, withDependencies } from './vendor.ts';
 /** What the bundle reads from its packages at run time, and the types of the entry points that need Node. */
 const besideBundle: Readonly<Record<string, RegExp>> = {
   '@kimberlite/auth': /\.d\.ts$/,
+  '@kimberlite/better-auth': /\.d\.ts$/,
   '@kimberlite/cli': /^(bin|dist\/bundle)\//,
   '@kimberlite/dashboard': /^dist\/(dashboard|replay)-page\.(js|css)$/,
   '@kimberlite/sim': /^dist\/report-page\//,
@@ -19,7 +20,7 @@ export function vendorFullPackage(repository: string, root: string = repository)
   const packages = (...names: string[]): string[] => names.map((name) => join(repository, 'packages', name));
   const forBrowsers = withDependencies(packages('client', 'functions', 'machine'));
   vendor(
-    packages('cli', 'testing'),
+    packages('cli', 'testing', 'better-auth'),
     join(root, 'dist'),
     ({ name, source, path }) => forBrowsers.has(source) || (besideBundle[name] ?? notices).test(path),
   );

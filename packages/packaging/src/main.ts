@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundle } from './bundle.ts';
+import { bundle, bundleBetterAuth } from './bundle.ts';
 import { writeClientPackage } from './client-package.ts';
 import { writeRootEntryPoints } from './entry-points.ts';
 import { vendorFullPackage } from './full-package.ts';
@@ -29,6 +29,7 @@ switch (step) {
   case 'entry-points':
     writeRootEntryPoints(join(repository, 'dist'));
     await bundle(repository);
+    await bundleBetterAuth(repository);
     break;
   case 'prepare':
     vendorFullPackage(repository);

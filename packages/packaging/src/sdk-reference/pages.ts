@@ -75,6 +75,12 @@ It also exports the SDK's [\`defineTable\`](client.md#definetable), [\`defineSch
     first: ['createToken'],
   },
   {
+    name: 'better-auth',
+    source: 'packages/better-auth/src/index.ts',
+    introduction: 'Accounts and sessions, by better-auth on the nodes. See [Sign-in](../../guides/sign-in.md).',
+    first: ['defineAuth', 'DefinedAuth'],
+  },
+  {
     name: 'machine',
     source: 'packages/machine/src/index.ts',
     introduction: 'Defines a replicated state machine. See [Your own state machine](../../guides/state-machines.md).',

@@ -1,0 +1,93 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { type ActionContext, type Route, route, type RouteContext } from '@kimberlite/functions';
+import type { Auth } from 'better-auth';
+import { addressHeader, instancesOf } from './instances.ts';
+import { storeFunctions, tokenTtlMs } from './store.ts';
+import { authSecret, tablesOf } from './tables.ts';
+import type { Call } from './transaction.ts';
+import type { AuthOptions, AuthTokenOptions, DefinedAuth } from './types.ts';
+
+type Context = ActionContext & Pick<RouteContext, 'origin'>;
+
+const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, or set BETTER_AUTH_URL on the nodes";
+
+const contexts = new AsyncLocalStorage<Context>();
+
+function currentContext(): Context {
+  const context = contexts.getStore();
+  if (context === undefined) throw new Error('better-auth is not handling a request; call this inside auth.run');
+  return context;
+}
+
+const call = ((name: string, input: unknown) => currentContext().call(name, input)) as Call;
+
+/** Answers with a token for the session of the request's cookie, or with null. */
+async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptions<AuthOptions>): Promise<Response> {
+  // A session that is cached in a cookie may have ended.
+  const query = { disableCookieCache: true };
+  const { headers, response } = await auth.api.getSession({ headers: request.headers, query, returnHeaders: true });
+  headers.set('cache-control', 'no-store');
+  const leftMs = response === null ? 0 : new Date(response.session.expiresAt).getTime() - Date.now();
+  // A token's times are whole seconds.
+  if (response === null || leftMs < 1000) return Response.json(null, { headers });
+  const token = await currentContext().signToken({
+    subject: response.user.id,
+    session: response.session.id,
+    ttlMs: Math.min(tokenTtlMs, leftMs),
+    ...(claims && { claims: claims(response) }),
+  });
+  return Response.json(token, { headers });
+}
+
+/**
+ * Runs [better-auth](https://www.better-auth.com) 1.7 on the nodes, under `/api/auth`. `GET /api/auth/kimberlite-token` exchanges
+ * its session for a token with the role `call`, which is revoked when the session is deleted.
+ * @example
+ * const auth = defineAuth({ emailAndPassword: { enabled: true } });
+ * export const tables = { ...auth.tables, notes };
+ * export default defineFunctions({ ...auth.functions, myNotes });
+ */
+export function defineAuth<Options extends AuthOptions>(
+  options: Options,
+  tokens: AuthTokenOptions<Options> = {},
+): DefinedAuth<Options> {
+  for (const name of ['database', 'secondaryStorage'] as const) {
+    if (options[name] !== undefined)
+      throw new TypeError(`defineAuth: sessions must be in the tenant's tables; remove the option ${name}.`);
+  }
+  const tables = { authSecret, ...tablesOf(options) };
+  const basePath = (options.basePath ?? '/api/auth').replace(/\/$/, '');
+  const instanceFor = instancesOf(options, call);
+  // Without a base URL, better-auth would build its links from the request's headers.
+  const baseUrlOf = ({ origin }: Context) => options.baseURL || process.env['BETTER_AUTH_URL'] || origin;
+
+  async function run<T>(context: Context, work: (auth: Auth) => Promise<T>): Promise<T> {
+    const baseURL = baseUrlOf(context);
+    if (baseURL === undefined) throw new Error(noBaseUrl);
+    return contexts.run(context, async () => work(await instanceFor(baseURL)));
+  }
+
+  function serve(context: RouteContext, request: Request, answer: (auth: Auth) => Promise<Response>) {
+    if (baseUrlOf(context) === undefined) return Response.json({ message: noBaseUrl }, { status: 421 });
+    request.headers.set(addressHeader, context.address?.split('/')[0] ?? '');
+    return run(context, answer);
+  }
+
+  const handle: Route['handler'] = (context, request) => serve(context, request, (auth) => auth.handler(request));
+  // Every visitor's page asks again and again, which must cost no query.
+  const giveToken: Route['handler'] = (context, request) =>
+    request.headers.has('cookie') || request.headers.has('authorization')
+      ? serve(context, request, (auth) => exchange(auth, request, tokens as never))
+      : Response.json(null, { headers: { 'cache-control': 'no-store' } });
+
+  return {
+    tables: tables as never,
+    functions: {
+      auth: route(`ALL ${basePath}/*`, handle, { public: true }),
+      authToken: route(`GET ${basePath}/kimberlite-token`, giveToken, { public: true }),
+      ...storeFunctions(tables),
+    },
+    context: currentContext as never,
+    run: (context, work) => run(context as Context, ({ api }) => work(api as never)),
+  };
+}

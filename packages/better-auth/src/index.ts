@@ -1,0 +1,3 @@
+// `kimberlite/better-auth`: sign-in for a module of functions.
+export { defineAuth } from './define-auth.ts';
+export type * from './types.ts';

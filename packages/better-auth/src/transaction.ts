@@ -1,0 +1,68 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CallFunction } from '@kimberlite/functions';
+import { digestOf, type Found, type Operation, type Step, type storeFunctions } from './store.ts';
+
+export type Call = CallFunction<ReturnType<typeof storeFunctions>>;
+export type Perform = (operation: Operation) => Promise<Found>;
+
+/** With pauses that double from 10 ms, these take up to ten seconds. */
+const attemptsMax = 10;
+
+class Conflict extends Error {
+  override message = 'other requests have changed the rows that this transaction has read; try again';
+}
+
+async function write(call: Call, steps: readonly Step[], commit: boolean): Promise<Found> {
+  const outcome = await call('authWrite', { steps, commit }).catch((error: Error & { code?: string }) => {
+    // better-auth recognises a duplicate by these words, in an error without a code or a cause.
+    const isDuplicate = error.code === 'DuplicateKey' || error.code === 'UniqueViolation';
+    throw isDuplicate ? new Error(`duplicate key: ${error.message}`) : error;
+  });
+  if (outcome.ok) return outcome.result;
+  if (outcome.error === 'Conflict') throw new Conflict();
+  return outcome.details;
+}
+
+/** Performs an operation as a transaction of its own. */
+export const performAlone = (call: Call, operation: Operation): Promise<Found> =>
+  operation.type === 'find' ? call('authRead', operation) : write(call, [{ operation }], true);
+
+/**
+ * Runs `work` as one serializable transaction, although a mutation cannot wait for it. From the first write on, each operation runs
+ * in a mutation that repeats the earlier ones and rolls back. A last mutation repeats them all, and commits if each has the same
+ * result. The cost is quadratic, but better-auth's transactions have few operations, and a mutation's limits bound them.
+ */
+export async function transact<T>(call: Call, work: (perform: Perform) => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const steps: Step[] = [];
+    let [hasWritten, hasConflict, hasEnded] = [false, false, false];
+    let queue: Promise<unknown> = Promise.resolve();
+    const inOrder = <R>(task: () => Promise<R>): Promise<R> => {
+      const result = queue.then(task);
+      // `work` may catch the error, or replace it.
+      queue = result.catch((error: unknown) => (hasConflict ||= error instanceof Conflict));
+      return result;
+    };
+    const perform: Perform = async (operation) => {
+      // Background work can outlast the transaction that started it.
+      if (hasEnded) return performAlone(call, operation);
+      hasWritten ||= operation.type !== 'find';
+      const found = await (hasWritten ? write(call, [...steps, { operation }], false) : performAlone(call, operation));
+      steps.push({ operation, digest: digestOf(found) });
+      return found;
+    };
+    try {
+      const result = await work((operation) => inOrder(() => perform(operation)));
+      await inOrder(async () => {
+        if (hasConflict) throw new Conflict();
+        if (hasWritten || steps.length > 1) await write(call, steps, hasWritten);
+        hasEnded = true;
+      });
+      return result;
+    } catch (error) {
+      await queue;
+      if (!hasConflict || attempt === attemptsMax) throw error;
+      await sleep(Math.random() * 10 * 2 ** attempt);
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import type { ActionContext, Route, SignTokenOptions, TableDefinition } from '@kimberlite/functions';
+import type { Auth, BetterAuthOptions } from 'better-auth';
+
+/** better-auth's options. Sessions must be in the tenant's tables, because deleting one there revokes its tokens. */
+export type AuthOptions = BetterAuthOptions & { readonly database?: never; readonly secondaryStorage?: never };
+
+/** What goes into a user's token. */
+export interface AuthTokenOptions<Options extends AuthOptions> {
+  /**
+   * Returns what handlers see in `caller.claims`, besides the standard claims.
+   * @default none
+   */
+  readonly claims?: (signedIn: Auth<Options>['$Infer']['Session']) => NonNullable<SignTokenOptions['claims']>;
+}
+
+type TypeName<T> = T extends boolean ? 'bool' : T extends number ? 'float' : T extends Date ? 'timestamp' : 'text';
+
+type ColumnsOf<R> = {
+  readonly [Name in keyof R & string]: undefined extends R[Name]
+    ? `${TypeName<NonNullable<R[Name]>>}?`
+    : TypeName<R[Name]>;
+};
+
+/** The table of users. Its type assumes better-auth's own names, and ids that are text. */
+export type UserTable<Options extends AuthOptions> = TableDefinition<
+  ColumnsOf<Auth<Options>['$Infer']['Session']['user']>,
+  'id',
+  'user',
+  Record<never, never>
+>;
+
+/** What {@link defineAuth} returns. */
+export interface DefinedAuth<Options extends AuthOptions> {
+  /** Add all of them to the module's `tables`. Only `user` has a type, for your own references and queries. */
+  readonly tables: { readonly user: UserTable<Options> };
+  /** Spread them into `defineFunctions`. Besides the two routes, they are the internal `authRead` and `authWrite`. */
+  readonly functions: { readonly auth: Route; readonly authToken: Route };
+  /** Returns the context of the running route or action, so that a callback of better-auth can call your functions. */
+  context<App = unknown>(): ActionContext<App>;
+  /**
+   * Runs better-auth's server API in one of your routes or actions. An action needs `baseURL` or `BETTER_AUTH_URL`.
+   * @example
+   * const signedIn = await auth.run(context, (api) => api.getSession({ headers: request.headers }));
+   */
+  run<T>(context: Omit<ActionContext, 'call'>, work: (api: Auth<Options>['api']) => Promise<T>): Promise<T>;
+}
