@@ -10,6 +10,7 @@ export function linkLibraries(examples: string): void {
     '@aws-sdk': 'test',
     hono: 'test',
     '@types/node': '.',
+    'better-auth': '.',
     'fast-check': '.',
   })) {
     const link = join(examples, 'node_modules', name);

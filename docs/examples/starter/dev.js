@@ -1,23 +1,40 @@
-// Serves the page with Vite, and runs `kimberlite dev` with this script's arguments.
+// Runs `kimberlite dev` with this script's arguments, and serves the page with Vite.
 import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { Agent } from 'node:https';
+import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { createServer } from 'vite';
 
-const { values } = parseArgs({ strict: false, options: { 'base-port': { type: 'string', default: '7001' } } });
-process.env.VITE_ENDPOINTS = `ws://127.0.0.1:${values['base-port']}`;
-const vite = await createServer({ root: 'web', clearScreen: false, server: { port: process.env.PORT } });
-await vite.listen();
-const { origin } = new URL(vite.resolvedUrls.local[0]);
+const { values } = parseArgs({ strict: false, options: { 'data-dir': { type: 'string', default: '.kimberlite' } } });
+const port = Number(process.env.PORT ?? 5173);
+const origin = `http://localhost:${port}`;
 
 const flags = ['--functions', 'server/app.ts', '--tenant', '1', ...process.argv.slice(2)];
 const cluster = spawn('kimberlite', ['dev', ...flags], {
-  env: { ...process.env, KIMBERLITE_ALLOWED_ORIGINS: origin },
+  env: { ...process.env, KIMBERLITE_ALLOWED_ORIGINS: origin, BETTER_AUTH_URL: origin },
   stdio: ['ignore', 'pipe', 'inherit'],
   shell: process.platform === 'win32',
 });
-// The cluster writes to stdout once it is ready, and its logs to stderr.
-cluster.stdout.once('data', () => console.log(`\nOpen ${origin}/ in two tabs. Ctrl-C stops it.\n`));
 cluster.on('exit', (code) => process.exit(code ?? 1));
 // Ctrl-C also reaches the cluster, so wait until it has stopped.
 process.on('SIGINT', () => {});
 process.on('exit', () => cluster.kill());
+
+// The cluster prints its endpoints once it is ready. Its logs go to stderr.
+const target = await new Promise((resolve) =>
+  createInterface(cluster.stdout).on('line', (line) => {
+    const [endpoint] = /wss?:\/\/[\d.:]+/.exec(line) ?? [];
+    if (endpoint) resolve(endpoint.replace('ws', 'http'));
+  }),
+);
+
+// Vite passes routes and the client's WebSocket on, so the page has one origin, and the browser need not trust the CA of --secure.
+const agent = target.startsWith('https') && new Agent({ ca: readFileSync(`${values['data-dir']}/ca.pem`) });
+const proxy = {
+  '/api/': { target, agent },
+  '^/(\\?|$)': { target, agent, ws: true, bypass: ({ headers, url }) => (headers.upgrade ? undefined : url) },
+};
+const server = { port, strictPort: true, proxy, hmr: { path: 'hmr' } };
+await (await createServer({ root: 'web', clearScreen: false, server })).listen();
+console.log(`\nOpen ${origin}/ in two tabs. Ctrl-C stops it.\n`);

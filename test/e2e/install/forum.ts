@@ -35,10 +35,11 @@ async function deploy(project: Project) {
   const source = join(project.path, 'examples/forum');
   const bin = join(project.path, 'node_modules/.bin/kimberlite');
   const functions = join(source, 'server/app.ts');
+  const site = join(source, 'site');
   // Not minified, so React's development build runs StrictMode's checks.
   await build({
     entryPoints: [join(source, 'web/main.tsx')],
-    outdir: join(source, 'web/dist'),
+    outdir: site,
     bundle: true,
     format: 'esm',
   });
@@ -49,7 +50,7 @@ async function deploy(project: Project) {
   const cluster = await createCluster({
     bin,
     secure: true,
-    settings: { functions, publicTenants: [tenantId], authSigningKey: 'credentials/signing-key.pem' },
+    settings: { functions, site, publicTenants: [tenantId], authSigningKey: 'credentials/signing-key.pem' },
     environment: () => ({ MAIL_URL: `http://127.0.0.1:${mailLink.address.port}/`, WEBHOOK_SECRET: secret }),
   });
   onTestFinished(cluster.destroy);
@@ -76,7 +77,11 @@ async function deploy(project: Project) {
   return { cluster, tenant, mailLink, credential, urlOf, statusOfPost, delivered };
 }
 
-async function openTab(browser: Browser, url: string) {
+/** Each user has a browser, because tabs share their cookies. */
+async function openTab(certificate: string, url: string) {
+  const browser = new Browser();
+  onTestFinished(() => browser.stop());
+  await browser.start('light', [trustFlag(certificate)]);
   const { page, complaints } = await browser.visit('data:text/html,<p>blank', 'p');
   await page.addInitScript(recordRenders);
   await page.goto(url);
@@ -97,12 +102,9 @@ export function testForum(project: Project): void {
       requireBrowser({ skip });
       const { cluster, tenant, mailLink, credential, urlOf, statusOfPost, delivered } = await deploy(project);
       const rowsOf = async (table: string) => (await tenant.table(table).query()).rows;
-      const browser = new Browser();
-      onTestFinished(() => browser.stop());
-      await browser.start('light', [trustFlag(credential('node-0.pem'))]);
       // The first tab knows only the node that will be killed.
       const first = await cluster.primary();
-      const tabs = [await openTab(browser, urlOf(first)), await openTab(browser, urlOf((first + 1) % 3))];
+      const tabs = await Promise.all([first, (first + 1) % 3].map((n) => openTab(credential('node-0.pem'), urlOf(n))));
       const [ada, bob] = tabs.map(({ page }) => page);
       const mails = ['ada@example.com Welcome, ada', 'bob@example.com Welcome, bob'];
       const titles: string[] = [];
@@ -133,7 +135,7 @@ export function testForum(project: Project): void {
 
       // A visitor reads and searches what a member writes.
       await submit(ada, 'Sign up', { Name: 'ada', Email: 'ada@example.com', Password: 'short' });
-      await shows(ada, 'label:has([type=password]) [role=alert]', 'Use at least 8 characters.');
+      await shows(ada, '[role=alert]', 'Password too short');
       await submit(ada, 'Sign up', { Password: password });
       await post(ada, 'Green tea', 'Two minutes at 70 degrees.');
       await post(ada, '<img src=x onerror="alert(1)"> <b>bold</b>', 'Markup stays text.');
@@ -145,17 +147,15 @@ export function testForum(project: Project): void {
       await bob.getByLabel('Search').pressSequentially('TEA');
       await shows(bob, '#found h3', 'Green tea');
       await submit(bob, 'Sign up', { Name: 'ada', Email: 'bob@example.com', Password: password });
-      await shows(bob, '[role=alert]', 'This name is taken.');
+      await shows(bob, '[role=alert]', expect.stringContaining('already taken'));
       await screenshot(bob, 'forum-visitor');
       await submit(bob, 'Sign up', { Name: 'bob' });
       await shows(bob, '#me .user', 'bob');
-      const hashes = (await rowsOf('users')).map(({ passwordHash }) => passwordHash);
-      expect([...new Set(hashes)]).toEqual(Array(2).fill(expect.stringMatching(/^[0-9a-f]{32}:[0-9a-f]{64}$/)));
+      const hashes = (await rowsOf('account')).map((account) => account.password);
+      expect([...new Set(hashes)]).toEqual(Array(2).fill(expect.stringMatching(/^[0-9a-f]{32}:[0-9a-f]{128}$/)));
       const asVisitor = (name: string) =>
         statusOfPost(`/v1/call/${name}?tenantId=${tenantId}`, { 'content-type': 'application/json' }, '{"name":"ada"}');
-      expect(await Promise.all(['me', 'post', 'passwordHash', 'sendMail'].map(asVisitor))).toEqual([
-        200, 401, 401, 401,
-      ]);
+      expect(await Promise.all(['me', 'post', 'authRead', 'sendMail'].map(asVisitor))).toEqual([200, 401, 401, 401]);
 
       // The primary dies with a mail, two posts and a page of the feed on their way.
       await eventually(() => rowsOf('$actions')).toEqual([]);
@@ -185,7 +185,7 @@ export function testForum(project: Project): void {
         return statusOfPost('/hooks/donated', { 'x-timestamp': seconds, 'x-signature': signature }, 'name=ada');
       };
       expect([await donate('another secret'), await donate(secret, 1)]).toEqual([401, 401]);
-      expect((await rowsOf('users')).map(({ isSupporter }) => isSupporter)).toEqual([false, false]);
+      expect((await rowsOf('user')).map(({ isSupporter }) => isSupporter)).toEqual([false, false]);
       expect([await donate(secret), await donate(secret)]).toEqual([200, 200]);
       mails.push('ada@example.com Thank you for your support');
       await away;
@@ -201,8 +201,8 @@ export function testForum(project: Project): void {
 
       await click(ada, 'Sign out');
       await click(ada, 'I have an account');
-      await submit(ada, 'Sign in', { Name: 'ada', Password: 'wrong horse' });
-      await shows(ada, '[role=alert]', 'Wrong name or password.');
+      await submit(ada, 'Sign in', { Email: 'ada@example.com', Password: 'wrong horse' });
+      await shows(ada, '[role=alert]', 'Invalid email or password');
       await submit(ada, 'Sign in', { Password: password });
       await shows(ada, '#me > p', 'ada ★ · posts: 9');
 
@@ -213,12 +213,15 @@ export function testForum(project: Project): void {
       // A session survives a reload but not its revocation, and a failed live query shows its error.
       await bob.reload();
       await shows(bob, '#me .user', 'bob');
-      await project.run('node_modules/.bin/kimberlite', 'token', 'revoke', '--subject', 'bob', ...cluster.flags);
+      const json = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+      await bob.evaluate((init) => fetch('/api/auth/revoke-sessions', init), json);
       await shows(bob, 'form h2', 'Join to post');
       await tenant.dropTable('posts');
       await shows(ada, 'main > [role=alert]', expect.any(String));
       const isExpected = (line: string) =>
-        /WebSocket connection to .* failed|^request: https:[/\d.:]+(main\.js)?$/.test(line);
+        /WebSocket connection to .* failed|Failed to load resource|^request: https:[/\d.:]+(main\.js|api\/auth\/.*)?$/.test(
+          line,
+        );
       expect(tabs.flatMap(({ complaints }) => complaints).filter((line) => !isExpected(line))).toEqual([]);
     },
     300_000 + offlineMs,

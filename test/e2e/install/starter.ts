@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser, screenshot } from '../../support/browser.ts';
 import { cli } from '../../support/cli.ts';
-import { upLine } from '../../support/dev.ts';
 import { repository } from '../../support/files.ts';
 import { freeBasePort, freePort } from '../../support/ports.ts';
 import { TestProcess } from '../../support/process.ts';
@@ -44,6 +44,14 @@ function followTutorial(app: string): void {
   }
 }
 
+async function submit(page: Page, form: string, fields: Record<string, string> = {}): Promise<void> {
+  if (form === 'Sign up' || form === 'Reset password') await page.locator('nav').getByText(form).click();
+  const button = page.locator('[type=submit]', { hasText: form });
+  await button.waitFor();
+  for (const [label, text] of Object.entries(fields)) await page.getByLabel(label).fill(text);
+  await button.click();
+}
+
 /** Defines the tests of `kimberlite new`, from the package installed in `project` and from this checkout. */
 export function testStarter(project: Project): void {
   // Outside the project, whose own packages must not be found.
@@ -69,7 +77,7 @@ export function testStarter(project: Project): void {
 
   test('its application runs, and takes the changes of the tutorial while it does', async ({ skip }) => {
     requireBrowser({ skip });
-    const args = ['run', 'dev', '--', '--nodes', '1', '--base-port', String(await freeBasePort(1))];
+    const args = ['run', 'dev', '--', '--secure', '--nodes', '1', '--base-port', String(await freeBasePort(1))];
     const dev = new TestProcess('npm', args, { cwd: app, env: { PORT: String(await freePort()) } });
     onTestFinished(async () => {
       if (dev.child.exitCode === null) dev.signalGroup('SIGINT');
@@ -77,10 +85,12 @@ export function testStarter(project: Project): void {
     });
     const browser = new Browser();
     onTestFinished(() => browser.stop());
-    await Promise.all([browser.start(), dev.prints(upLine)]);
+    await Promise.all([browser.start(), dev.prints('in two tabs')]);
     const { page, complaints } = await browser.visit(/Open (\S+)/.exec(dev.out)[1], 'form');
     const shows = (selector: string, ...expected: string[]) =>
       expect.poll(() => page.locator(selector).allTextContents(), { timeout: 30_000 }).toEqual(expected);
+    const Email = 'ada@example.com';
+    await submit(page, 'Sign up', { Name: 'Ada', Email, Password: 'correct horse' });
     await page.getByLabel('Idea').fill('More tea');
     await page.getByText('Suggest').click();
     await page.getByTitle('Vote').click();
@@ -88,13 +98,29 @@ export function testStarter(project: Project): void {
     await until('dev shows the log of the mutation', () => dev.err.includes('node 0 new idea: "More tea"'));
     await screenshot(page, 'starter');
 
+    // A reset in another tab signs this one out.
+    await submit(page, 'Sign out');
+    await submit(page, 'Reset password', { Email });
+    await submit(page, 'Sign in', { Email, Password: 'correct horse' });
+    await shows('.account span', 'Signed in as Ada');
+    const link = /password reset for \S+ (\S+)/;
+    await until('dev shows the link', () => link.test(dev.err));
+    const other = await browser.visit(link.exec(dev.err)[1], 'form');
+    await submit(other.page, 'Set password', { Password: 'another horse' });
+    await shows('[type=submit]', 'Sign in');
+    await screenshot(page, 'starter-signed-out');
+    await submit(other.page, 'Sign in', { Email, Password: 'another horse' });
+    await other.page.getByText('Signed in as Ada').waitFor();
+
     followTutorial(app);
     await until('dev reloads', () => dev.err.includes('Reloaded the functions'));
     await page.getByPlaceholder('Search').fill('te');
     await shows('output', 'More tea');
     await page.getByTitle('Vote').dblclick();
     await until('dev shows the log of the action', () => dev.err.includes('node 0 idea 1 is popular'));
-    expect(complaints.filter((line) => !line.startsWith('request: http://localhost:'))).toEqual([]);
+    // A change of the user closes a connection that may still be opening.
+    const isExpected = (line: string) => /^request: http:\/\/localhost:|closed before the connection/.test(line);
+    expect(complaints.filter((line) => !isExpected(line))).toEqual([]);
   });
 
   test('its application passes its test, compiles and builds', async () => {

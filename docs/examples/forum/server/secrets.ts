@@ -1,7 +1,5 @@
-import { createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 
-/** Each hash needs 16 MiB. */
-const cost = { N: 2 ** 14, r: 8, p: 5 };
 /** Limits how long a recorded webhook can be replayed. */
 const signatureAgeSecondsMax = 300;
 
@@ -15,17 +13,6 @@ function isSame(given: string, expected: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(expected)];
   return a.length === b.length && timingSafeEqual(a, b);
 }
-
-export function hashPassword(password: string, salt = randomBytes(16).toString('hex')): Promise<string> {
-  return new Promise((resolve, reject) =>
-    scrypt(password.normalize('NFKC'), salt, 32, cost, (error, hash) =>
-      error ? reject(error) : resolve(`${salt}:${hash.toString('hex')}`),
-    ),
-  );
-}
-
-export const isPassword = async (password: string, stored: string): Promise<boolean> =>
-  isSame(await hashPassword(password, stored.split(':')[0]), stored);
 
 /** The payment provider signs `TIMESTAMP.BODY` with a shared secret. */
 export function isSigned(headers: Headers, body: string): boolean {

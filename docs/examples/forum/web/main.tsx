@@ -1,6 +1,6 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
-import { client, Provider, setSession, useConnection, useQuery } from './client.js';
+import { auth, client, Provider, useConnection, useQuery } from './client.js';
 import { Feed, NewPost, Search, User } from './posts.js';
 import { SignIn } from './sign-in.js';
 
@@ -19,7 +19,7 @@ function Account() {
         <User {...me} /> · posts: <b>{me.postCount}</b>
       </p>
       <NewPost me={me} />
-      <button type="button" onClick={() => setSession(null)}>
+      <button type="button" onClick={() => auth.signOut()}>
         Sign out
       </button>
     </section>
@@ -34,7 +34,7 @@ function MostActive() {
       <h2>Most active</h2>
       <ul>
         {users.map((user) => (
-          <li key={user.name}>
+          <li key={user.username}>
             <User {...user} /> <b>{user.postCount}</b>
           </li>
         ))}

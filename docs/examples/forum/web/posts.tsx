@@ -5,9 +5,9 @@ import { type client, useList, useMutation, useQuery } from './client.js';
 type PostRow = Awaited<ReturnType<typeof client.api.search>>[number];
 type UserRow = Awaited<ReturnType<typeof client.api.mostActive>>[number];
 
-export const User = ({ name, isSupporter }: { name: string; isSupporter: boolean }) => (
+export const User = ({ username, isSupporter }: Omit<UserRow, 'postCount'>) => (
   <span className="user">
-    {name}
+    {username}
     {isSupporter && <span title="Supporter"> ★</span>}
   </span>
 );
@@ -17,7 +17,7 @@ const Post = memo(({ post }: { post: PostRow }) => (
   <article aria-busy={post.id < 0}>
     <h3>{post.title}</h3>
     <p>{post.body}</p>
-    <User name={post.author} isSupporter={post['user.isSupporter']} />{' '}
+    <User username={post['user.username']} isSupporter={post['user.isSupporter']} />{' '}
     <small>{post.id < 0 ? 'Sending…' : `#${post.id} · ${post.createdAt.toLocaleString()}`}</small>
   </article>
 ));
@@ -69,10 +69,11 @@ export function NewPost({ me }: { me: UserRow }) {
   const post = useMutation('post', {
     // The page shows all three changes at once, until the cluster's results replace them.
     optimistic: (local, { title, body }) => {
-      const draft = { title, body, author: me.name, 'user.isSupporter': me.isSupporter, createdAt: new Date() };
-      const counted = (user: UserRow) => (user.name === me.name ? { ...user, postCount: user.postCount + 1 } : user);
+      const draft = { title, body, 'user.username': me.username, 'user.isSupporter': me.isSupporter };
+      const counted = (user: UserRow) =>
+        user.username === me.username ? { ...user, postCount: user.postCount + 1 } : user;
       // A draft has a negative id.
-      local.updateList('feed', (rows) => [{ id: -1 - rows.length, ...draft }, ...rows]);
+      local.updateList('feed', (rows) => [{ id: -1 - rows.length, createdAt: new Date(), ...draft }, ...rows]);
       local.update('mostActive', (users) => users.map(counted).sort((a, b) => b.postCount - a.postCount));
       local.update('me', (user) => user && counted(user));
     },

@@ -1,27 +1,16 @@
-import { KimberliteError } from 'kimberlite/functions-client';
 import { useState, useTransition } from 'react';
-import { setSession, useAction } from './client.js';
-
-const rejections = { NameTaken: { name: 'This name is taken.' }, WrongPassword: { form: 'Wrong name or password.' } };
+import { auth } from './client.js';
 
 export function SignIn() {
-  const signUp = useAction('signUp');
-  const signIn = useAction('signIn');
   const [isNew, setIsNew] = useState(true);
-  const [input, setInput] = useState({ name: '', email: '', password: '' });
-  const [problems, setProblems] = useState<Record<string, string>>({});
+  const [input, setInput] = useState({ username: '', email: '', password: '' });
+  const [problem, setProblem] = useState('');
   const [isBusy, start] = useTransition();
 
   async function submit() {
-    try {
-      const outcome = await (isNew ? signUp(input) : signIn(input));
-      if (outcome.ok) await setSession(outcome.result);
-      else setProblems(rejections[outcome.error]);
-    } catch (error) {
-      if (!(error instanceof KimberliteError)) throw error;
-      const fields = error.fields?.length ? error.fields : [{ path: 'form', message: error.message }];
-      setProblems(Object.fromEntries(fields.map(({ path, message }) => [path, message])));
-    }
+    const request = isNew ? auth.signUp.email({ name: input.username, ...input }) : auth.signIn.email(input);
+    const { error } = await request.catch((error: Error) => ({ error }));
+    setProblem(error ? (error.message ?? 'That did not work. Try again.') : '');
   }
 
   const field = (label: string, name: keyof typeof input, type: string = name) => (
@@ -33,7 +22,6 @@ export function SignIn() {
         onChange={({ target }) => setInput({ ...input, [name]: target.value })}
         required
       />
-      {problems[name] && <span role="alert">{problems[name]}</span>}
     </label>
   );
 
@@ -45,10 +33,10 @@ export function SignIn() {
       }}
     >
       <h2>{isNew ? 'Join to post' : 'Welcome back'}</h2>
-      {field('Name', 'name', 'text')}
-      {isNew && field('Email', 'email')}
+      {isNew && field('Name', 'username', 'text')}
+      {field('Email', 'email')}
       {field('Password', 'password')}
-      {problems.form && <p role="alert">{problems.form}</p>}
+      {problem && <p role="alert">{problem}</p>}
       <button type="submit" disabled={isBusy}>
         {isNew ? 'Sign up' : 'Sign in'}
       </button>

@@ -1,14 +1,21 @@
 import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from 'kimberlite/functions';
+import { auth } from './auth.js';
 
 const ideas = defineTable('ideas', {
   columns: { id: { type: 'int', generated: 'id' }, text: 'text', votes: { type: 'int', default: 0 } },
   primaryKey: ['id'],
 });
 
-export const tables = [ideas];
+export const tables = { ...auth.tables, ideas };
 
 // A public function needs no token. Without that option, `caller.id` is the user who is signed in.
 export default defineFunctions({
+  ...auth.functions,
+
+  me: query(z.object({}), ({ tx, caller }) => tx.table(auth.tables.user).get({ id: caller.id }, { select: ['name'] }), {
+    public: true,
+  }),
+
   ideas: query(
     z.object({ page: pageInput }),
     ({ tx }, { page }) =>
@@ -16,14 +23,10 @@ export default defineFunctions({
     { public: true },
   ),
 
-  suggest: mutation(
-    z.object({ text: z.string().trim().min(1).max(200) }),
-    ({ tx }, { text }) => {
-      console.log('new idea:', JSON.stringify(text));
-      return tx.table(ideas).insert({ text }).row;
-    },
-    { public: true },
-  ),
+  suggest: mutation(z.object({ text: z.string().trim().min(1).max(200) }), ({ tx }, { text }) => {
+    console.log('new idea:', JSON.stringify(text));
+    return tx.table(ideas).insert({ text }).row;
+  }),
 
   vote: mutation(
     z.object({ id: z.int() }),

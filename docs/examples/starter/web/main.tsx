@@ -1,14 +1,16 @@
-import { connectFunctions } from 'kimberlite/functions-client';
 import { createHooks } from 'kimberlite/react';
 import { StrictMode, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import type app from '../server/app.js';
+import { Account } from './account.js';
+import { client } from './client.js';
 
-const { Provider, useConnection, useList, useMutation } = createHooks<typeof app>();
+const { Provider, useConnection, useList, useMutation, useQuery } = createHooks<typeof app>();
 
 function App() {
   const [problem, setProblem] = useState('');
   const { status } = useConnection();
+  const { value: me } = useQuery('me', {});
   const ideas = useList('ideas', {}, { pageSize: 20 });
   const suggest = useMutation('suggest');
   const vote = useMutation('vote', {
@@ -24,11 +26,15 @@ function App() {
 
   return (
     <>
-      <form action={(form) => report(suggest({ text: String(form.get('text')) }))}>
-        <input name="text" aria-label="Idea" placeholder="What should we build?" maxLength={200} required />
-        <button type="submit">Suggest</button>
-      </form>
+      <Account me={me} />
+      {me && (
+        <form action={(form) => report(suggest({ text: String(form.get('text')) }))}>
+          <input name="text" aria-label="Idea" placeholder="What should we build?" maxLength={200} required />
+          <button type="submit">Suggest</button>
+        </form>
+      )}
       <p role="status">{status === 'connected' ? (ideas.error?.message ?? problem) : `The page is ${status}.`}</p>
+      {me === null && <p>Anyone can vote. Sign in to suggest an idea.</p>}
       <ul>
         {ideas.rows.map(({ id, text, votes }) => (
           <li key={id}>
@@ -47,9 +53,6 @@ function App() {
     </>
   );
 }
-
-const endpoints = (import.meta.env.VITE_ENDPOINTS ?? 'ws://127.0.0.1:7001').split(',');
-const client = await connectFunctions<typeof app>({ endpoints, tenantId: 1, waitForConnection: false });
 
 createRoot(document.body.appendChild(document.createElement('main'))).render(
   <StrictMode>

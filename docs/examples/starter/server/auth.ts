@@ -1,0 +1,10 @@
+import { defineAuth } from 'kimberlite/better-auth';
+
+// These are better-auth's options. Add plugins and providers here, and the tables follow.
+export const auth = defineAuth({
+  emailAndPassword: {
+    enabled: true,
+    // Send this by mail before you have real users: anyone who reads the log can use the link.
+    sendResetPassword: async ({ user, url }) => console.log(`password reset for ${user.email}: ${url}`),
+  },
+});

@@ -1,0 +1,17 @@
+import { createAuthClient } from 'better-auth/client';
+import { connectFunctions } from 'kimberlite/functions-client';
+import type app from '../server/app.js';
+
+export const auth = createAuthClient();
+// The token is null while the user is signed out.
+const token = () => auth.$fetch<string | null, false>('/kimberlite-token', { throw: true });
+
+// The node that served this page tells the client where the others are.
+const endpoints = [location.origin.replace('http', 'ws')];
+export const client = await connectFunctions<typeof app>({ endpoints, tenantId: 1, token, waitForConnection: false });
+auth.$store.atoms.$sessionSignal?.listen(() => void client.setToken(token));
+
+// If the session ends while the token cannot be fetched, the user continues as a visitor.
+client.connection.subscribe(() => {
+  if (client.connection.getSnapshot().status === 'unauthenticated') void client.setToken(null);
+});
