@@ -23,6 +23,11 @@ const functions = defineFunctions({
       tx.table(posts).query({ search: { ...search, text: 'tea coffee', match: 'any' }, ...range }),
     ),
   ),
+  askRest: query(pageInput, ({ tx }, page) =>
+    paginate(page, (range) =>
+      tx.table(posts).query({ search: { ...search, text: 'tea coffee', match: 'any' }, offset: 1, ...range }),
+    ),
+  ),
   replace: mutation(z.object({}), ({ tx }) => {
     tx.table(posts).insert({ id: 9, title: 'Tea' });
     tx.table(posts).update({ id: 2 }, { title: 'Milk' });
@@ -99,6 +104,13 @@ test('the pages of a list still fit each other after a word has become common', 
   await table.insertMany(Array.from({ length: 9 }, (_, i) => ({ id: 10 + i, title: `Coffee${' x'.repeat(9_000)}` })));
   expect(await api.ask({ size: 2, until: first.end })).toEqual(first);
   expect(idsOf(await api.ask({ size: 3, after: first.end }))).toEqual([3, 1, 10]);
+});
+
+test('the first page of a list keeps its offset when it is read again', async () => {
+  const api = (await forum()).tenant.functions<typeof functions>();
+  const first = await api.askRest({ size: 2 });
+  expect(idsOf(first)).toEqual([2, 3]);
+  expect(await api.askRest({ size: 2, until: first.end })).toEqual(first);
 });
 
 test('a transaction runs again if its search has changed', async () => {

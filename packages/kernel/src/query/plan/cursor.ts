@@ -116,6 +116,10 @@ export function rankedLike(query: Query, cursor: string): Query {
   return { ...query, cursor: encodeCursor(shape, { order: [top], key: key.map(() => '') }) };
 }
 
+/** Whether the query reads its first page, to which `offset` applies. A cursor from `rankedLike` names no row. */
+export const isFirstPage = (query: Query, after: Place | undefined): boolean =>
+  after === undefined || (query.search?.match === 'any' && after.key.every((part) => part === ''));
+
 /** Undefined if the cursor is malformed or belongs to another query. */
 export function decodeCursor(scope: Scope, text: string): Place | undefined {
   const [shape, givenOrder, givenKey] = partsOf(text);

@@ -26,7 +26,7 @@ import {
   tablesWithSelected,
   visibleTimers,
 } from '../system/system-tables.ts';
-import { cursorClusterOf, decodeCursor, type Place } from './cursor.ts';
+import { cursorClusterOf, decodeCursor, isFirstPage, type Place } from './cursor.ts';
 import { ownPlaces } from './joined-table.ts';
 import { oncePerForm } from './query-forms.ts';
 import type { Access, Order } from './routes.ts';
@@ -225,7 +225,7 @@ export function prepare(
     totalOrder: total,
     after,
     limit: query.limit ?? queryLimitDefault,
-    offset: after === undefined ? (query.offset ?? 0) : 0,
+    offset: isFirstPage(query, after) ? (query.offset ?? 0) : 0,
     shown,
   });
 }
