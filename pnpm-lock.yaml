@@ -764,6 +764,9 @@ importers:
       svelte:
         specifier: ^5.63.1
         version: 5.63.1
+      valibot:
+        specifier: ^1.6.0
+        version: 1.6.0(typescript@7.0.2)
       ws:
         specifier: ^8.23.0
         version: 8.23.0

@@ -9,6 +9,7 @@ export function linkLibraries(examples: string): void {
     ...owners,
     '@aws-sdk': 'test',
     hono: 'test',
+    valibot: 'test',
     '@types/node': '.',
     'better-auth': '.',
     'fast-check': '.',
