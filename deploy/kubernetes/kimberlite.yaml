@@ -250,7 +250,7 @@ spec:
             - { name: KIMBERLITE_ADMIN, value: "0.0.0.0:7021" }
             - { name: KIMBERLITE_ADVERTISED_CLIENT, value: "wss://$(POD_NAME).kimberlite.$(POD_NAMESPACE).svc:7001" }
             - { name: KIMBERLITE_ADVERTISED_ADMIN, value: "https://$(POD_NAME).kimberlite.$(POD_NAMESPACE).svc:7021" }
-          # The limit sizes the cache; see docs/operations/memory.md#sizing.
+          # The limit sizes the cache; see docs/operations/sizing.md#memory.
           resources: {"limits":{"memory":"3Gi"},"requests":{"cpu":"1","memory":"3Gi"}}
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }

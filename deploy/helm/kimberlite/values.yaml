@@ -8,7 +8,7 @@ nodes: 3
 # Configuration keys for all nodes, such as { logLevel: debug }. They replace those in the files that `init` wrote.
 config: {}
 
-# A node sizes its cache by the limit, unless `config` sets cacheBytes. See docs/operations/memory.md#sizing.
+# A node sizes its cache by the limit, unless `config` sets cacheBytes. See docs/operations/sizing.md#memory.
 resources:
   requests: { cpu: "1", memory: 3Gi }
   limits: { memory: 3Gi }

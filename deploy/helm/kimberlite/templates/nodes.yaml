@@ -209,7 +209,7 @@ spec:
             {{- range $v.env }}
             - {{ toJson . }}
             {{- end }}
-          # The limit sizes the cache; see docs/operations/memory.md#sizing.
+          # The limit sizes the cache; see docs/operations/sizing.md#memory.
           resources: {{ toJson $v.resources }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }

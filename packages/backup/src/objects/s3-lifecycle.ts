@@ -27,7 +27,7 @@ export async function checkLifecycle(
 ): Promise<string | null> {
   const fix =
     'Add a rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker, and without NewerNoncurrentVersions, ' +
-    'or the bucket grows without limit; see docs/operations/object-storage.md#versioning.';
+    'or the bucket grows without limit; see docs/operations/backup.md#versioning.';
   const command = new GetBucketLifecycleConfigurationCommand({ Bucket: bucket });
   let rules: readonly LifecycleRule[] = [];
   try {

@@ -3,7 +3,7 @@ import { acknowledgedMore, successors } from '../faults.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
-// Restarts of all nodes. The planned ones follow the procedure in docs/operations/upgrades.md.
+// Restarts of all nodes. The planned ones follow the procedure in docs/operations/membership.md#upgrade.
 
 /** Stops each node in turn, lets the cluster work without it, and starts it with `bin`. */
 export async function roll(stage: RiggedStage, replicas: readonly number[], bin: string): Promise<void> {

@@ -2,7 +2,7 @@ import { type ClockProblem, clockProblem, clockStepUsMax, type Replica } from '@
 import type { StatusWarning } from '@kimberlite/wire';
 import type { Ports } from '../context/ports.ts';
 
-const page = 'docs/operations/clocks.md';
+const page = 'docs/operations/deployment.md#clocks';
 /** A gap between the newest op and the clock at startup that is logged. A time zone mistake is at least this large. */
 const startupGapUsMin = 30 * 60_000_000;
 

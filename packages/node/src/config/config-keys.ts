@@ -48,7 +48,7 @@ const definitions = {
   }),
   zone: optional(type.zoneName, {
     help: 'zone of this node, such as an availability zone or a rack',
-    details: 'see [Zones](../operations/zones.md)',
+    details: 'see [Zones](../operations/deployment.md#zones)',
     reloads: true,
     report: asIs,
   }),
@@ -198,7 +198,7 @@ const definitions = {
   }),
   authSigningKey: optional(type.pemFile, {
     help: "PEM file with the private key with which actions sign users' tokens",
-    details: '`authKeys` must hold its public key; see [Signing users in](../guides/actions.md#signing-users-in)',
+    details: '`authKeys` must hold its public key; see [Signing users in](../guides/tokens.md#signing-in-an-action)',
     report: presence,
   }),
   authJwksUrl: optional(type.url(['https:', 'http:'], '"https://id.example.com/.well-known/jwks.json"', 'keep'), {
@@ -323,7 +323,7 @@ const definitions = {
   }),
   publicTenants: optional(type.list(type.tenantOrAll, 'tenants'), {
     help: 'tenants whose public functions and routes need no token: ids, or all (default: none)',
-    details: 'see [Public functions](../guides/callers.md#public-functions)',
+    details: 'see [Public functions](../guides/functions.md#public-functions)',
     defaultText: 'None',
     reloads: true,
     report: asIs,
@@ -367,7 +367,7 @@ const definitions = {
   }),
   cacheBytes: optional(type.integer('bytes', cacheBytesMin, 1024 * gibibyte), {
     help: 'bytes of data that this node caches in memory (default: half of its memory beyond 400 MiB)',
-    details: 'see [Memory](../operations/memory.md)',
+    details: 'see [Memory](../operations/sizing.md#memory)',
     defaultText: 'About half of the memory beyond 400 MiB, from 16 MiB to four times the heap',
     report: asIs,
   }),
@@ -387,7 +387,7 @@ const definitions = {
   // It may exceed this release's versions, so that the file stays valid after a rollback.
   protocolVersionMax: optional(type.integer('versions', 1, 65_535), {
     help: 'newest protocol version that may come into force; one node with this key holds the whole cluster',
-    details: 'see [Holding the version](../operations/upgrades.md#holding-the-version)',
+    details: 'see [Holding the version](../operations/membership.md#holding-the-version)',
     defaultText: 'The newest that all members speak',
     reloads: true,
     report: asIs,
