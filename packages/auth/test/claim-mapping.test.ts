@@ -165,3 +165,11 @@ it('grants nothing for arbitrary claims, and finds no key in arbitrary sets', ()
   });
   fc.assert(property, { seed: 1, numRuns: 200 });
 });
+
+it("keeps a provider's claims and session for handlers", async () => {
+  const provider = { issuer: mock.issuer, keys, ...plain };
+  const verifier = new TokenVerifier({ cluster: 'c', audience: 'db', keys: () => [], provider });
+  const claims = { role: 'editor', tenant: 7, sid: 'tab', email: 'ada@example.com' };
+  const { signIn } = (await verifier.verify(await mock.token(claims))).value.caller;
+  expect([signIn.tenantId, signIn.session, JSON.parse(signIn.claims)]).toMatchObject([7, 'tab', claims]);
+});

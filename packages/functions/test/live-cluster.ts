@@ -79,7 +79,15 @@ export class Cluster {
   /** Connects with a token that has only the call role, unless another is given. */
   user(
     subject,
-    { replica = this.hosts.primary, tenantId = 1, role = 'call', version = 3, tables = null, issuer = null } = {},
+    {
+      replica = this.hosts.primary,
+      tenantId = 1,
+      role = 'call',
+      version = 3,
+      tables = null,
+      issuer = null,
+      signIn,
+    } = {},
   ) {
     const connection = ++this.connections;
     const client = String(connection).padStart(32, '0');
@@ -87,7 +95,7 @@ export class Cluster {
     const messages = [];
     const post = (...sent) => host.receiveClient(connection, codec.encodeClientFrame(sent));
     const times = { issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER };
-    const caller = { subject, role, tenantId, tables, issuer, tokenId: null, ...times };
+    const caller = { subject, role, tenantId, tables, issuer, tokenId: null, signIn, ...times };
     this.hosts.sent.set(connection, messages);
     host.clientOpened(connection);
     host.access.authenticated(connection, { caller, isVerified: true });
@@ -99,7 +107,7 @@ export class Cluster {
       cluster: null,
     });
     this.hosts.run(1);
-    messages.length = 0;
+    const [greeting] = messages.splice(0);
     const follow = ({ watch = 1, name = 'tens', input = 0, after = 0, credit = 16, tenant = tenantId } = {}) => {
       const body = encodeQueryCall({ tenantId: tenant, name, input: encodeValue(input) });
       post({ type: 'watch', watch, after, credit, body });
@@ -126,6 +134,6 @@ export class Cluster {
         return message.type === 'live-round' ? [[...shown]] : [];
       });
     };
-    return { client, connection, messages, post, follow, results, join, rounds };
+    return { client, connection, greeting, messages, post, follow, results, join, rounds };
   }
 }

@@ -48,6 +48,22 @@ test('a watch gets each change once through lost segments', () => {
   expect(changes.map((change) => Number(change.after.owner))).toEqual([...Array(rows).keys()]);
 });
 
+test('a token is refused for now while its sign-outs cannot be read', () => {
+  const { cluster, damage } = start();
+  const sessions = Array.from({ length: 1_000 }, (_, i) => ownerOf(i).slice(-200));
+  cluster.write({ type: 'SignOut', tenantId: 1, sessions }, { type: 'Checkpoint' });
+  cluster.hosts.run(1_000);
+  const login = (session) => {
+    const signIn = { claims: '{}', tenantId: 1, subject: 'bob', session, issuedAtMs: 0 };
+    const { greeting } = cluster.user('bob', { replica: 0, signIn });
+    return greeting.code ?? greeting.type;
+  };
+  damage(1);
+  expect(login(sessions[500])).toBe('auth-unavailable');
+  cluster.hosts.run(2_000);
+  expect([login(sessions[500]), login('other')]).toEqual(['unauthenticated', 'welcome']);
+});
+
 test('an idle cluster with a live query reads nothing', () => {
   const { cluster, user } = start();
   const reads = () => cluster.hosts.all.map((host) => host.segments.reads);

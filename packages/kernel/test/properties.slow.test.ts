@@ -269,7 +269,7 @@ test('arbitrary commands reach every kind of command and every error, and none t
         for (const list of applied.effects) for (const effect of list) effects.add(effect.type);
       },
     ),
-    { numRuns: 250, seed: 20261123 },
+    { numRuns: 400, seed: 20261123 },
   );
   expect([...unlisted]).toEqual([]);
   // An Invoke succeeds only as the Transaction that the primary logs for it.
