@@ -72,3 +72,13 @@ test('sign-outs survive a move, and a restore to an earlier state', () => {
   new Copying(source, target).finish();
   expect([target, restored].map((side) => isOut(side, { session: 'tab' }))).toEqual([true, true]);
 });
+
+test('under protocol version 4 a move rejects sign-outs, as the replicas of that release do', () => {
+  const [source, target] = [newSource(), new Side()];
+  source.do('SignOut', { sessions: ['tab'] });
+  target.version = 4;
+  const copying = new Copying(source, target);
+  expect(() => copying.catchUp()).toThrow('the part is malformed');
+  target.version = 5;
+  copying.finish();
+});

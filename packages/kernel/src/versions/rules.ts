@@ -32,6 +32,7 @@ function rulesOf(version: number) {
     budgetBytesMax: since('segments') ? segmentedBudgetBytesMax : budgetBytesMax,
     // Protocol 5
     revokesPerTenant: since('tenant-revocations'),
+    hasSignOuts: since('sign-outs'),
     acceptsLooseTimestamps: since('loose-timestamps'),
     hasBackoffJitter: since('backoff-jitter'),
     buildsInTurns: since('build-turns'),
