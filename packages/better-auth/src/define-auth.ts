@@ -64,7 +64,7 @@ export function defineAuth<Options extends AuthOptions>(
   async function run<T>(context: Context, work: (auth: Auth) => Promise<T>): Promise<T> {
     const baseURL = baseUrlOf(context);
     if (baseURL === undefined) throw new Error(noBaseUrl);
-    return contexts.run(context, async () => work(await instanceFor(baseURL)));
+    return contexts.run(context, async () => work(await instanceFor(context.tenantId, baseURL)));
   }
 
   function serve(context: RouteContext, request: Request, answer: (auth: Auth) => Promise<Response>) {

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { hkdfSync, randomBytes } from 'node:crypto';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { betterAuth } from 'better-auth/minimal';
 import { createAdapter } from './adapter.ts';
@@ -45,18 +45,43 @@ async function storedSecret(call: Call): Promise<string> {
   return String((await read()) ?? (await create()));
 }
 
+/**
+ * better-auth believes what it has signed, such as a cached session, so tenants must not share a configured secret. Tenant 1 uses it
+ * unchanged, and so can read what an earlier installation has encrypted.
+ */
+function forTenant(secret: string, tenantId: number): string {
+  if (tenantId === 1 || !secret) return secret;
+  return Buffer.from(hkdfSync('sha256', secret, '', `kimberlite tenant ${tenantId}`, 32)).toString('base64url');
+}
+
+/** The versioned secrets, which better-auth prefers to `secret`. It also reports a malformed entry. */
+function rotatingSecrets(options: BetterAuthOptions, tenantId: number): BetterAuthOptions['secrets'] {
+  const listed = (process.env['BETTER_AUTH_SECRETS'] || undefined)?.split(',').map((entry) => {
+    const [, version, value = ''] = /^\s*(\d+)\s*:(.*)$/s.exec(entry) ?? [];
+    return { version: Number(version), value: value.trim() };
+  });
+  return (options.secrets ?? listed)?.map(({ version, value }) => ({ version, value: forTenant(value, tenantId) }));
+}
+
 /** Returns a function that gives the instance of better-auth for the current tenant and a base URL. */
 export function instancesOf(
   options: BetterAuthOptions,
   call: Call,
-): (baseURL: NonNullable<BetterAuthOptions['baseURL']>) => Promise<Auth> {
+): (tenantId: number, baseURL: NonNullable<BetterAuthOptions['baseURL']>) => Promise<Auth> {
   const instances = new Map<string, Auth>();
-  return async (baseURL) => {
-    const secret = options.secret || process.env['BETTER_AUTH_SECRET'] || (await storedSecret(call));
-    const key = JSON.stringify([secret, baseURL]);
+  return async (tenantId, baseURL) => {
+    const configured = options.secret || process.env['BETTER_AUTH_SECRET'];
+    const secret = configured || (await storedSecret(call));
+    const key = JSON.stringify([tenantId, secret, baseURL]);
     const auth =
       instances.get(key) ??
-      betterAuth<BetterAuthOptions>({ ...withDefaults(options), baseURL, secret, database: createAdapter(call) });
+      betterAuth<BetterAuthOptions>({
+        ...withDefaults(options),
+        baseURL,
+        secret: configured ? forTenant(secret, tenantId) : secret,
+        secrets: rotatingSecrets(options, tenantId),
+        database: createAdapter(call),
+      });
     instances.delete(key);
     instances.set(key, auth);
     if (instances.size > instancesMax) instances.delete(instances.keys().next().value as string);

@@ -4,7 +4,7 @@ import { connect } from '@kimberlite/client';
 import { defineFunctions, defineSchema, query, route, z } from '@kimberlite/functions';
 import { startDatabase } from '@kimberlite/testing';
 import { admin, organization, twoFactor, username } from 'better-auth/plugins';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createAdapter } from '../src/adapter.ts';
 import { defineAuth } from '../src/index.ts';
 
@@ -98,6 +98,25 @@ test('signing out revokes only that session, also if a cookie caches it', async 
   await send('sign-out', {}, { cookie: laptop.cookie });
   expect([await laptop.email(), await phone.email()]).toEqual(['Unauthenticated', ada.email]);
   expect(await tokenOf(laptop.cookie)).toBeNull();
+});
+
+const secret = 'Zk3vQ8pLw1xTn6RbYc0HsJd7Mf2GaU9e';
+test.each([
+  ['secret', { secret }],
+  ['secrets', { secrets: [{ version: 1, value: secret }] }],
+  ['BETTER_AUTH_SECRET', secret],
+  ['BETTER_AUTH_SECRETS', `2:${secret}, 1:old`],
+])('with %s, what one tenant has signed is not valid in another', async (name, given) => {
+  if (typeof given === 'string') vi.stubEnv(name, given);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { send } = await start({
+    session: { cookieCache: { enabled: true } },
+    ...(typeof given === 'object' && given),
+  });
+  const { cookie } = await send('sign-up/email?tenantId=2', ada);
+  const userIn = async (id: number) =>
+    (await send(`get-session?tenantId=${id}`, undefined, { cookie })).body?.user.name;
+  expect([await userIn(1), await userIn(2)]).toEqual([undefined, 'Ada']);
 });
 
 test('a password reset works once, and revokes every session', async () => {
