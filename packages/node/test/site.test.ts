@@ -20,7 +20,7 @@ test('earlier releases supply the assets that the current one lacks, but no page
     return file && String(await readPart(file, 0, file.size));
   };
   const earlier = directoryOf('old', ['index.html', 'a.js', 'b.js', 'gone.html']);
-  site.use([directoryOf('new', ['index.html', 'a.js']), join(earlier, 'deleted'), earlier]);
+  site.use([directoryOf('new', ['index.html', 'a.js']), join(earlier, 'deleted'), earlier].map((path) => ({ path })));
   expect(await Promise.all(['', 'a.js', 'b.js', 'gone.html', 'gone'].map(read))).toEqual([
     'new',
     'new',

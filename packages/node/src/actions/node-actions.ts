@@ -69,11 +69,12 @@ export class NodeActions {
     metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + (shared === null ? this.port.runs.waiting : 0));
   }
 
-  /** The memory to leave to the children. Zero if the module needs none. */
+  /** The memory to leave to the children. Zero if the module needs none. A release loads only after the cache has been sized. */
   get memoryBytes(): number {
     const { processBytes } = this;
-    if (!this.port.hasOwnProcess || this.port.names().length === 0)
-      return this.definitions.size === 0 ? 0 : processBytes;
+    const isKnown = this.options.config.deploys !== 'allow';
+    if (!this.port.hasOwnProcess || (isKnown && this.port.names().length === 0))
+      return isKnown && this.definitions.size === 0 ? 0 : processBytes;
     return (
       processBytes + Math.min(processBytes, Math.max(0, memoryLimitBytes() - processBytes) * startedMemoryShareMax)
     );

@@ -13,7 +13,8 @@ export const createReleases = (node: NodeAssembly, configured: FunctionSource): 
     functions: node.functions,
     configured,
     useSites: (directories) => node.site.use(directories),
-    stepDown: () => void (node.host.status()?.role === 'primary' && node.actions.transfer()),
+    isPrimary: () => node.host.status()?.role === 'primary',
+    stepDown: () => void node.actions.transfer(),
     logger: node.logger,
     closed: node.closing.signal,
   });

@@ -6,6 +6,7 @@ import { describeThrown } from '../containment/places.ts';
 import { loadFunctions } from '../functions/load-functions.ts';
 import { type FunctionSource, type NodeFunctions, problemBytesMax } from '../functions/node-functions.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import type { SiteDirectory } from '../site/site.ts';
 import { moduleOf, ReleaseFiles } from './release-files.ts';
 import { type Head, type ReleaseAnswer, shortId } from './release-format.ts';
 import { ReleaseState } from './release-state.ts';
@@ -17,8 +18,8 @@ export interface NodeReleasesOptions {
   readonly functions: NodeFunctions;
   /** What the node runs until the first deploy. */
   readonly configured: FunctionSource;
-  readonly useSites: (directories: readonly string[]) => void;
-  /** Gives up the primary role, if this node has it. */
+  readonly useSites: (directories: readonly SiteDirectory[]) => void;
+  readonly isPrimary: () => boolean;
   readonly stepDown: () => void;
   readonly logger: Logger;
   readonly closed: AbortSignal;
@@ -57,6 +58,8 @@ export class NodeReleases {
   private inUse: string | null | undefined;
   private trial: Trial | null = null;
   private failure: { readonly id: string | null; readonly count: number; readonly retryAtMs: number } | null = null;
+  /** Once for each failed attempt, so that the role comes to rest if no node can load the release. */
+  private mayStepDown = false;
   private tidied = '';
   private seen: Head | null = null;
   private isWorking = false;
@@ -125,6 +128,10 @@ export class NodeReleases {
     if (this.failure === null)
       this.problem = wanted === this.inUse ? null : 'this node is loading the release in force';
     if (this.problem === null || this.failure !== null) for (const end of this.waiting) end();
+    if (this.failure !== null && this.mayStepDown && this.options.isPrimary()) {
+      this.mayStepDown = false;
+      this.options.stepDown();
+    }
     const work = this.isWorking ? null : this.nextWork(head, wanted);
     if (work === null) return;
     this.isWorking = true;
@@ -165,10 +172,12 @@ export class NodeReleases {
   }
 
   private async switchTo(id: string | null, head: Head): Promise<void> {
-    const { functions, logger, stepDown } = this.options;
+    const { functions, logger } = this.options;
     try {
       const tried = this.trial?.id === id ? this.trial.source : undefined;
       this.trial = null;
+      // The disk may not have space for all of them.
+      if (id !== null) await this.files.unpack(id);
       for (const earlier of head.kept.slice(1))
         await this.files.unpack(earlier).catch((error) => this.warn('cannot unpack an earlier release', error));
       await functions.adopt(tried ?? (await this.stage(id)));
@@ -186,7 +195,7 @@ export class NodeReleases {
       this.inUse = undefined;
       // Timers and started actions must not go on with replaced code.
       await functions.adopt({ functions: undefined });
-      stepDown();
+      this.mayStepDown = true;
     }
   }
 

@@ -1,12 +1,14 @@
 import { link, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { linkKey, type ModuleTexts } from '../modules/load-module.ts';
+import type { SiteDirectory } from '../site/site.ts';
 import { type Manifest, type ReadChunk, readManifest, shortId } from './release-format.ts';
 
 /** A release on disk. */
 export interface Unpacked {
   readonly directory: string;
   readonly manifest: Manifest;
+  readonly site: SiteDirectory;
 }
 
 /** The arguments of `loadFunctions`. */
@@ -34,8 +36,8 @@ export class ReleaseFiles {
   }
 
   /** Leaves out the releases that are not unpacked. */
-  sitesOf(ids: readonly string[]): readonly string[] {
-    return ids.flatMap((id) => this.unpacked.get(id) ?? []).map(({ directory }) => join(directory, 'site'));
+  sitesOf(ids: readonly string[]): readonly SiteDirectory[] {
+    return ids.flatMap((id) => this.unpacked.get(id)?.site ?? []);
   }
 
   withProjectPaths(text: string): string {
@@ -52,7 +54,24 @@ export class ReleaseFiles {
     await mkdir(this.root, { recursive: true });
     // The loader names files by their real paths.
     const directory = join(await realpath(this.root), shortId(id));
-    await remove(directory);
+    // An earlier process has linked equal files, so only removing all of its releases frees their space.
+    await this.removeOthers([...this.unpacked.keys()]);
+    try {
+      await this.write(directory, manifest);
+    } catch (error) {
+      // If the disk is full, the log needs the space.
+      await remove(directory);
+      throw error;
+    }
+    const names = new Set(
+      manifest.files.flatMap(({ path }) => (path.startsWith('site/') ? path.slice('site/'.length) : [])),
+    );
+    const unpacked = { directory, manifest, site: { path: join(directory, 'site'), names } };
+    this.unpacked.set(id, unpacked);
+    return unpacked;
+  }
+
+  private async write(directory: string, manifest: Manifest): Promise<void> {
     const equal = new Map<string, string>();
     for (const other of this.unpacked.values())
       for (const { path, chunks } of other.manifest.files) equal.set(chunks.join(), `${other.directory}/${path}`);
@@ -63,8 +82,6 @@ export class ReleaseFiles {
       const write = (): Promise<void> => writeFile(target, this.contents(chunks), { flag: 'wx' });
       await (same === undefined ? write() : link(same, target).catch(write));
     }
-    this.unpacked.set(id, { directory, manifest });
-    return { directory, manifest };
   }
 
   async removeOthers(ids: readonly string[]): Promise<void> {

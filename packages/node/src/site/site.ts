@@ -21,11 +21,17 @@ export function wantsPage(name: string, headers: IncomingHttpHeaders): boolean {
   return accept.includes('text/html') || (accept === '*/*' && destination === undefined && extname(name) === '');
 }
 
+export interface SiteDirectory {
+  readonly path: string;
+  /** All of its files, if they never change. A request for a route or a page without a file then costs no file operation. */
+  readonly names?: ReadonlySet<string>;
+}
+
 /** The directories of an application's built site. Each request looks at the files as they are then. */
 export class Site {
   readonly contents = new ContentCache();
   private readonly configured: () => string | undefined;
-  private released: readonly string[] = [];
+  private released: readonly SiteDirectory[] = [];
 
   constructor(configured: () => string | undefined) {
     this.configured = configured;
@@ -35,12 +41,13 @@ export class Site {
    * Serves these directories in place of the configured one, unless there are none. The first is the current release's.
    * The others supply assets, but no pages, so that a page of another release still finds its scripts.
    */
-  use(directories: readonly string[]): void {
+  use(directories: readonly SiteDirectory[]): void {
     this.released = directories;
   }
 
-  private get current(): string | undefined {
-    return this.released[0] ?? this.configured();
+  private get current(): SiteDirectory | undefined {
+    const path = this.configured();
+    return this.released[0] ?? (path === undefined ? undefined : { path });
   }
 
   get isEmpty(): boolean {
@@ -51,11 +58,13 @@ export class Site {
   async find(name: string, isWanted: () => boolean): Promise<SiteFile | null> {
     const { current, released } = this;
     if (current === undefined) return null;
-    if (name === '' || name.endsWith('/')) return findFile(current, `${name}index.html`, isWanted);
+    const findIn = ({ path, names }: SiteDirectory, each: string): Promise<SiteFile | null> | null =>
+      names?.has(each) === false ? null : findFile(path, each, isWanted);
+    if (name === '' || name.endsWith('/')) return findIn(current, `${name}index.html`);
     let file: SiteFile | null = null;
-    for (const ending of ['', '.html', '/index.html']) file ??= await findFile(current, name + ending, isWanted);
+    for (const ending of ['', '.html', '/index.html']) file ??= await findIn(current, name + ending);
     if (/\.html?$/i.test(name)) return file;
-    for (const directory of released.slice(1)) file ??= await findFile(directory, name, isWanted);
+    for (const directory of released.slice(1)) file ??= await findIn(directory, name);
     return file;
   }
 }
