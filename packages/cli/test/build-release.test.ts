@@ -84,3 +84,9 @@ test.each(['../app.ts', '.'])('a link from the site to %s is refused', async (ta
   symlinkSync(target, join(directory, 'site/link'));
   await expect(build(directory)).rejects.toThrow('leads out of its directory');
 });
+
+test('a site that would publish the module is refused', async () => {
+  const directory = directoryWith({ 'app.ts': '', 'index.html': '' });
+  const whole = { directory, module: join(directory, 'app.ts'), site: directory, include: [], external: [] };
+  await expect(buildRelease(whole)).rejects.toThrow('which anyone could then download');
+});

@@ -139,6 +139,10 @@ async function deployer(cluster: HostedCluster) {
 test('one release is in force after a deploy is interrupted or overtaken at any step', async () => {
   const cluster = await (await HostedCluster.init('--deploys')).startAll();
   const { client, deploy } = await deployer(cluster);
+  // A rollback needs no tenant 1.
+  for (const early of [-2, -1]) await deploy(releaseOf(early));
+  const back = await cli(['deploy', '--cluster', '.', '--rollback'], { cwd: cluster.path() });
+  expect(back.code, back.err).toBe(0);
   await client.createTenant({ tenantId: 1, name: 'one' });
   const api = client.tenant(1).functions();
   const expectInForce = async (version: number): Promise<void> => {

@@ -78,8 +78,11 @@ function projectOf({ directory }: Context, module: string, { site, include = [],
   return { site: built === false ? undefined : real(built), external, ...paths };
 }
 
-async function tenantsOf(client: Database, { tenant = [1] }: Flags): Promise<readonly number[]> {
-  return tenant === 'all' ? (await listTenants(client)).rows.map((row) => Number(row['tenantId'])) : tenant;
+async function tenantsOf(client: Database, { tenant, rollback }: Flags): Promise<readonly number[]> {
+  // A rollback creates no tenant, and the deploys may have named others.
+  if (tenant === undefined && rollback === true)
+    return (await client.query({ tenantId: 0, table: '$tenants', where: { tenantId: 1 } })).rows.map(() => 1);
+  return tenant === 'all' ? (await listTenants(client)).rows.map((row) => Number(row['tenantId'])) : (tenant ?? [1]);
 }
 
 async function deploy(context: Context, given: string | undefined, flags: Flags): Promise<void> {

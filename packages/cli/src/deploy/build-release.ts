@@ -84,6 +84,11 @@ export async function buildRelease(project: Project): Promise<PackedRelease & { 
 
   const paths = new Map(code.map((path) => [`code/${nameIn(root, path)}`, path]));
   if (site !== undefined) for (const path of filesIn(site)) paths.set(`site/${nameIn(site, path)}`, path);
+  if (site !== undefined && paths.has(`site/${nameIn(site, module)}`))
+    throw refuse(
+      `The site contains ${module}, which anyone could then download`,
+      'Pass --site the directory that holds only the built site',
+    );
   const contents = readAll(paths, packages.length).set(`code/${bundleName}`, packages);
   return { onHosts: [...onHosts.used].sort(), ...packRelease({ entry: nameIn(root, module), imports }, contents) };
 }

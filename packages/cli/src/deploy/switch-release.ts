@@ -50,7 +50,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     await awaitLoaded(endpoints, id, position);
     outcome = '`kimberlite status` shows which release is in force.';
     await store.writeHead(headWith(id, before, release === null));
-    outcome = `Release ${shortId(id)} is in force nevertheless. Deploy it again to finish.`;
+    const advice = release === null ? 'Another rollback would go further back.' : 'Deploy it again to finish.';
+    outcome = `Release ${shortId(id)} is in force nevertheless. ${advice}`;
     // Backups learn of a commit from the next write. If that or the collection fails, the next deploy collects.
     await store
       .confirm()
