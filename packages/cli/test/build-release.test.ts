@@ -65,6 +65,8 @@ test('a release runs without its project, and takes native packages from the hos
   const { path, texts } = moduleOf(unpacked);
   const { exports } = await loadModule(path, 'the module', texts);
   expect(exports['values']).toEqual(['inner', 2, 1, 'json', 'host', 'file', 'host', 'lazy', 'hallo', 'mail']);
+  // The packages have kept their state.
+  expect((await loadModule(path, 'the module', texts)).exports['values'].slice(1, 3)).toEqual([4, 3]);
   expect(unpacked.manifest.files.filter((file) => file.path.startsWith('site/'))).toEqual([
     { path: 'site/.well-known/empty', chunks: [] },
   ]);

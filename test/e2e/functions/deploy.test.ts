@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { packRelease, releasesKept, shortId } from '@kimberlite/node';
 import { connectTo } from '@kimberlite/tooling';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { deployEndpoints } from '../../../packages/cli/src/deploy/cluster-access.ts';
+import { deployEndpoints } from '../../../packages/cli/src/cluster-access.ts';
 import { switchRelease } from '../../../packages/cli/src/deploy/switch-release.ts';
 import { cli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
@@ -23,17 +23,19 @@ const onAll = async (cluster: HostedCluster, path: string): Promise<string> =>
   [...new Set(await Promise.all([0, 1, 2].map((replica) => fetchFrom(cluster, replica, path))))].join(' | ');
 
 const app = (version: number, top = ''): string => `
-import { defineFunctions, defineTable, mutation, query, route, z } from 'kimberlite/functions';
+import { defineCrons, defineFunctions, defineTable, mutation, query, route, z } from 'kimberlite/functions';
 import { label } from '@/label';
 ${top}
 const columns = { id: { type: 'int', generated: 'id' }, ${[2, 3].flatMap((n) => (n <= version ? `v${n}: 'int?'` : []))} };
 export const tables = [defineTable('visits', { columns, primaryKey: ['id'] })];
 export const migration = { steps: ${version} > 1 ? [{ name: 'fill', table: 'visits', backfill: { v2: ({ id }) => 2 * id } }] : [] };
-export default defineFunctions({
+const app = defineFunctions({
   version: query(z.object({}), () => ${version}, { public: true }),
   visit: mutation(z.object({}), ({ tx }) => void tx.table('visits').insert({}), { public: true }),
   page: route('GET /visit', async ({ call }) => (await call('visit', {}), new Response(label(${version}))), { public: true }),
-});`;
+});
+export default app;
+export const crons = defineCrons(app, { job${version}: { cron: '0 0 1 7 *', mutation: 'visit', input: {} } });`;
 
 test('an application is deployed, changed and rolled back, and survives the loss of nodes', async () => {
   const cluster = await (await HostedCluster.init('--deploys')).startAll();
@@ -72,7 +74,7 @@ test('an application is deployed, changed and rolled back, and survives the loss
     for (let i = 0; !stop.signal.aborted; i++) seen.add(await fetchFrom(cluster, i % 3, '/visit').catch(String));
   })();
   rmSync(cluster.path('app/web/dist/one.js'));
-  write({ 'server/app.ts': app(2), 'web/dist/index.html': 'two' });
+  write({ 'server/app.ts': app(2), 'web/dist/index.html': 'two', 'web/dist/two.js': 'second script' });
   expect((await deploy()).uploadedBytes).toBeLessThan(10_000);
   expect([await onAll(cluster, '/'), await onAll(cluster, '/one.js')]).toEqual(['200 two', '200 first script']);
 
@@ -90,6 +92,7 @@ test('an application is deployed, changed and rolled back, and survives the loss
   expect(await deploy('--rollback')).toMatchObject({ release: first.release, down: [1] });
   await cluster.start(1);
   expect(await onAll(cluster, '/visit')).toBe('200 v1');
+  expect((await db.query({ tenantId: 1, table: '$timers' })).rows).toMatchObject([{ timer: 'kimberlite.cron:job1' }]);
   expect((await run('--rollback')).err).toContain('no earlier release');
 
   const config = (replica: number): string[] => ['--config', join(cluster.host(replica), `node-${replica}.yaml`)];
@@ -99,6 +102,8 @@ test('an application is deployed, changed and rolled back, and survives the loss
   await cluster.json('recover', '--old-machine-is-gone', ...config(2), ...cluster.login());
   await cluster.start(2);
   await cluster.nodes[0]?.reload();
+  expect(await onAll(cluster, '/two.js')).toBe('200 second script');
+  expect(await onAll(cluster, '/large.txt')).toBe(`200 ${cluster.read('app/web/dist/large.txt')}`);
   expect([await onAll(cluster, '/'), await onAll(cluster, '/visit')]).toEqual(['200 one', '200 v1']);
 
   await cluster.json('backup', cluster.path('backup'), ...cluster.login());

@@ -8,7 +8,7 @@ import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, examples, printJson, wholeNumber, withCluster } from '../context.ts';
 import { buildRelease, type Project } from '../deploy/build-release.ts';
-import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../deploy/cluster-access.ts';
+import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
 import { switchRelease } from '../deploy/switch-release.ts';
 import { requireFunctions } from '../machine-option.ts';
 import { migrateModule, schemaOf } from '../migrate-module.ts';

@@ -2,7 +2,7 @@ import { escapeControls } from '@kimberlite/base';
 import { onInterrupt } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, wholeNumber, withCluster } from '../context.ts';
-import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../deploy/cluster-access.ts';
+import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
 import { LogFollower, type NodeEntry } from '../logs/log-follower.ts';
 import { type Colors, line, stdoutOf } from '../terminal.ts';
 

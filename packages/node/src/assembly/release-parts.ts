@@ -20,7 +20,7 @@ export const createReleases = (node: NodeAssembly, configured: FunctionSource): 
   });
 
 /** Serves `/releases/ID/POSITION`. */
-export function answerDeploy({ releases }: NodeAssembly, route: string): ReleaseAnswer {
+export async function answerDeploy({ releases }: NodeAssembly, route: string): Promise<ReleaseAnswer> {
   if (releases === undefined)
     return { ok: false, reason: 'it does not allow deploys; set `deploys: allow`, and restart it', again: false };
   const [, , id = '', position] = route.split('/');

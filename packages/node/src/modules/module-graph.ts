@@ -33,6 +33,15 @@ interface Instance {
   readonly awaited: Set<Instance>;
 }
 
+/** A release's packages. */
+interface Bundle {
+  readonly source: Buffer;
+  readonly loaders: Readonly<Record<string, () => unknown>>;
+}
+
+/** That of the last module that has loaded. Running packages blocks the node, so a release with the same ones shares them. */
+let lastBundle: Bundle | undefined;
+
 /** Whether `from` cannot finish before `to` has. */
 function waitsFor(from: Instance, to: Instance): boolean {
   const reached = new Set([from]);
@@ -53,6 +62,7 @@ export class ModuleGraph {
   private readonly sandbox = applicationSandbox();
   private readonly runMsMax: number;
   private directory = '';
+  private bundle: Bundle | undefined;
 
   constructor(runMsMax: number, texts: ModuleTexts = new Map()) {
     this.texts = new Map(texts);
@@ -63,7 +73,9 @@ export class ModuleGraph {
     this.files.add(path);
     const entry = this.read(path);
     this.directory = dirname(entry.file);
-    return this.import(entry, undefined);
+    const namespace = await this.import(entry, undefined);
+    lastBundle = this.bundle;
+    return namespace;
   }
 
   private choose(candidates: readonly string[], specifier: string, importer: string, code: string): Instance {
@@ -96,7 +108,15 @@ export class ModuleGraph {
   }
 
   private loadBundled(file: string, member: string): unknown {
-    return (this.require(file, file) as Record<string, () => unknown>)[member]?.();
+    if (this.bundle === undefined) {
+      const source = readFileSync(file);
+      this.bundle = lastBundle?.source.equals(source)
+        ? lastBundle
+        : { source, loaders: this.require(file, file) as Bundle['loaders'] };
+      // Another process reads the file itself.
+      this.texts.delete(file);
+    }
+    return this.bundle.loaders[member]?.();
   }
 
   /** An installed package takes precedence over an alias, so an alias never changes an import that Node can resolve. */

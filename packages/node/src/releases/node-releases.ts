@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import type { Replica } from '@kimberlite/vsr';
@@ -40,8 +41,10 @@ const checkMs = { waiting: 25, serving: 1000 } as const;
 const retryMs = { min: 2000, max: 60_000 } as const;
 /** Frees the process of an abandoned deploy. A deploy asks again after its migration. */
 const trialMsMax = 900_000;
+/** After this, a deploy must ask again. It is well within the timeout of an operator's action. */
+const answerMsMax = 5000;
 /** How long an HTTP request or an action waits for the release, and how many may. */
-const held = { msMax: 10_000, countMax: 10_000 } as const;
+const held = { msMax: 30_000, countMax: 10_000 } as const;
 
 const code = 'release-load-failed';
 const notYet = (reason: string): ReleaseAnswer => ({ ok: false, reason, again: true });
@@ -101,7 +104,14 @@ export class NodeReleases {
   }
 
   /** Tells a deploy whose last write has this position whether its release has loaded: on trial if it is pending, or else for good. */
-  answer(id: string, position: number): ReleaseAnswer {
+  async answer(id: string, position: number): Promise<ReleaseAnswer> {
+    for (const untilMs = performance.now() + answerMsMax; ; await sleep(checkMs.waiting)) {
+      const answer = this.answerNow(id, position);
+      if (answer.ok || !answer.again || this.options.closed.aborted || performance.now() > untilMs) return answer;
+    }
+  }
+
+  private answerNow(id: string, position: number): ReleaseAnswer {
     const head = this.state.head();
     if (head === null || !this.state.has(position)) return notYet('it is catching up with the log');
     if (head.pending !== id) {
@@ -176,11 +186,13 @@ export class NodeReleases {
     try {
       const tried = this.trial?.id === id ? this.trial.source : undefined;
       this.trial = null;
-      // The disk may not have space for all of them.
-      if (id !== null) await this.files.unpack(id);
-      for (const earlier of head.kept.slice(1))
-        await this.files.unpack(earlier).catch((error) => this.warn('cannot unpack an earlier release', error));
-      await functions.adopt(tried ?? (await this.stage(id)));
+      // The release in force comes first, because the disk may not have space for all of them.
+      const source = tried ?? (await this.stage(id));
+      for (const [i, each] of head.kept.entries())
+        await this.files
+          .unpack(each, head.kept.slice(0, i))
+          .catch((error) => this.warn('cannot unpack an earlier release', error));
+      await functions.adopt(source);
       [this.inUse, this.failure] = [id, null];
       this.useSites(head);
       if (id !== null) logger.write('info', 'switched to a release', { release: shortId(id) });

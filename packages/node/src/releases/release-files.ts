@@ -9,6 +9,8 @@ export interface Unpacked {
   readonly directory: string;
   readonly manifest: Manifest;
   readonly site: SiteDirectory;
+  /** The chunks of each file that has been written, by its path. */
+  readonly written: Map<string, string>;
 }
 
 /** The arguments of `loadFunctions`. */
@@ -47,40 +49,47 @@ export class ReleaseFiles {
     );
   }
 
-  async unpack(id: string): Promise<Unpacked> {
-    const known = this.unpacked.get(id);
-    if (known !== undefined) return known;
+  /** @param newer Releases that are served before this one. The paths that they have are left out, which shortens a node's start. */
+  async unpack(id: string, newer: readonly string[] = []): Promise<Unpacked> {
+    const release = this.unpacked.get(id) ?? (await this.begin(id));
+    const covering = [release, ...newer.flatMap((each) => this.unpacked.get(each) ?? [])];
+    const missing = release.manifest.files.filter(({ path }) => !covering.some(({ written }) => written.has(path)));
+    try {
+      if (missing.length > 0) await this.write(release, missing);
+    } catch (error) {
+      // If the disk is full, the log needs the space.
+      this.unpacked.delete(id);
+      await remove(release.directory);
+      throw error;
+    }
+    this.unpacked.set(id, release);
+    return release;
+  }
+
+  private async begin(id: string): Promise<Unpacked> {
     const manifest = await readManifest(id, this.read);
     await mkdir(this.root, { recursive: true });
     // The loader names files by their real paths.
     const directory = join(await realpath(this.root), shortId(id));
     // An earlier process has linked equal files, so only removing all of its releases frees their space.
     await this.removeOthers([...this.unpacked.keys()]);
-    try {
-      await this.write(directory, manifest);
-    } catch (error) {
-      // If the disk is full, the log needs the space.
-      await remove(directory);
-      throw error;
-    }
     const names = new Set(
       manifest.files.flatMap(({ path }) => (path.startsWith('site/') ? path.slice('site/'.length) : [])),
     );
-    const unpacked = { directory, manifest, site: { path: join(directory, 'site'), names } };
-    this.unpacked.set(id, unpacked);
-    return unpacked;
+    return { directory, manifest, site: { path: join(directory, 'site'), names }, written: new Map() };
   }
 
-  private async write(directory: string, manifest: Manifest): Promise<void> {
+  private async write({ directory, written }: Unpacked, files: Manifest['files']): Promise<void> {
     const equal = new Map<string, string>();
     for (const other of this.unpacked.values())
-      for (const { path, chunks } of other.manifest.files) equal.set(chunks.join(), `${other.directory}/${path}`);
-    for (const folder of new Set(manifest.files.map(({ path }) => dirname(path))))
+      for (const [path, chunks] of other.written) equal.set(chunks, `${other.directory}/${path}`);
+    for (const folder of new Set(files.map(({ path }) => dirname(path))))
       await mkdir(join(directory, folder), { recursive: true });
-    for (const { path, chunks } of manifest.files) {
+    for (const { path, chunks } of files) {
       const [target, same] = [join(directory, path), equal.get(chunks.join())];
       const write = (): Promise<void> => writeFile(target, this.contents(chunks), { flag: 'wx' });
       await (same === undefined ? write() : link(same, target).catch(write));
+      written.set(path, chunks.join());
     }
   }
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { ClusterDirectory, DirectoryLogin } from '@kimberlite/operations';
 import type { Endpoints } from '@kimberlite/tooling';
-import { type ClusterOptions, type Context, endpointsOf } from '../context.ts';
+import { type ClusterOptions, type Context, endpointsOf } from './context.ts';
 
 export interface ClusterAccessFlags extends ClusterOptions {
   readonly cluster?: string;
