@@ -210,5 +210,5 @@ test('one release is in force after a deploy is interrupted or overtaken at any 
 
 test('nodes refuse a deploy unless their configuration allows it', async () => {
   const { deploy } = await deployer(await (await HostedCluster.init()).startAll());
-  await expect(deploy(releaseOf(1))).rejects.toThrow('does not allow deploys');
+  await expect(deploy(releaseOf(1))).rejects.toThrow('this node does not allow deploys');
 });
