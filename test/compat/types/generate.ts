@@ -97,7 +97,9 @@ async function memberPrograms(checker: Checker, label: string, text: string, mem
   const index = member.key.startsWith('[') ? `[typeof ${member.key.slice(1, -1)}]` : `[${member.key}]`;
   const name = `${label}.${member.key.replaceAll("'", '')}`;
   const printed = await checker.typeToString(member.type, undefined, NodeBuilderFlags.NoTruncation);
-  const isPrintable = printed.length <= typeCharactersMax && /^[ -~]*$/.test(printed) && !/\.\.\.[^\w[]/.test(printed);
+  // A union of texts may have no name, so only this program notices that it has grown.
+  const fits = printed.length <= typeCharactersMax || /^"[^"]*"( \| ("[^"]*"|null|undefined))*$/.test(printed);
+  const isPrintable = fits && /^[ -~]*$/.test(printed) && !/\.\.\.[^\w[]/.test(printed);
   // The first form that compiles is kept. A type cannot be named if it refers to one that is not exported.
   const forms = [...(isPrintable ? [printed] : []), '{}', 'unknown'];
   return [

@@ -658,8 +658,11 @@ interface ScheduleInput extends Omit<Schedule, 'at' | 'if' | 'commands'>, PartsI
   readonly at?: number | string;
 }
 
+/** Commands that the public unions leave out, because a new member breaks the programs that handle every member. */
+type Unlisted = SignOut | StoreRelease;
+
 export type TransactionPartInput =
-  | InTransaction<Exclude<TransactionPart, Schedule>>
+  | InTransaction<Exclude<TransactionPart, Schedule | Unlisted>>
   | (Omit<ScheduleInput, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number });
 
 /** Commands whose input form allows shorthand. */
@@ -680,6 +683,4 @@ interface Loose {
 }
 
 /** The input form of a command. `validate` normalises it to a `Command`. */
-export type CommandInput =
-  | WithNulls<Exclude<Command, { readonly type: keyof Loose } | StoreRelease>>
-  | Loose[keyof Loose];
+export type CommandInput = WithNulls<Exclude<Command, { readonly type: keyof Loose } | Unlisted>> | Loose[keyof Loose];
