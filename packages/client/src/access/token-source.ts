@@ -122,7 +122,7 @@ export class TokenSource implements Credentials {
   }
 
   /** Takes later tokens from another source. */
-  replace(token: Token | undefined): void {
+  replace(token: Token | SessionToken | undefined): void {
     this.#token = token;
     this.#renew();
   }

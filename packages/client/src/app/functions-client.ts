@@ -105,22 +105,27 @@ export function functionsClient(
     given: FunctionOptions | undefined,
     finish: Finish<T>,
     changes?: Change[],
-    isRepeat = false,
+    repeatAs?: Login,
   ): Promise<T> {
-    const login = logins.current;
+    const login = repeatAs ?? logins.current;
     const ended = login.calls.call(name, input, given, (result, isQuery) => {
       login.pending -= 1;
       settle?.(result.type === 'outcome' ? result.outcome.position : 0);
-      // The user may have signed in since the token function last returned null.
       const { code, outcome } = result.type === 'failure' ? result.failure : {};
-      if (code === 'Unauthenticated' && outcome === 'not-applied' && login.tokens.mayVisit && !isRepeat && !closed)
-        return login.tokens
-          .askAgain()
-          .then(() =>
-            logins.current.identity === null
-              ? finish(result, isQuery)
-              : call(name, input, given, finish, changes, true),
-          );
+      const { owner, tokens } = login;
+      const needsUser = code === 'Unauthenticated' && outcome === 'not-applied' && !(given && 'token' in given);
+      if (needsUser && owner !== undefined && !repeatAs && !closed) {
+        const repeat = (as: Login): Promise<T> =>
+          call(name, input, given, finish, [login, as].includes(logins.current) ? changes : [], as);
+        // The user may have signed in since the token function last returned null.
+        const asked = tokens.askAgain();
+        if (tokens.isPatient && (given?.timeoutMs ?? timing.callTimeoutMs) === Infinity)
+          return repeat(logins.of(owner));
+        return asked.then(() => {
+          const { heir = login } = login;
+          return heir.identity !== null ? repeat(heir) : finish(result, isQuery);
+        });
+      }
       const isGivenUp = result.type === 'failure' && ['Timeout', 'Aborted'].includes(result.failure.code);
       if (isGivenUp || (waiting === 0 && (results.isEmpty || isQuery))) return finish(result, isQuery);
       waiting += 1;

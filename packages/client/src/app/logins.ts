@@ -11,6 +11,10 @@ export interface Login {
   /** Null for a visitor, and undefined until the token function has returned. */
   identity?: string | null;
   subject?: string | null;
+  /** Set while the token function returns null: the identity for which this login's private calls wait. */
+  owner?: string | undefined;
+  /** The login that may repeat this visitor's refused calls, once the token function has returned a token. */
+  heir?: Login;
   /** A login of the same user, whose calls go first. */
   earlier?: Login | undefined;
   /** Calls that have not ended. */
@@ -19,6 +23,10 @@ export interface Login {
 
 /** Between checks of whether an earlier login's calls have ended. */
 const drainMs = 50;
+/** Stands for the identity of a token function's first token. */
+const firstUser = 'first';
+/** With this token function, a login keeps its calls until `#renew` gives it a token. */
+const noToken = (): null => null;
 
 /** A client's current login, and the earlier ones that still have calls to finish. */
 export class Logins {
@@ -45,10 +53,39 @@ export class Logins {
 
   set(token: Token | undefined): void {
     const before = this.current;
+    // The replaced function will never name its user.
+    if (before.owner === firstUser) before.owner = undefined;
+    const unnamed = this.#find(firstUser);
+    delete unnamed?.identity;
+    void unnamed?.calls.driver.close();
     const known = typeof token === 'function' ? undefined : this.#renew(token);
     this.current = known ?? this.#open(token);
+    this.current.owner = undefined;
     if (before !== this.current) void this.#retire(before);
     this.#changed(before);
+  }
+
+  /** The login of this user. If there is none, it opens one whose calls wait for that user's next token. */
+  of(identity: string): Login {
+    let login = this.#find(identity);
+    if (login) return login;
+    login = this.#open(noToken as never);
+    login.identity = identity;
+    void this.#retire(login);
+    login.tokens.replace(noToken);
+    return login;
+  }
+
+  #find(wanted: string | null): Login | undefined {
+    return this.all().findLast(({ identity }) => identity === wanted);
+  }
+
+  /** Continues with the same function in a new login. */
+  #reopen(source: Token, owner?: string): void {
+    const { isPatient } = this.current.tokens;
+    this.set(source);
+    this.current.owner = owner;
+    this.current.tokens.isPatient = isPatient;
   }
 
   #open(token: Token | undefined): Login {
@@ -71,7 +108,7 @@ export class Logins {
 
   /** Gives the token to the login of its user, if there is one. */
   #renew(token: string | undefined): Login | undefined {
-    const login = this.all().findLast(({ identity }) => identity === identityOf(token));
+    const login = this.#find(identityOf(token));
     if (login) this.#note(login, token);
     login?.tokens.replace(token);
     return login;
@@ -80,6 +117,8 @@ export class Logins {
   /** The `TokenSource` rejects a result that is no token, and ignores any once the login is retired. */
   async #fetch(login: Login, source: Exclude<Token, string>): Promise<string | null> {
     const { tokens, calls } = login;
+    // The calls that a visitor is refused must go before this login's.
+    while (login.identity === undefined && this.all().some(isVisitorCalling)) await sleep(drainMs);
     let token: string | null;
     try {
       token = await (source as SessionToken)();
@@ -91,11 +130,20 @@ export class Logins {
     if (login !== this.current || !tokens.canRefresh) return token;
     if (token === null) this.#signOut(login, source);
     if (token === null || !parseToken(token).ok) return token;
+    if (login.owner === firstUser) {
+      const unnamed = this.#find(firstUser);
+      login.owner = readHints(token).identity;
+      if (unnamed) unnamed.identity = login.owner;
+    }
+    const hasOthersCalls = login.owner !== undefined && login.owner !== identityOf(token) && tokens.isPatient;
+    if (hasOthersCalls || (tokens.mayVisit && calls.driver.isConnected(calls.tenantId))) {
+      this.#signOut(login, source);
+      this.#reopen(source);
+      if (!hasOthersCalls) login.heir = this.current;
+      return null;
+    }
+    login.owner = undefined;
     if (tokens.mayVisit) {
-      if (calls.driver.isConnected(calls.tenantId)) {
-        this.set(source);
-        return null;
-      }
       // `connectFunctions` and calls may be waiting for this login to connect.
       tokens.mayVisit = false;
       delete login.identity;
@@ -117,7 +165,11 @@ export class Logins {
   #signOut(login: Login, source: Token): void {
     const { tokens, identity } = login;
     if (identity === null || tokens.current() !== null) return;
-    if (identity !== undefined && (tokens.wasAccepted || login.pending > 0)) return this.set(source);
+    if (identity !== undefined && (tokens.wasAccepted || login.pending > 0)) {
+      this.#reopen(source, identity);
+      return tokens.replace(noToken);
+    }
+    login.owner ??= identity ?? firstUser;
     const before = identity === undefined ? undefined : { ...login };
     tokens.mayVisit = true;
     login.earlier = undefined;
@@ -137,6 +189,9 @@ export class Logins {
     await login.calls.driver.close();
   }
 }
+
+const isVisitorCalling = ({ owner, calls: { driver, tenantId } }: Login): boolean =>
+  owner !== undefined && driver.isConnected(tenantId) && driver.router.pending > 0;
 
 const identityOf = (token: string | undefined): string | null =>
   token === undefined ? null : readHints(token).identity;
