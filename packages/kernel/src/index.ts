@@ -167,7 +167,7 @@ export { heldUntil, isAway, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
 export { isRevoked, type RecentSignOuts } from './state/revocations.ts';
-export { isSignedOut, signOutsBetween } from './state/sign-outs.ts';
+export { hasSignOuts, isSignedOut, signOutsBetween } from './state/sign-outs.ts';
 export {
   branchOf,
   budgetUseBytes,

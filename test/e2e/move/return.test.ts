@@ -106,18 +106,20 @@ test("a revoked token stays revoked, and the target's own user of that name is u
   expect(rows.map(({ kind }) => kind)).toEqual(['subjectHash', 'subjectHash']);
 });
 
-test('a target under protocol 4 takes revoked subjects by name, but no tenant that has hashed ones', async () => {
+test('a target under protocol 4 takes revoked subjects by name, but no tenant that has hashed ones or sign-outs', async () => {
   const old = await startInFleet({ protocolVersionMax: '4' });
   onTestFinished(() => old.close());
   await until('it has upgraded', async () => (await old.status()).replicas[0].versionInForce === 4);
   const db = await a.connect();
-  await Promise.all([6, 7].map((tenantId) => createNotes(db, tenantId)));
+  await Promise.all([6, 7, 18].map((tenantId) => createNotes(db, tenantId)));
   const token = await a.token({ role: 'read', subject: 'dan', tenantId: 6 });
   await db.exec({ type: 'RevokeTokens', subject: 'dan' });
   await db.exec({ type: 'RevokeTokens', subject: 'eve', forTenant: 7 });
   await move('6', a, old);
   await expect(old.connect({ token })).rejects.toMatchObject({ code: 'Unauthenticated' });
   await expect(move('7', a, old)).rejects.toThrow('the revocations of tenant 7 need 5');
+  await db.exec({ type: 'SignOut', tenantId: 18, subject: 'fay' });
+  await expect(move('18', a, old)).rejects.toThrow('the revocations of tenant 18 need 5');
 });
 
 test('a token that is limited to tables follows', async () => {

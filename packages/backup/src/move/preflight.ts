@@ -120,15 +120,16 @@ async function refuseProblems(options: Redirect, found: readonly CheckProblem[])
 /** Rejects unless the advertised endpoints lead clients to the target. */
 export const checkRedirect = (options: Redirect): Promise<void> => refuseProblems(options, []);
 
-/** An older target cannot store a subject's hash, and would reject the part that has it. */
-async function requireRevocations({ tenantId, source, target }: Preflight): Promise<void> {
+/** An older target cannot store a subject's hash or a sign-out, and would reject the part that has it. */
+async function requireRevocations({ tenantId, source, target }: Preflight, from: readonly NodeFacts[]): Promise<void> {
   if (isInForce('tenant-revocations', target.version) || !isInForce('tenant-revocations', source.version)) return;
   const { rows } = await askWhole(source.client, {
     tenantId: 0,
     table: '$revocations',
     where: { kind: 'subjectHash' },
   });
-  if (!rows.some(({ value }) => ['all', String(tenantId)].includes(String(value).split('/')[1] ?? ''))) return;
+  const hasHashes = rows.some(({ value }) => ['all', String(tenantId)].includes(String(value).split('/')[1] ?? ''));
+  if (!hasHashes && !from.some(({ hasSignOuts }) => hasSignOuts)) return;
   throw fail(
     'UpgradeNeeded',
     `The target runs protocol version ${target.version}, but the revocations of tenant ${tenantId} need ${features['tenant-revocations']}.`,
@@ -156,7 +157,7 @@ export async function checkMove(options: Preflight): Promise<void> {
     const problem = `The target is in an unfinished move of tenant ${tenantId} with ${copy.endpoints.join(',')}.`;
     throw fail('MoveConflict', problem, 'Resume or abort that move first.');
   }
-  await requireRevocations(options);
   const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
+  await requireRevocations(options, from);
   await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

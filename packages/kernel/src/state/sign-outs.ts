@@ -27,6 +27,10 @@ export function signOutsBetween(earlier: RecentSignOuts, later: RecentSignOuts):
   return earlier.origin === later.origin && from >= 0 ? new Set(later.names.slice(from)) : null;
 }
 
+/** Whether the tenant has the table of sign-outs, which stays when its rows have expired. */
+export const hasSignOuts = ({ tables }: KernelState, tenantId: number): boolean =>
+  tables.get(namedKey(tenantId, signOutsTable)) !== undefined;
+
 /** When each token was last found valid. Every request is checked, and few follow a sign-out. */
 const validAt = new WeakMap<SignIn, RecentSignOuts>();
 

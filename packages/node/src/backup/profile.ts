@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { fingerprintOf } from '@kimberlite/auth/verifier';
-import type { KernelState } from '@kimberlite/kernel';
+import { hasSignOuts, type KernelState } from '@kimberlite/kernel';
 import type { NodeParts } from '../monitoring/node-parts.ts';
 import { stateSize } from '../monitoring/state-size.ts';
 import { authModeOf } from '../config/security-config.ts';
@@ -29,7 +29,7 @@ async function signingKeyIn(path: string | undefined): Promise<string | null> {
   }
 }
 
-export async function profileOf(parts: NodeParts, { timestamp }: KernelState, tenantId: number): Promise<Profile> {
+export async function profileOf(parts: NodeParts, state: KernelState, tenantId: number): Promise<Profile> {
   const config = parts.settings.current;
   const { tls, tokenKeys } = parts.security.loaded();
   const size = stateSize(parts);
@@ -45,10 +45,11 @@ export async function profileOf(parts: NodeParts, { timestamp }: KernelState, te
         ? null
         : Object.fromEntries(providerKeys.map((key) => [key, hashOf(config[key])])),
     isPublic: config.publicTenants?.some((each) => each === 'all' || each === tenantId) ?? false,
+    hasSignOuts: hasSignOuts(state, tenantId),
     origins: [...(config.allowedOrigins ?? [])],
     budgetFreeBytes: size === null ? 0 : Math.max(0, size.budgetBytes - size.usedBytes),
     diskSpareBytes: parts.host.spareSpace.bytes ?? null,
-    nowMs: Math.max(Date.now(), Math.floor(timestamp / 1000)),
+    nowMs: Math.max(Date.now(), Math.floor(state.timestamp / 1000)),
   };
 }
 

@@ -81,6 +81,8 @@ export const profile = z.object({
   /** A hash of each setting of the identity provider. */
   provider: z.record(z.string(), z.string()).nullable(),
   isPublic: z.boolean(),
+  /** Whether the tenant has revoked tokens itself. Absent before release 0.5.0. */
+  hasSignOuts: z.boolean().optional(),
   origins: z.array(z.string()),
   budgetFreeBytes: z.number(),
   diskSpareBytes: z.number().nullable(),
