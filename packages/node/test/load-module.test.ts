@@ -266,3 +266,21 @@ it('resolves the paths of tsconfig.json, after installed packages', async () => 
   await expect(loadModule(at('server/app.ts'))).rejects.toThrow('tsconfig.json cannot be read');
   expect((await loadModule(at('server/app.ts'), undefined, texts)).exports.default).toEqual([true, 'package']);
 });
+
+it('resolves the paths of referenced projects, and prefers the one that includes the importer', async () => {
+  const config = (include, target) => JSON.stringify({ include, compilerOptions: { paths: { '@/*': [target] } } });
+  const references = ['.', './missing', './tsconfig.app.json', './config'].map((path) => ({ path }));
+  const at = project({
+    'tsconfig.json': JSON.stringify({ files: [], references }),
+    'tsconfig.app.json': config(['src'], './src/*'),
+    'config/tsconfig.json': config(['../server'], '../server/*'),
+    'src/a.ts': 'export default "src";',
+    'server/a.ts': 'export default "server";',
+    'server/app.ts': `export { default } from '@/a';`,
+    'outside.ts': `export { default } from '@/a';`,
+  });
+  expect((await loadModule(at('server/app.ts'))).exports.default).toBe('server');
+  const { exports, files } = await loadModule(at('outside.ts'));
+  expect(exports.default).toBe('src');
+  expect(files).toContain(at('tsconfig.app.json'));
+});

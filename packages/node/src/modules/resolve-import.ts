@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { createPathsMatcher, findTsconfig, parseTsconfig } from 'get-tsconfig';
+import { createFilesMatcher, createPathsMatcher, findTsconfig, parseTsconfig, type TsConfigResult } from 'get-tsconfig';
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
 
 /** One of the application's own files, which is the first candidate that exists, or a package, which Node loads once. */
@@ -44,12 +44,34 @@ export function candidatesOf(specifier: string, importer: string): readonly stri
   return [path, ...withEndings(endings), ...withEndings(['.tsx', '.jsx'])];
 }
 
-/** The files that `paths` or `baseUrl` in the importer's nearest tsconfig.json give for a specifier. Adds that file to `watched`. */
+/** A project and those that it references, directly or not. Adds their files to `watched`. */
+function projectsFrom(root: string, watched: Set<string>): readonly TsConfigResult[] {
+  const paths = new Set([root]);
+  const projects: TsConfigResult[] = [];
+  for (const path of paths) {
+    watched.add(path);
+    // A deployment may leave out the projects that the module does not use.
+    if (!isFile(path)) continue;
+    const config = parseTsconfig(path);
+    projects.push({ path, config });
+    for (const { path: to } of config.references ?? [])
+      paths.add(resolve(dirname(path), to, to.endsWith('.json') ? '' : 'tsconfig.json'));
+  }
+  return projects;
+}
+
+/**
+ * The files that `paths` or `baseUrl` give for a specifier, in the importer's nearest tsconfig.json and its references. The projects
+ * that include the importer come first.
+ */
 export function aliasCandidates(specifier: string, importer: string, watched: Set<string>): readonly string[] {
   const path = findTsconfig(dirname(importer));
   if (path === undefined) return [];
-  watched.add(path);
-  const targets = createPathsMatcher({ path, config: parseTsconfig(path) })?.(specifier) ?? [];
+  const projects = projectsFrom(path, watched);
+  const including = projects.filter((project) => createFilesMatcher(project)(importer) !== undefined);
+  const targets = [...new Set([...including, ...projects])].flatMap(
+    (project) => createPathsMatcher(project)?.(specifier) ?? [],
+  );
   return targets.flatMap((target) => candidatesOf(target, importer));
 }
 
