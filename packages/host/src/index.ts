@@ -24,5 +24,5 @@ export {
 export { subjectKey } from '@kimberlite/base/internal';
 export type { CallDenial, TokenCheck, TokenVerdict } from './clients/call-tokens.ts';
 export { notPublicMessage, visitorCallBytes } from './clients/visitors.ts';
-export { type Credentials, revokedMessage } from './clients/access-guard.ts';
+export { type Credentials, revokedMessage, signedOut } from './clients/access-guard.ts';
 export type { HostSegments } from './segments/host-segments.ts';

@@ -1,6 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { connect } from '@kimberlite/client';
-import { action, defineFunctions, mutation, query, reject, z } from '@kimberlite/functions';
+import { action, defineFunctions, mutation, query, reject, route, z } from '@kimberlite/functions';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '../src/index.ts';
 
@@ -14,6 +15,16 @@ const functions = defineFunctions({
     return undo && reject('Undone');
   }),
   sign: action(z.any(), ({ signToken }, options) => signToken(options)),
+  leave: action(z.boolean(), async ({ call, caller }, callsAgain) => {
+    await call('revoke', { subject: caller.id });
+    // Outlasts the periodic check of tokens.
+    await sleep(700);
+    return callsAgain ? call('me', {}) : 'left';
+  }),
+  leaveByRoute: route('POST /leave', async ({ call, caller }) => {
+    await call('revoke', { subject: caller.id });
+    return new Response('left');
+  }),
   reset: action(z.string(), async ({ call, signToken }, subject) => {
     await call('revoke', { subject });
     return signToken({ subject });
@@ -74,6 +85,19 @@ test('a mutation that revokes its own token gets its result', async () => {
   const own = await apiAs('cy', { session: 'own' });
   expect(await codeOf(own.revoke({ session: 'own' }))).toBe('ok');
   expect(await codeOf(own.write())).toBe('Unauthenticated');
+});
+
+test('an action that revokes its own token delivers its result, but makes no further call', async () => {
+  expect((await (await apiAs('fay')).leave(false)).result).toBe('left');
+  await expect((await apiAs('gus')).leave(true)).rejects.toThrow('revoked');
+});
+
+test('a route that revokes its own token delivers its response', async () => {
+  const { result: token } = await api.sign({ subject: 'hal' });
+  const leave = () =>
+    fetch(`${db.url}/leave?tenantId=1`, { method: 'POST', headers: { authorization: `Bearer ${token}` } });
+  expect(await (await leave()).text()).toBe('left');
+  expect((await leave()).status).toBe(401);
 });
 
 test('a mutation does not run behind the revocation of its token in the same op', async () => {

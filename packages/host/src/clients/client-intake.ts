@@ -362,6 +362,7 @@ export class ClientIntake<State> {
     const answered: ConnectionId[] = [];
     for (const connection of this.access.newlyRevoked()) {
       const revocation = this.access.revocationAt(connection, false);
+      if (revocation === signedOut && this.ports.clients.closeAfterActions?.(connection, signedOut.message)) continue;
       if (revocation === signedOut && this.connections.keepOnlyOutcomes(connection)) answered.push(connection);
       else if (revocation !== null) this.endRevoked(connection, revocation);
     }

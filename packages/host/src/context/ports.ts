@@ -32,6 +32,8 @@ export interface Clients {
   readonly send: (connection: ConnectionId, frame: Uint8Array) => void;
   /** Bytes that were sent and wait for the client to read them; 0 for a closed connection. */
   readonly waitingBytes: (connection: ConnectionId) => number;
+  /** If the connection awaits actions, returns true, refuses further ones, and closes it after their results. */
+  readonly closeAfterActions?: (connection: ConnectionId, reason: string) => boolean;
   /** Ends a connection that broke the protocol; the reason is for the log and the close frame. */
   readonly close: (connection: ConnectionId, reason: string) => void;
 }

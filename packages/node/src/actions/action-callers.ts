@@ -106,8 +106,8 @@ export class ActionCallers {
     }
     if (holder !== undefined && holder.isVisitor !== true && this.options.mayMissRevocations())
       return refuse(503, 'Overloaded', 'this node is catching up; try again shortly');
-    const lapsed = (): string | null =>
-      credentials === undefined ? null : this.options.callers().lapseOf(credentials, tenantId);
+    const lapsed = (ignoresSignOut?: boolean): string | null =>
+      credentials === undefined ? null : this.options.callers().lapseOf(credentials, tenantId, ignoresSignOut);
     const moved = this.options.movedError(tenantId);
     return ok(new AdmittedCall(this.actions, arrival, definition, share.value, lapsed, moved));
   }
@@ -122,7 +122,7 @@ export class AdmittedCall {
   private readonly definition: Action | Route;
   private readonly share: Share;
   private readonly holder: Caller | undefined;
-  private readonly lapsed: () => string | null;
+  private readonly lapsed: (ignoresSignOut?: boolean) => string | null;
   private readonly account: Account;
   private reservedBytes = 0;
   private runOwnsShare = false;
@@ -132,7 +132,7 @@ export class AdmittedCall {
     arrival: Arrival,
     definition: Action | Route,
     share: Share,
-    lapsed: () => string | null,
+    lapsed: (ignoresSignOut?: boolean) => string | null,
     moved: ErrorReport | undefined,
   ) {
     this.moved = moved;

@@ -74,6 +74,8 @@ export class ActionConnection {
   /** Null until the first frame. */
   private login: { readonly token: string | undefined } | null = null;
   private keepAlive: NodeJS.Timeout | undefined;
+  /** Set once its token is signed out. It then only delivers the results of the running actions. */
+  ending: { readonly reason: string; readonly close: () => void } | null = null;
 
   constructor(options: ActionConnectionOptions) {
     this.options = options;
@@ -119,6 +121,7 @@ export class ActionConnection {
     { id, name, tenantId, input, idempotencyKey, token }: Request,
     credentials: Identity | undefined,
   ): Answer | null {
+    if (this.ending !== null) return refusal(401, 'Unauthenticated', this.ending.reason);
     const { callers, address } = this.options;
     const via = token === undefined ? undefined : this.options.credentials();
     const admitted = callers.admit({ kind: 'action', name, tenantId, credentials, via, address });
@@ -131,6 +134,7 @@ export class ActionConnection {
       void run.ended.then((end) => {
         this.send({ id, result: call.resultOf(end) }, 'json' in end ? end.json : '');
         this.running.delete(run);
+        if (this.isIdle) this.ending?.close();
       });
     }
     call.release();

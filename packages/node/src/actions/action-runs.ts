@@ -11,6 +11,7 @@ import {
   paceMs,
   routeMemoryShare,
   runBytes,
+  signOutGraceMs,
   tokenCheckMs,
   waitMsMax,
 } from './protocol/limits.ts';
@@ -37,7 +38,7 @@ export interface RunRequest {
   /** The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted caller. */
   readonly holder?: Caller | undefined;
   /** Returns why the caller has lost its access, or null. The run then ends. */
-  readonly lapsed?: () => string | null;
+  readonly lapsed?: (ignoresSignOut?: boolean) => string | null;
   readonly route?: RouteCaller | undefined;
 }
 
@@ -69,6 +70,10 @@ interface Run extends RunRequest {
   isPulling: boolean;
   /** Whether its response's body has begun. A head alone does not show the size. */
   hasBody: boolean;
+  /** Its calls with the caller's token that have no reply yet. */
+  asking: number;
+  /** When its last mutation ended. */
+  mutatedMs: number;
   begun: { readonly process: ActionProcess; readonly atMs: number } | null;
 }
 
@@ -81,6 +86,10 @@ const beginsPerIteration = 64;
 
 const bytesOf = ({ job: { input }, route }: RunRequest): number =>
   runBytes + (typeof input === 'string' ? input.length : (route?.body?.length ?? 0));
+
+/** Whether a sign-out may be the run's own work. It may then finish its answer, but not call, sign or read its request. */
+const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
+  asking > 0 || performance.now() - mutatedMs < signOutGraceMs;
 
 function messageOf(run: number, question: number, reply: Reply): ToExecutor {
   const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : undefined;
@@ -123,7 +132,7 @@ export class ActionRuns {
   private readonly runs = new Map<number, Run>();
   private readonly queue: WaitingRuns<Run>;
   private readonly tokenChecks = setInterval(() => {
-    for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
+    for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run, mayHaveSignedOut(run));
     this.memory.age();
   }, tokenCheckMs).unref();
   /** Time alone can admit a waiting run. */
@@ -156,7 +165,17 @@ export class ActionRuns {
     const { account, job } = request;
     const ended = new Promise<RunEnd>((resolve) => {
       const fits = bytesOf(request) <= this.bytes.available(account);
-      const run: Run = { id, resolve, begun: null, timer: undefined, isPulling: false, hasBody: false, ...request };
+      const run: Run = {
+        id,
+        resolve,
+        begun: null,
+        timer: undefined,
+        isPulling: false,
+        hasBody: false,
+        asking: 0,
+        mutatedMs: -Infinity,
+        ...request,
+      };
       this.runs.set(id, run);
       this.bytes.add(account, bytesOf(request));
       if (this.isStopping || !fits) return this.abort(id, this.isStopping ? stoppingMessage : tooManyRuns);
@@ -223,11 +242,17 @@ export class ActionRuns {
     const run = this.runs.get(message.run);
     if (run === undefined) return;
     if (message.type === 'ended') return this.end(run.id, message.end);
-    if (!this.keepsAccess(run)) return;
+    if (!this.keepsAccess(run, message.type === 'part' && mayHaveSignedOut(run))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
     const { question, asked } = message;
+    // The primary refuses these once the token is revoked, so they cannot return later data.
+    const own = Number(asked.type === 'call' && asked.token === undefined);
+    run.asking += own;
     void this.options.answer(run, asked).then((reply) => {
+      run.asking -= own;
+      if (reply.ok && typeof reply.value !== 'string' && reply.value.result.type === 'outcome')
+        run.mutatedMs = performance.now();
       const reason = reasonToEnd(run, asked, reply);
       if (reason !== null) this.abort(run.id, reason);
       else run.begun?.process.send(messageOf(run.id, question, reply));
@@ -256,8 +281,8 @@ export class ActionRuns {
   }
 
   /** Ends the run and returns false if its caller has lost its access. */
-  private keepsAccess({ id, begun, lapsed }: Run): boolean {
-    const message = lapsed?.() ?? null;
+  private keepsAccess({ id, begun, lapsed }: Run, ignoresSignOut = false): boolean {
+    const message = lapsed?.(ignoresSignOut) ?? null;
     if (message === null) return true;
     if (begun === null) this.end(id, { type: 'notRun', message, code: 'Unauthenticated' });
     else this.abort(id, message);

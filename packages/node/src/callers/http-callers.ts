@@ -1,5 +1,5 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { type CallDenial, type Credentials, notPublicMessage } from '@kimberlite/host';
+import { type CallDenial, type Credentials, notPublicMessage, signedOut } from '@kimberlite/host';
 import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
 import { type Answer, refusal } from './answers.ts';
 import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
@@ -55,9 +55,11 @@ export class HttpCallers {
   }
 
   /** Why a caller that was admitted to the tenant has lost its access, as far as this node knows, or null. */
-  lapseOf({ caller, isVerified, lapsed }: Identity, tenantId: number): string | null {
+  lapseOf({ caller, isVerified, lapsed }: Identity, tenantId: number, ignoresSignOut = false): string | null {
     if (caller.isVisitor === true) return this.options.visitors.admits(tenantId) ? null : notPublicMessage;
-    return this.options.revocationOf({ caller, isVerified })?.message ?? lapsed?.() ?? null;
+    const revocation = this.options.revocationOf({ caller, isVerified });
+    if (revocation === null || (ignoresSignOut && revocation === signedOut)) return lapsed?.() ?? null;
+    return revocation.message;
   }
 
   /** Counts a request until its share ends. It checks the rights of a visitor, but not those of a token. */

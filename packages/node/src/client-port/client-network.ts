@@ -175,6 +175,13 @@ export class ClientNetwork implements Clients {
     link.close(reason);
   };
 
+  readonly closeAfterActions = (connection: ConnectionId, reason: string): boolean => {
+    const link = this.links.get(connection);
+    if (link?.actions?.isIdle !== false) return false;
+    link.actions.ending = { reason, close: () => this.disconnect(link, 'unauthenticated', reason) };
+    return true;
+  };
+
   /** Opens a client connection from within this process. It is served or forwarded like any other. */
   readonly openLocal = createLocalPort((upgrade) => this.enqueue(upgrade.socket, () => this.route(upgrade)));
 

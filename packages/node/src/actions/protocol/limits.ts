@@ -13,6 +13,8 @@ export const runBytes = 8192;
 export const waitMsMax = 20_000;
 /** How often a silent run's token is checked. Any other run's is checked before each call and each part of its response. */
 export const tokenCheckMs = 500;
+/** How long after its last mutation a run may still answer a caller who is signed out. That mutation may have been the sign-out. */
+export const signOutGraceMs = 5_000;
 
 /** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
 export const heartbeatMs = 250;
