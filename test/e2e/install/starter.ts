@@ -65,6 +65,9 @@ export function testStarter(project: Project): void {
     expect(fromCheckout).toMatchObject({ code: 0 });
     const { name, dependencies } = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8'));
     expect(name).toBe('my-app');
+    expect(readFileSync(join(app, '.gitignore'), 'utf8').split('\n')).toEqual(
+      expect.arrayContaining(['*.token', '*-key.pem', '/cluster/']),
+    );
     const packed = async (directory: string) =>
       (await project.run('tar', '-tzf', join(directory, dependencies.kimberlite.replace('file:', '')))).split('\n');
     expect(await packed(other)).toEqual(await packed(app));

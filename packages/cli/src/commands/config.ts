@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import {
   checkSecurityFiles,
   type ConfigProblem,
@@ -50,6 +51,13 @@ async function checkMachine(context: Context, path: string | undefined): Promise
   }
 }
 
+/** Only a warning, because a node starts without this key. */
+function checkSigningKey(path: string | undefined): readonly ConfigProblem[] {
+  if (path === undefined || existsSync(path)) return [];
+  const fix = 'Copy signing-key.pem there, or users cannot sign in at this node.';
+  return [{ severity: 'warning', key: 'authSigningKey', message: `names a missing file: ${path}`, fix }];
+}
+
 export function addConfig(program: Command, context: Context): void {
   const config = program
     .command('config')
@@ -67,6 +75,7 @@ export function addConfig(program: Command, context: Context): void {
         ? [
             ...loaded.value.warnings,
             ...checkSecurityFiles(loaded.value.config),
+            ...checkSigningKey(loaded.value.config.authSigningKey),
             ...(await checkFunctions(context, loaded.value.config.functions)),
             ...(await checkMachine(context, loaded.value.config.machine)),
           ]

@@ -3,8 +3,10 @@ import { basename, join } from 'node:path';
 import { fail, reportOf } from '@kimberlite/tooling';
 import { ownPackage, pack } from './own-package.ts';
 
-/** npm leaves `.gitignore` out of a tarball, so the template cannot hold it. `cluster` has the keys of a deployment. */
-const ignored = ['node_modules/', 'dist/', '.kimberlite/', 'cluster/', '.env', '*.local'];
+/** What the manual's steps for deploying, backing up and restoring write into a project. */
+const secrets = ['.env', '*.token', '*.key', '*-key.pem', '/cluster/', '/restored/', '/archive/', '/backup/'];
+/** npm leaves `.gitignore` out of a tarball, so the template cannot hold it. */
+const ignored = [...secrets, 'node_modules/', 'dist/', '.kimberlite/', '*.local'];
 
 /** The directory's name, reduced to what npm accepts. */
 const packageNameOf = (directory: string): string =>

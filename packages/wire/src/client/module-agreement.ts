@@ -9,7 +9,7 @@ export function describeModuleDifference(rows: readonly Pick<StatusRow, 'replica
     return `${hash ?? 'none'} on replica${replicas.length === 1 ? '' : 's'} ${replicas.join(', ')}`;
   });
   const fix = hashes.includes(undefined)
-    ? 'Calls fail on a node that has none; restart it with --functions.'
+    ? 'Calls fail on a node that has none; unless it is loading a release, restart it with --functions.'
     : 'A failover would change what calls do; give all nodes the same files and send SIGHUP.';
   return `Function modules differ: ${groups.join('; ')}. ${fix}`;
 }
