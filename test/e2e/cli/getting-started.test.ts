@@ -59,7 +59,7 @@ async function follow(page: string, project: string): Promise<void> {
   }
 }
 
-it('runs the getting-started guide and the tutorial, and gets the output that they show', async () => {
+it('runs the getting-started guide, the tutorial and the failover of the README, and gets the output that they show', async () => {
   const project = createProject();
   const basePort = await freeBasePort();
   const guide = readPage('getting-started.md', basePort);
@@ -75,4 +75,8 @@ it('runs the getting-started guide and the tutorial, and gets the output that th
   await follow(guide, project);
   await follow(readPage('tutorial.md', basePort), project);
   expect(dev.err).toContain('ended by SIGKILL');
+
+  const drill = run(extract(readPage('../README.md', basePort), /^(npx kimberlite drill kill-primary .+)$/m), project);
+  await drill.ended;
+  expect(drill.out, drill.err).toContain('kill-primary: PASS');
 });
