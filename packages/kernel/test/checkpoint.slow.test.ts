@@ -84,6 +84,7 @@ const contents = (state: KernelState): unknown => ({
   work: entriesOf(state.work),
   revocations: {
     ...state.revocations,
+    signOuts: null,
     entries: entriesOf(state.revocations.entries),
     expiring: entriesOf(state.revocations.expiring),
   },
