@@ -1,5 +1,3 @@
-import { getHeapSpaceStatistics } from 'node:v8';
-
 // A megabyte of `{},` has millions of issues, and Standard Schema has no way to limit them. So the input itself ends the validation:
 // some of its members become getters, which throw once the heap has grown too far.
 
@@ -8,9 +6,12 @@ const growthBytesMax = 48 * 1_048_576;
 /** Values of a collection between two looks at the heap. */
 const valuesPerCheck = 256;
 
+/** An import would stop pages from bundling `kimberlite/functions`, which reaches this file. */
+const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
+
 /** Leaves out the young generation, which is mostly garbage. */
 const retainedBytes = (): number =>
-  getHeapSpaceStatistics().reduce(
+  (v8?.getHeapSpaceStatistics() ?? []).reduce(
     (sum, each) => sum + (each.space_name.startsWith('new_') ? 0 : each.space_used_size),
     0,
   );
