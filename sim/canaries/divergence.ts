@@ -1,4 +1,4 @@
-import { type Canary, faults, importing, plain, rareSeedsMax, vsr } from './canary.ts';
+import { base, type Canary, faults, importing, plain, rareSeedsMax, vsr } from './canary.ts';
 import { slowDiskOf } from './scenarios-storage.ts';
 
 // Detecting and isolating a diverged replica (pitfall 65). Memory is corrupted at one replica at a time.
@@ -24,10 +24,13 @@ export const divergence: readonly Canary[] = [
       // Disables the audit, with which the primary would detect its own corruption.
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
     ],
-    // An uncorrupted replica reports that it has diverged.
-    caughtBy: { kind: 'divergence', message: 'but its state is correct' },
+    // An uncorrupted replica rebuilds its state, and so executes ops again.
+    caughtBy: { kind: 'effects', message: 'emits the effects of op' },
+    // A corrupted primary's answers are withheld, so it commits only a few more ops.
+    sharedPatches: [base('stateHashInterval = 64', 'stateHashInterval = 1')],
     seedsMax: rareSeedsMax,
-    world: flips,
+    // Only a corrupted primary misleads the others. Replica 1 is the first, and stays so without crashes.
+    world: { ...faults('flip-state'), plan: { ...flips.plan, weak: [1], broken: [] } },
   },
   {
     ...plain,
