@@ -60,6 +60,8 @@ test('prints the recent output and errors of every kind of handler, from all nod
   for (const name of ['write', 'read', 'act']) await api[name](`in ${name}`);
   await api.broken('thrown').catch(() => {});
   await api.forgets('forgotten');
+  // The rejection is reported after the action's result.
+  await expect.poll(async () => (await cli([...flags, '--no-follow'])).out, { timeout: 60_000 }).toContain('forgotten');
   for (const replica of [2, 1, 0]) await say(replica, `on${replica}`);
   const { out, err, code } = await cli([...flags, '--no-follow', '--json']);
   expect([code, err]).toEqual([0, '']);

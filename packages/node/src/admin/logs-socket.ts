@@ -14,6 +14,9 @@ export const logsPath = '/admin/logs';
 
 export type LogsAnswer = ({ readonly ok: true } & OutputBatch) | AccessRefusal;
 
+/** More than one batch. Under TLS, a write can still count as unsent when the reader's next question arrives. */
+const unsentBytesMax = 1_048_576;
+
 const question = z.union([z.int().min(0), z.object({ run: z.string(), next: z.int().min(0) })]);
 
 export interface LogsOptions {
@@ -29,7 +32,7 @@ export function serveLogs(socket: WebSocket, { output, authorize, isStillAdmitte
   let authorized: Promise<AccessRefusal | null> | undefined;
   let isAnswering = false;
   const answer = async (data: Buffer): Promise<void> => {
-    if (isAnswering || socket.bufferedAmount > 0) return end();
+    if (isAnswering || socket.bufferedAmount > unsentBytesMax) return end();
     isAnswering = true;
     const refusal = await (authorized ??= authorize());
     if (refusal !== null) return socket.send(JSON.stringify(refusal));
