@@ -14,7 +14,7 @@ export interface OutputEntry {
   readonly text: string;
 }
 
-/** Where a reader continues. Entries are numbered anew in each run of a node. */
+/** Where a reader continues. Entry numbers start at 0 again when the node restarts. */
 export interface OutputCursor {
   readonly run: string;
   readonly next: number;

@@ -68,7 +68,6 @@ export class Cascade {
         if (reference.table !== parent.table.name) continue;
         this.work += bulkWork.reference;
         // A reference that is being added may yet fail, so it must not delete anything.
-        // A reference restricts while it is being added, because a cascade could not be undone if the alteration failed.
         if (reference.onDelete === 'restrict' || !child.references.includes(reference)) {
           this.restrict(parent, childKey, reference);
           continue;
