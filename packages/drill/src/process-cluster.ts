@@ -291,15 +291,7 @@ export class ProcessCluster implements StruckCluster {
   }
 
   private async choosePorts(replicas: number): Promise<void> {
-    const chosen = [...this.ports, ...(this.options.fleet?.ports ?? [])];
-    const taken = new Set(chosen.flatMap(({ client, peer, admin }) => [client, peer, admin]));
-    const next = async (): Promise<number> => {
-      let port = await freePort();
-      while (taken.has(port)) port = await freePort();
-      taken.add(port);
-      return port;
-    };
     while (this.ports.length < replicas)
-      this.ports.push({ client: await next(), peer: await next(), admin: await next() });
+      this.ports.push({ client: await freePort(), peer: await freePort(), admin: await freePort() });
   }
 }

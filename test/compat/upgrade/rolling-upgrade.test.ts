@@ -106,9 +106,14 @@ const ended = (replica: number) =>
     timeoutMs: 60_000,
   });
 const says = (replica: number, text: RegExp) =>
-  waitFor(`node ${replica} says ${text}`, async () => (text.test(cluster.log(replica)) ? true : undefined), {
-    timeoutMs: 60_000,
-  });
+  until(
+    `node ${replica} says ${text}`,
+    async () => {
+      if (cluster.pid(replica) === undefined) throw new Error(`node ${replica} ended:\n${cluster.logTail(replica)}`);
+      return text.test(cluster.log(replica));
+    },
+    60_000,
+  );
 
 describe.sequential('a rolling upgrade', () => {
   test('activates the newer version once all nodes support it, and loses no write', async () => {

@@ -1,25 +1,52 @@
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 
-/** Below the system's range of ephemeral ports, so that no outgoing connection takes a node's port. */
-const portsFrom = 12_000;
-const portsTo = 32_000;
+/** Ports come in blocks, below the range that the system uses for outgoing connections. */
+const firstPort = 12_000;
+const blocks = 600;
+/** A block has room for the client, peer and admin ports of nine nodes. Its last port marks it as taken. */
+const blockPorts = 30;
 
-const isFree = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+function listenOn(port: number): Promise<Server | null> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy());
+    server.once('error', () => resolve(null));
+    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => resolve(server));
   });
-
-/** Returns a port that is currently free, as are the ports at these offsets from it. */
-export async function freePort(offsets: readonly number[] = [0]): Promise<number> {
-  for (;;) {
-    const port = randomInt(portsFrom, portsTo);
-    if ((await Promise.all(offsets.map((offset) => isFree(port + offset)))).every(Boolean)) return port;
-  }
 }
 
-/** Returns a value for `--base-port` whose client, peer and admin ports are currently free. */
-export const freeBasePort = (nodes: number): Promise<number> =>
-  freePort(Array.from({ length: nodes }, (_, replica) => [replica, 10 + replica, 20 + replica]).flat());
+export async function portIsFree(port: number): Promise<boolean> {
+  const server = await listenOn(port);
+  if (server !== null) await new Promise((resolve) => server.close(resolve));
+  return server !== null;
+}
+
+/** The client, peer and admin ports of a cluster, in the layout of `kimberlite dev`. */
+export const portsOf = (basePort: number, nodes: number): number[] =>
+  [0, 10, 20].flatMap((offset) => Array.from({ length: nodes }, (_, i) => basePort + offset + i));
+
+/**
+ * Returns a base port whose `portsOf` are free. The block stays reserved until this process ends, so that no other drill
+ * or test takes the ports of a stopped node.
+ */
+export async function freeBasePort(nodes = 3): Promise<number> {
+  for (let attempt = 0; attempt < 200; attempt++) {
+    const basePort = firstPort + randomInt(blocks) * blockPorts;
+    const marker = (await listenOn(basePort + blockPorts - 1))?.unref();
+    if (marker === undefined) continue;
+    if ((await Promise.all(portsOf(basePort, nodes).map(portIsFree))).every(Boolean)) return basePort;
+    marker.close();
+  }
+  throw new Error('no block of free ports was found');
+}
+
+const unused: number[] = [];
+
+/** Returns a port on which nothing listens, and never the same one twice. */
+export async function freePort(): Promise<number> {
+  for (;;) {
+    const port = unused.shift();
+    if (port === undefined) unused.push(...portsOf(await freeBasePort(9), 9));
+    else if (await portIsFree(port)) return port;
+  }
+}
