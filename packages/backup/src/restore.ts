@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { assert, SegmentUnavailable } from '@kimberlite/base';
+import { assert, isInForce, SegmentUnavailable } from '@kimberlite/base';
 import {
   type CopiedSignOut,
   type KernelState,
@@ -10,7 +10,7 @@ import {
 } from '@kimberlite/kernel';
 import type { MachineState } from '@kimberlite/machine/runtime';
 import { formatRestored, isUnfinishedRestore, type NodeConfig, StartError } from '@kimberlite/node';
-import { CliFailure, fail } from '@kimberlite/tooling';
+import { CliFailure, counted, fail } from '@kimberlite/tooling';
 import type { Foundation, Replay } from '@kimberlite/vsr';
 import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
@@ -49,7 +49,7 @@ async function restore(
   const hasTarget = options.until !== undefined && path !== undefined;
   const carry = hasTarget ? await readLaterRevocations(path, { expect, ...options }) : undefined;
   const { replay, ...chosen } = await replayMostAdvanced(paths, { expect, ...options });
-  const carried = carry?.(replay.state());
+  const carried = carry?.(replay.state(), replay.version());
   const foundation = replay.foundation(first.clusterId, 'new', carried?.state);
   for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
   for (const tenantId of options.machine ? [] : leavingTenants(replay.state() as KernelState)) {
@@ -93,7 +93,7 @@ function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
 }
 
 /** Adds revocations to a replayed state. `count` is null if some could not be read. */
-type CarryRevocations = (state: unknown) => { readonly state: unknown; readonly count: number | null };
+type CarryRevocations = (state: unknown, version: number) => { readonly state: unknown; readonly count: number | null };
 
 /**
  * Reads the revocations at the end of a backup, for a restore to an earlier state. Call it before that replay, so that the two
@@ -132,11 +132,19 @@ async function readLaterRevocations(path: string, options: ReplayOptions): Promi
     if (!(error instanceof CliFailure) || !['BackupDamaged', 'WrongMachine'].includes(error.report.code)) throw error;
     [problem] = error.message.split('\n');
   }
-  return (state) => {
+  return (state, version) => {
     const own = kernelOf(state);
     const { position, revocations } = later !== undefined && later.position >= own.position ? later : own;
     const revoked = withLaterRevocations(own, revocations);
-    const { state: kernel, count } = withLaterSignOuts(revoked.state, signOuts);
+    // The release of an earlier version must be able to open the result.
+    const canSignOut = isInForce('sign-outs', version);
+    const { state: kernel, count } = withLaterSignOuts(revoked.state, canSignOut ? signOuts : []);
+    if (!canSignOut && signOuts.length > 0) {
+      reporter.note(
+        `Warning: the target is from before the upgrade, and protocol ${version} cannot store ${counted(signOuts.length, 'later sign-out')}. ` +
+          'Those tokens are valid again until they expire; revoke them once more, or replace the signing key.',
+      );
+    }
     problem ??= lostSignOuts;
     if (problem !== undefined) {
       reporter.note(

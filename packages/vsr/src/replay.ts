@@ -98,6 +98,8 @@ export interface Replay {
   readonly op: () => number;
   readonly id: () => Checksum;
   readonly position: () => number;
+  /** The protocol version in force after the last op. */
+  readonly version: () => number;
   /** The last applied op's timestamp in microseconds since 1970, or 0 before the first op. */
   readonly timestamp: () => number;
   /** Hex; equals the state hash of every replica that has applied the same op. */
@@ -247,6 +249,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     restore: (ref) => restoring(r, store, ref),
     settle: () => settle(r, store),
     state: () => r.state,
+    version: () => r.versions.inForce,
     query: (body) => {
       store?.states.trim();
       return stateMachine.query(r.state, body);

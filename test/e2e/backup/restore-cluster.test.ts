@@ -17,10 +17,14 @@ import { cleanUp } from '../../support/cleanup.ts';
 import { startCli } from '../../support/cli.ts';
 import { clientOf, planNodes, serve } from '../../support/nodes.ts';
 import { freeBasePort, freePort } from '../../support/ports.ts';
-import { restoreOne, singleNode, workspace, type Workspace } from './fixture.ts';
+import { until } from '../../support/wait.ts';
+import { restoreOne, singleNode, statusOf, workspace, type Workspace } from './fixture.ts';
 
 const hosts = ['--hosts', '127.0.0.1,127.0.0.1,127.0.0.1'];
 const layout = async (out: string) => [...hosts, '--base-port', String(await freeBasePort()), '--out', out];
+
+const untilVersion = (node, version) =>
+  until(`protocol ${version} is in force`, async () => (await statusOf(node)).versionInForce >= version);
 
 function configOf(space: Workspace, out: string, replica: number) {
   const loaded = loadConfig({ file: space.path(out, `node-${replica}.yaml`) });
@@ -232,6 +236,7 @@ it('a restore to an earlier position keeps the revocations that came after it', 
   const space = workspace();
   const node = await singleNode(space);
   await node.db.exec({ type: 'RevokeTokens', subject: 'twice' });
+  await untilVersion(node, 5);
   const position = await node.insert(1);
   await node.db.exec({ type: 'RevokeTokens', tokenId: 'stolen', expiresAt: '2199-01-01T00:00:00Z' });
   await node.db.exec({ type: 'RevokeTokens', subject: 'twice' });
@@ -271,4 +276,26 @@ it('a restore to an earlier position keeps the revocations that came after it', 
   expect(partial.answer.laterRevocations).toBeNull();
   const damaged = await space.cli('restore', 'archive', '--at', String(position), ...hosts, '--out', 'out');
   expect([damaged.code, damaged.err]).toEqual([0, expect.stringContaining('valid again')]);
+});
+
+it('a restore to before protocol 5 leaves out later sign-outs, and warns', async () => {
+  const space = workspace();
+  const node = await singleNode(space, { protocolVersionMax: '4' });
+  await untilVersion(node, 4);
+  const at = ['--at', String(await node.insert(1))];
+  await node.running.stop();
+  const stateHash = async () =>
+    (await space.json('restore', node.config.dataDir, ...at, '--config', target.file)).stateHash;
+  const [target] = await planNodes(space.path(), 1);
+  const before = await stateHash();
+  expect(before).toMatch(/^[0-9a-f]+$/);
+  rmSync(target.config.dataDir, { recursive: true });
+
+  const upgraded = await serve({ ...node, config: { ...node.config, protocolVersionMax: 5 } });
+  await untilVersion(node, 5);
+  await (await clientOf([node])).exec({ type: 'SignOut', tenantId: 1, sessions: ['ended'] });
+  await upgraded.stop();
+  expect(await stateHash()).toBe(before);
+  const { code, err } = await space.cli('restore', node.config.dataDir, ...at, ...hosts, '--out', 'out');
+  expect([code, err]).toEqual([0, expect.stringContaining('protocol 4 cannot store 1 later sign-out.')]);
 });

@@ -131,6 +131,6 @@ function dataLines(plan: ClusterPlan): readonly string[] {
 const credentialLines = (isReused: boolean): readonly string[] => [
   isReused
     ? `The old ${fileNames.ca} stays valid, and so do tokens without an audience. The old node certificates and ${fileNames.adminToken} are refused.`
-    : `The old cluster's certificates and tokens are refused. To keep its CA, tokens and settings, restore with --reuse.`,
+    : `The old cluster's certificates and tokens are refused, and a deployed application needs its old settings. To keep its CA, tokens and settings, restore with --reuse.`,
   'Restart the applications, repeat token revocations that the backup lacks, and archive the new cluster in a new place.',
 ];
