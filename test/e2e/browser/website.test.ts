@@ -80,6 +80,14 @@ test('search finds a page, and none that has moved', async (context) => {
   });
 });
 
+/** One entry per diagram. It finds and reads them in one step, because a replaced element has no computed style. */
+const labelColours = (page: Page): Promise<string[]> =>
+  page.evaluate(() =>
+    [...document.querySelectorAll('.diagram > svg')].map((svg) =>
+      [...svg.querySelectorAll('text')].map((label) => getComputedStyle(label).fill).join(),
+    ),
+  );
+
 test('every diagram renders, in light and dark', { timeout: 600_000 }, async (context) => {
   requireBrowser(context);
   let drawn = 0;
@@ -87,12 +95,12 @@ test('every diagram renders, in light and dark', { timeout: 600_000 }, async (co
     const count = occurrences([html], /class="diagram"/g);
     if (count === 0) continue;
     await onPage(path, async (page) => {
-      const diagrams = page.locator('.diagram > svg');
-      const colours = (): Promise<string> => diagrams.last().evaluate((svg) => getComputedStyle(svg).fill);
-      await expect.poll(() => diagrams.count(), { timeout: 30_000, message: path }).toBe(count);
-      const light = await colours();
+      const wait = { timeout: 30_000, message: path };
+      await expect.poll(() => labelColours(page), wait).toHaveLength(count);
+      const light = await labelColours(page);
       await page.emulateMedia({ colorScheme: 'dark' });
-      await expect.poll(colours, { timeout: 30_000, message: path }).not.toBe(light);
+      const changed = async () => (await labelColours(page)).filter((colours, at) => colours !== light[at]);
+      await expect.poll(changed, wait).toHaveLength(count);
       await screenshot(page, `website${path.replaceAll('/', '-')}`);
     });
     drawn += count;
