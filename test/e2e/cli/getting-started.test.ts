@@ -1,11 +1,13 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { clusterStatus } from '@kimberlite/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { bin } from '../../support/cli.ts';
 import { upLine } from '../../support/dev.ts';
 import { directoryForTest, repository } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 
 const defaultBasePort = 7001;
 
@@ -75,6 +77,10 @@ it('runs the getting-started guide, the tutorial and the failover of the README,
   await follow(guide, project);
   await follow(readPage('tutorial.md', basePort), project);
   expect(dev.err).toContain('ended by SIGKILL');
+  await until('the node that the tutorial killed has recovered', async () => {
+    const { replicas } = await clusterStatus([`ws://127.0.0.1:${basePort}`]);
+    return replicas.filter((row) => row.reachable && row.status === 'normal').length === 3;
+  });
 
   const drill = run(extract(readPage('../README.md', basePort), /^(npx kimberlite drill kill-primary .+)$/m), project);
   await drill.ended;
