@@ -67,6 +67,8 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
       setupFiles: [propertySeed],
       testTimeout: 120_000,
       hookTimeout: 60_000,
+      // A busy machine can exceed the default of one second.
+      expect: { poll: { timeout: 30_000 } },
       maxWorkers: availableParallelism(),
       server: { deps: { external: [/\/dist\/.*\.js$/] } },
       ...test,

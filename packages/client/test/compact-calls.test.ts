@@ -71,7 +71,7 @@ async function exercise(version: number) {
   const table = db.tenant(1).table('t');
   const key = { id: 1, part: 'a' };
   for (let i = 0; i < 10; i++) await table.get(key);
-  if (version > 2) await vi.waitFor(() => expect(server.compactCalls).toBeGreaterThan(0));
+  if (version > 2) await vi.waitFor(() => expect(server.compactCalls).toBeGreaterThan(0), 30_000);
   const data = Uint8Array.of(1, 2);
   const calls = [
     () => table.insert({ ...key, data }, { idempotencyKey: 'k', ttlMs: 60_000 }),

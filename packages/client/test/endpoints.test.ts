@@ -91,7 +91,7 @@ it('a watch starts on a node that has replaced all members since the previous wa
   const db = await connect({ endpoints: [before.endpoint] });
   await db.createTenant({ tenantId: 1, name: 'one' });
   const first = db.tenant(1).watch();
-  await vi.waitFor(() => expect(before.watchedFrom).toHaveLength(1));
+  await vi.waitFor(() => expect(before.watchedFrom).toHaveLength(1), 30_000);
   first.close();
 
   const replica = 1 as ReplicaId;

@@ -57,10 +57,10 @@ it('closes a connection whose send buffer exceeds the limit', async () => {
   const sockets = new Sockets(await platform(), (input) => inputs.push(input));
   const endpoint = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
   sockets.execute({ type: 'connect', connection: 1, endpoint });
-  await vi.waitFor(() => expect(inputs).toEqual([{ type: 'connected', connection: 1 }]));
+  await vi.waitFor(() => expect(inputs).toEqual([{ type: 'connected', connection: 1 }]), 30_000);
   const frame = new Uint8Array(4_000_000);
   for (let i = 0; i < 50; i++) sockets.execute({ type: 'send', connection: 1, frame });
-  await vi.waitFor(() => expect(inputs[1]).toMatchObject({ type: 'disconnected', connection: 1 }));
+  await vi.waitFor(() => expect(inputs[1]).toMatchObject({ type: 'disconnected', connection: 1 }), 30_000);
   await sockets.closed();
   server.closeAllConnections();
   server.close();

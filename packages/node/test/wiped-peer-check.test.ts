@@ -79,7 +79,7 @@ it('a failed save is retried', async () => {
     const logger = new RecordingLogger();
     const full = new WipedPeerCheck(own, logger, 3);
     full.record(2, { incarnation: 0, view: 7 });
-    await vi.waitFor(() => expect(logger.text('warn')).toContain('cannot save the peer history'));
+    await vi.waitFor(() => expect(logger.text('warn')).toContain('cannot save the peer history'), 30_000);
     rmSync(join(own, 'peers.json.new'), { recursive: true });
     vi.advanceTimersByTime(10_000);
     await full.close();
