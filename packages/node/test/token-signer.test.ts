@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateSigningKey } from '@kimberlite/auth';
+import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { TokenVerifier } from '@kimberlite/auth/verifier';
 import { expect, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
@@ -18,5 +18,17 @@ test.each([undefined, 'shop'])(
     const verify = (audience) =>
       new TokenVerifier({ cluster: 'b'.repeat(32), audience, keys: () => [createPublicKey(privateKey)] }).verify(token);
     expect([await verify(authAudience), await verify('staging')]).toMatchObject([{ ok: true }, { ok: false }]);
+  },
+);
+
+test.each([0, 86_400_000, -86_400_000])(
+  "a token is from a later millisecond than the run's last write, with log time %i ms ahead",
+  async (aheadMs) => {
+    const signer = new TokenSigner({ config: {}, problemOf: async () => null });
+    for (let i = 0; i < 100; i++) {
+      const writtenAtMs = Date.now();
+      const token = await signer.sign(7, { subject: 'ann' }, (writtenAtMs + aheadMs) * 1000);
+      expect(readUnverifiedToken(token).issuedAtMs).toBeGreaterThan(writtenAtMs);
+    }
   },
 );

@@ -38,8 +38,9 @@ export class TokenSigner {
         'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
       );
     const key = await this.key();
-    const behindMs = seenUs / 1000 - Date.now();
-    if (behindMs >= 0 && behindMs <= clockWaitMsMax) await sleep(behindMs + 2);
+    // If log time is far from the wall clock, a revocation has the wall time, which may be this very millisecond.
+    const behindMs = Math.max(0, seenUs / 1000 - Date.now());
+    if (seenUs > 0) await sleep((behindMs <= clockWaitMsMax ? behindMs : 0) + 2);
     const token = await createToken({
       ...given,
       role: given.role ?? 'call',
