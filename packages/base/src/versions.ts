@@ -30,6 +30,7 @@ export const releaseOfVersion: Readonly<Record<number, string>> = {
   3: '0.3.0',
   4: '0.4.0',
   5: '0.5.0',
+  6: '0.6.0',
 };
 
 /** Formats a range for messages. */
