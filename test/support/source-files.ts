@@ -5,7 +5,6 @@ import { repository } from './files.ts';
 /** A source file of a package. Paths are relative to the package's `src`. */
 export interface SourceFile {
   readonly path: string;
-  readonly lines: number;
   /** The files of the same package that it imports or re-exports, including types and dynamic imports. */
   readonly imports: readonly string[];
 }
@@ -20,6 +19,6 @@ export function sourceFilesOf(name: string): SourceFile[] {
       const text = readFileSync(join(source, path), 'utf8');
       const specifiers = [...text.matchAll(/(?:from |import |import\(\s*)'(\.[^']+\.tsx?)'/g)];
       const imports = specifiers.map(([, specifier = '']) => join(dirname(path), specifier));
-      return { path, lines: text.split('\n').length - 1, imports };
+      return { path, imports };
     });
 }
