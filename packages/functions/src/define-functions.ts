@@ -12,6 +12,7 @@ import {
   type Rejection,
   rejectionMark,
 } from './definition.ts';
+import { type ModuleOptions, problemOfEdition, withEdition } from './editions.ts';
 import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
@@ -217,19 +218,23 @@ export function problemOfFunctions(functions: unknown): string | null {
     if (routes.has(shape)) return `the routes "${routes.get(shape)}" and "${name}" match the same requests; change one`;
     routes.set(shape, name);
   }
-  return null;
+  return problemOfEdition(functions);
 }
 
 /**
  * Names an application's functions. Export the result as the module's default, and start the nodes with `--functions`.
- * @throws `TypeError` for an invalid name or definition.
+ * @throws `TypeError` for an invalid name, definition or edition.
  * @example
- * export default defineFunctions({ rename, me });
+ * export default defineFunctions({ rename, me }, { edition: '0.6' });
  */
 export function defineFunctions<const F extends Functions, App = unknown>(
   functions: F & { [Name in keyof App]: App[Name] } & Record<string, Calls<NoInfer<App>>>,
+  options?: ModuleOptions,
 ): F {
   const problem = problemOfFunctions(functions);
   if (problem !== null) throw new TypeError(`defineFunctions: ${problem}.`);
-  return functions;
+  const marked = withEdition(functions, options?.edition);
+  const editionProblem = problemOfEdition(marked);
+  if (editionProblem !== null) throw new TypeError(`defineFunctions: ${editionProblem}.`);
+  return marked;
 }

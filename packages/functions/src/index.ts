@@ -17,6 +17,7 @@ export {
   reject,
 } from './define-functions.ts';
 export type * from './definition.ts';
+export type { Edition, ModuleOptions } from './editions.ts';
 export type { Added, Extended, Rejections } from './middleware.ts';
 export { type ListPage, pageInput, type PageInput, paginate } from './paginate.ts';
 export type { StandardSchema } from './standard-schema.ts';

@@ -1,6 +1,7 @@
 // `@kimberlite/functions/runtime`: what a node and the simulator need to run functions.
 export { problemOfFunctions } from '../define-functions.ts';
 export { type Functions, isRejection } from '../definition.ts';
+export { editionHas } from '../editions.ts';
 export { Router } from '../route-pattern.ts';
 export { CallKeys } from './call-keys.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';

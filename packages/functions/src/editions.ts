@@ -1,0 +1,50 @@
+// A safer default can stop a program that relies on the old one. A module therefore gets new defaults only by naming an edition,
+// and one that names none behaves as in release 0.5.0.
+
+/** The editions, oldest first. Each includes the changes of those before it. */
+const editions = ['0.6'] as const;
+
+/** A set of defaults, named after the release that introduced it. */
+export type Edition = (typeof editions)[number];
+
+/** The second argument of `defineFunctions`. */
+export interface ModuleOptions {
+  /** Turns on the safer defaults of that edition. Without it, the module behaves as in release 0.5.0. */
+  readonly edition?: Edition | undefined;
+}
+
+/** What each edition changes. A test keeps the manual's table in step with this one. @internal */
+export const editionChanges = {
+  'own-actions-process': { since: '0.6', summary: 'Started actions have their own process' },
+  'paced-routes': { since: '0.6', summary: "No burst of downloads ends the routes' process" },
+  'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
+} as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
+
+/** @internal */
+export type EditionChange = keyof typeof editionChanges;
+
+/** A registered symbol, because a module may import another copy of this package than the node's. */
+const editionMark = Symbol.for('kimberlite.edition');
+
+const editionOf = (functions: object): unknown => Reflect.get(functions, editionMark);
+const rankOf = (edition: unknown): number => editions.findIndex((known) => known === edition);
+
+/** Whether the module's edition includes a change. @internal */
+export const editionHas = (functions: object, change: EditionChange): boolean =>
+  rankOf(editionOf(functions)) >= rankOf(editionChanges[change].since);
+
+/**
+ * Marks the functions with an edition, or with none. The mark survives `{ ...app, sendMail: fake }`, so a test that replaces a
+ * function keeps the edition. A module that spreads another one into `defineFunctions` does not inherit its edition.
+ * @internal
+ */
+export const withEdition = <F extends object>(functions: F, edition: Edition | undefined): F =>
+  editionOf(functions) === edition ? functions : { ...functions, [editionMark]: edition };
+
+/** Why this release cannot run the module's edition, or null. @internal */
+export function problemOfEdition(functions: object): string | null {
+  const edition = editionOf(functions);
+  if (edition === undefined || rankOf(edition) >= 0) return null;
+  const known = editions.map((name) => JSON.stringify(name)).join(' or ');
+  return `the edition ${JSON.stringify(edition)} is unknown; use ${known}, or upgrade Kimberlite`;
+}

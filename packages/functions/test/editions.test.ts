@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { defineFunctions, query, z } from '../src/index.ts';
+import { editionHas, problemOfFunctions } from '../src/runtime/index.ts';
+
+const functions = Object.freeze({ one: query(z.object({}), () => 1) });
+const app = defineFunctions(functions, { edition: '0.6' });
+
+it('changes nothing without an edition', () => {
+  expect(defineFunctions(functions)).toBe(functions);
+  expect(editionHas(functions, 'retried-timers')).toBe(false);
+});
+
+it('records the edition without adding a name', () => {
+  expect(editionHas(app, 'retried-timers')).toBe(true);
+  expect(Object.keys(app)).toEqual(['one']);
+});
+
+it('keeps the edition in a copy, but not in a module that includes the functions', () => {
+  expect(editionHas({ ...app }, 'retried-timers')).toBe(true);
+  expect(editionHas(defineFunctions({ ...app }), 'retried-timers')).toBe(false);
+});
+
+it.each(['0.7', 0.6, ''])('refuses the edition %j', (edition) => {
+  const message = `the edition ${JSON.stringify(edition)} is unknown; use "0.6"`;
+  expect(() => defineFunctions(functions, { edition })).toThrow(message);
+  expect(problemOfFunctions({ ...functions, [Symbol.for('kimberlite.edition')]: edition })).toContain(message);
+});
