@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { editionChanges } from '../src/editions.ts';
 import { defineFunctions, query, z } from '../src/index.ts';
 import { editionHas, problemOfFunctions } from '../src/runtime/index.ts';
 
@@ -24,4 +26,11 @@ it.each(['0.7', 0.6, ''])('refuses the edition %j', (edition) => {
   const message = `the edition ${JSON.stringify(edition)} is unknown; use "0.6"`;
   expect(() => defineFunctions(functions, { edition })).toThrow(message);
   expect(problemOfFunctions({ ...functions, [Symbol.for('kimberlite.edition')]: edition })).toContain(message);
+});
+
+it("has the changes of the manual's table", () => {
+  const page = readFileSync(new URL('../../../docs/guides/functions.md', import.meta.url), 'utf8');
+  const section = page.split(/^## /m).find((text) => text.startsWith('Editions\n')) ?? '';
+  const rows = [...section.matchAll(/^\| (\d\S*) \| \[?([^\]|]+)/gm)];
+  expect(rows.map(([, since, summary]) => ({ since, summary }))).toEqual(Object.values(editionChanges));
 });
