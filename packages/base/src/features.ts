@@ -134,6 +134,8 @@ export const features = {
   'index-runs': 5,
   /** A search takes `match`, completes a Korean syllable, and may read the rows of a narrow `where` instead of its index. */
   'wider-search': 5,
+  /** A table or tenant that a restore has discarded leaves a record of its ids, and CarryOver imports ids and revocations. */
+  'issued-ids': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -114,6 +114,8 @@ export { verifyState } from './checkpoint/catalog/verify-state.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './checkpoint/flat/encode.ts';
 export { decode, decoder, type StateDecoder } from './checkpoint/flat/state-decoder.ts';
 export { Auditor, type AuditStep } from './checkpoint/memory-audit.ts';
+export { LaterHistory } from './checkpoint/restore/later-history.ts';
+export { WithLaterHistory } from './checkpoint/restore/with-later-history.ts';
 export { withLaterRevocations } from './checkpoint/restore/later-revocations.ts';
 export { type CopiedSignOut, signOutsOf, withLaterSignOuts } from './checkpoint/restore/later-sign-outs.ts';
 export { beginRestore, finishRestore } from './checkpoint/restore/restore.ts';
@@ -147,6 +149,7 @@ export { withVersion1Wording } from './legacy/version-1-wording.ts';
 export { moveDigest } from './move/move-digest.ts';
 export { partBytesDefault } from './move/part-writer.ts';
 export { type PartRead, readPart } from './move/read-part.ts';
+export { revocationForTenant } from './move/copy-revocations.ts';
 export * from './mover/index.ts';
 export { answerTypes } from './query/answer-types.ts';
 export { outlineQuery, outlineTable } from './query/outline.ts';
@@ -166,7 +169,7 @@ export { cascadeTables, connectedTables } from './schema/relations.ts';
 export { heldUntil, isAway, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
-export { isRevoked, type RecentSignOuts } from './state/revocations.ts';
+export { hashOfSubject, isRevoked, type RecentSignOuts } from './state/revocations.ts';
 export { hasSignOuts, isSignedOut, signOutsBetween } from './state/sign-outs.ts';
 export {
   branchOf,

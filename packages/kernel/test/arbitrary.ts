@@ -411,6 +411,7 @@ export const holdingCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
     put: [{ name: 'ab'[remove.length].repeat(32), data: Uint8Array.of(1) }],
     remove,
   })),
+  { type: 'CarryOver', tenantId: 1, lastIds: [['later', 7]], signOuts: [['session', 'tab', 1, null]] },
   { ...moving, step: 'receive', cluster: 'b'.repeat(32), endpoints: ['ws://b'] },
   ...['discard', 'finish', 'forget'].map((step) => ({ ...moving, step })),
 );

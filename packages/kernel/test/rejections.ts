@@ -262,6 +262,7 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   },
   RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
   CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },
+  CarryOver: { TenantNotFound: [{ type: 'CarryOver', tenantId: 9 }] },
   SignOut: { TenantNotFound: [{ type: 'SignOut', tenantId: 9, subject: 'a' }] },
   Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
   Transaction: {

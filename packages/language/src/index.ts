@@ -5,6 +5,7 @@ export type * from './commands/command.ts';
 export type * from './commands/effect.ts';
 export type * from './commands/error.ts';
 export type * from './commands/move-types.ts';
+export type * from './commands/carry-over-types.ts';
 export type * from './commands/release-types.ts';
 export type * from './queries/expression-types.ts';
 export type * from './queries/query-types.ts';

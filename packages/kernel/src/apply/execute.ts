@@ -7,14 +7,13 @@ import { applyAlterTable } from '../commands/schema/alter-table.ts';
 import { applyCreateIndex, applyDropIndex } from '../commands/schema/apply-index.ts';
 import { applyCreateProjection, applyDropProjection } from '../commands/schema/apply-projection.ts';
 import {
-  applyCreateTable,
-  applyCreateTenant,
   applyDeleteTenant,
   applyDropTable,
   applySetQuota,
   applySetRetention,
 } from '../commands/schema/apply-schema.ts';
 import { applyOrSkip } from '../commands/schema/skip-schema.ts';
+import { createTableAfterIssued, createTenantAfterIssued } from '../commands/tenants/issued-ids.ts';
 import { reclaimHistoryTo } from '../commands/tenants/reclaim.ts';
 import { applyRevokeTokens } from '../commands/tenants/revoke-tokens.ts';
 import { applyStoreRelease } from '../commands/tenants/store-release.ts';
@@ -22,6 +21,7 @@ import type { CommandContext } from '../draft/bookkeeping.ts';
 import type { Draft } from '../draft/draft.ts';
 import { eraseTenantNames } from '../draft/erase-outcomes.ts';
 import { applyFreezeTenant, applyMoveTenant } from '../move/apply-move.ts';
+import { applyCarryOver } from '../move/carry-over.ts';
 import { query } from '../query/query.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
@@ -59,9 +59,9 @@ type StandaloneType = Exclude<Parsed['type'], TransactionPart['type']>;
 
 /** The handlers of the commands that a transaction may hold are in transaction.ts. */
 const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
-  CreateTenant: (draft, command) => applyOrSkip(draft, command, applyCreateTenant),
+  CreateTenant: (draft, command) => applyOrSkip(draft, command, createTenantAfterIssued),
   DeleteTenant: (draft, command) => applyOrSkip(draft, command, applyDeleteTenant),
-  CreateTable: (draft, command) => applyOrSkip(draft, command, applyCreateTable),
+  CreateTable: (draft, command) => applyOrSkip(draft, command, createTableAfterIssued),
   AlterTable: applyAlterTable,
   DropTable: (draft, command) => applyOrSkip(draft, command, applyDropTable),
   CreateIndex: (draft, command) => applyOrSkip(draft, command, applyCreateIndex),
@@ -82,6 +82,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   ClaimKey: applyClaimKey,
   MoveTenant: applyMoveTenant,
   StoreRelease: applyStoreRelease,
+  CarryOver: applyCarryOver,
   FreezeTenant: applyFreezeTenant,
   // The primary replaces the calls that it runs, so this one was left out.
   Invoke: () => callNotRun(),

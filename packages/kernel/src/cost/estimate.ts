@@ -301,6 +301,15 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
     heap: (_, { sessions }) => writeBytes * (sessions?.length ?? 1),
     bytes: (_, { sessions }, sent) => timerBytes * (sessions?.length ?? 1) + Math.ceil(2 * sent),
   },
+  CarryOver: {
+    work(sum, { lastIds, signOuts, revocations }) {
+      sum.isBulk = true;
+      sum.work += bulkWork.row * (lastIds.length + signOuts.length + revocations.length);
+    },
+    heap: (_, { lastIds, signOuts, revocations }) =>
+      writeBytes * (lastIds.length + signOuts.length + revocations.length),
+    bytes: (_, { lastIds, signOuts }, sent) => timerBytes * (lastIds.length + signOuts.length) + Math.ceil(2 * sent),
+  },
   CreateTenant: addsSchema,
   CreateTable: addsSchema,
   AlterTable: startsBuild,

@@ -36,7 +36,7 @@ function keyAt(entries: Revocations['entries'], place: string): string {
 }
 
 /** What the tenant's copy gets of an entry. Undefined if the entry is another tenant's. */
-function carried(cells: Cells, tenantId: number, hidesSubjects: boolean): Cells | undefined {
+export function revocationForTenant(cells: Cells, tenantId: number, hidesSubjects: boolean): Cells | undefined {
   const [kind, , revokedAt, expiresAt] = cells;
   if (kind === 'tokenId' || (kind === 'subject' && !hidesSubjects)) return cells;
   const hash = subjectHashFor(cells, tenantId);
@@ -58,7 +58,8 @@ export function readRevocations(
     if (cursor.revocationKey === '') cursor.revokingThrough = position;
     for (const at = entries.ascend(keyAt(entries, cursor.revocationKey)); at.key !== undefined; at.next()) {
       const { version } = at.value;
-      const cells = version > cursor.revokedThrough ? carried(at.value.cells, tenantId, hidesSubjects) : undefined;
+      const cells =
+        version > cursor.revokedThrough ? revocationForTenant(at.value.cells, tenantId, hidesSubjects) : undefined;
       if (cells === undefined) continue;
       if (out.isFull) {
         cursor.revocationKey = hidesSubjects ? bookmarkOf(at.value) : at.key;
@@ -85,15 +86,18 @@ function entryName(draft: Draft, tenantId: number, cells: Cells): readonly [Cell
   return ['subjectHash', fits ? own : scopedSubject(hash, 'all')];
 }
 
-/**
- * Returns false if the item is invalid. The later time and the later expiry win. An entry that adds nothing is left alone, or two
- * opposite moves would never end.
- */
+/** Returns false if the item is invalid. */
 export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): boolean {
   const cells = parseRevocation(plain)?.cells;
   const name = cells && entryName(draft, tenantId, cells);
   if (cells === undefined || name === undefined) return false;
-  const [, , givenAt, givenExpiry] = cells;
+  mergeRevocation(draft, [...name, cells[2], cells[3]]);
+  return true;
+}
+
+/** The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never end. */
+export function mergeRevocation(draft: Draft, [kind, value, givenAt, givenExpiry]: Cells): void {
+  const name = [kind, value] as const;
   const [, , ownAt = -1, ownExpiry = 0] = draft.revocations.entries.get(revocationKey(...name))?.cells ?? [];
   const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
   if (givenAt > ownAt || expiresAt !== ownExpiry)
@@ -101,5 +105,4 @@ export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): b
   const [hash = '', scope] = name[1].split('/');
   if (name[0] === 'subjectHash' && scope === 'all') removeCoveredScopes(draft, hash);
   pruneRevocations(draft);
-  return true;
 }

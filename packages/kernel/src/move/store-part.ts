@@ -26,7 +26,7 @@ import { projectionsGrowth } from '../indexes/projection.ts';
 import { incompleteCopy, invalidPart, misplacedPart } from '../rejections/reject-copy.ts';
 import { quotaExceeded, tooManyRevocations } from '../rejections/reject-quota.ts';
 import { part, part as parts } from '../rows/entry-hash.ts';
-import { isInternalTable, signOutsTable } from '../rows/internal-tables.ts';
+import { isInternalTable, issuedIdsTable, signOutsTable } from '../rows/internal-tables.ts';
 import { copiedTablesMax } from '../schema/journal.ts';
 import { dropMoveTables, movePlaces, ownMoveTable, putMoveRow } from '../schema/move-tables.ts';
 import { parseCursor } from '../schema/part-cursor.ts';
@@ -71,6 +71,7 @@ function storeDefinition(draft: Draft, tenantId: number, reader: PackedReader): 
   const table = readDefinition(read, tenantId, reader);
   if (table === undefined || table.created > draft.position) return false;
   if (table.name === signOutsTable && !draft.rules.hasSignOuts) return false;
+  if (table.name === issuedIdsTable && !draft.rules.keepsIssuedIds) return false;
   for (const key of [table.key, ...table.projections])
     dropCopiedTable(draft, tenantId, draft.tables.get(key)?.name ?? draft.projections.get(key)?.table);
   for (const key of table.indexes) dropCopiedTable(draft, tenantId, draft.indexes.get(key)?.table);

@@ -222,8 +222,7 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const found = past === undefined ? findTable(state, asked) : ok(past.value.table);
   if (!found.ok) return found;
   const table = found.value;
-  // Any other system table has just been built row by row.
-  if (isSystemTable(table.name) && table.name !== '$moves' && table.name !== '$releases') {
+  if (isSystemTable(table.name) && countsAsBuilt(table.name, effort)) {
     effort.examined += table.rows.size;
     effort.work += table.rows.size * lookupWork;
   }
@@ -380,4 +379,9 @@ function* aggregateDirectly(
     if (source.effort.isDue) yield;
   }
   return route === undefined ? null : { cells, route };
+}
+
+/** Whether a system table is built row by row for each query. `$revocations` is not, but released versions count it so in the log. */
+function countsAsBuilt(name: string, { isInLog }: Effort): boolean {
+  return name === '$revocations' ? isInLog : !['$moves', '$releases', '$signOuts', '$issuedIds'].includes(name);
 }

@@ -67,11 +67,15 @@ export const actionListColumns: readonly Column[] = [
   column('runId', 'text'),
 ];
 
-/** The subjects and sessions that a tenant has revoked. No query reads it. */
+/** The subjects and sessions that a tenant has revoked. */
 export const signOutsTable = '$signOuts';
 
 /** The first two are the key. */
 export const signOutColumns: readonly Column[] = [column('kind', 'text'), column('name', 'text'), column('at', 'int')];
+
+/** The highest generated ids of tables that the tenant lacks, because they were created after a restore's target. */
+export const issuedIdsTable = '$issuedIds';
+export const issuedIdColumns: readonly Column[] = [column('table', 'text'), column('lastId', 'int')];
 
 /** The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables. */
 export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
@@ -81,6 +85,7 @@ export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
   [readyActionsTable, actionListColumns],
   [failedActionsTable, actionListColumns],
   [signOutsTable, signOutColumns],
+  [issuedIdsTable, issuedIdColumns],
 ]);
 
 export const isInternalTable = (name: string): boolean => name[0] === '$' && internalColumns.has(name);
@@ -106,9 +111,22 @@ const isMoveTable = (name: string): boolean =>
 export const releasesTable = '$releases';
 export const releaseColumns: readonly Column[] = [column('name', 'text'), column('data', 'bytes')];
 
+/** The tenants that were created after a restore's target. Tenant 0 holds it. `lastIds` is JSON text. No query reads it. */
+export const lostTenantsTable = '$lostTenants';
+export const lostTenantColumns: readonly Column[] = [
+  column('tenantId', 'int'),
+  column('nameHash', 'text'),
+  column('lastIds', 'text'),
+];
+
+const namedClusterTables = new Map([
+  [releasesTable, releaseColumns],
+  [lostTenantsTable, lostTenantColumns],
+]);
+
 /** Undefined unless tenant 0 can hold a table of this name. */
 export const clusterColumns = (name: string): readonly Column[] | undefined =>
-  name === releasesTable ? releaseColumns : isMoveTable(name) ? moveTableColumns : undefined;
+  isMoveTable(name) ? moveTableColumns : namedClusterTables.get(name);
 
 /** A message has either a topic or an inbox. */
 export const messageColumns: readonly Column[] = [

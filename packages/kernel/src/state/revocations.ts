@@ -1,7 +1,7 @@
 import { type Caller, encodeUtf8, isNatural, sha256Hasher } from '@kimberlite/base';
 import { type Lanes, revocationGraceUs, type StoredRow } from '@kimberlite/language';
 import { Digest, intKey, keyPart, type Plain } from '@kimberlite/language/packed';
-import { isRevocable } from '@kimberlite/language/validation';
+import { isRevocable, scopedSubjectForm } from '@kimberlite/language/validation';
 import { digestEntity, part } from '../rows/entry-hash.ts';
 import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { Cursor } from '../storage/collections/sorted-map.ts';
@@ -15,8 +15,6 @@ type Scope = Caller['tenantId'];
 export const hashOfSubject = (subject: string): string => sha256Hasher(encodeUtf8(subject));
 
 export const scopedSubject = (hash: string, scope: Scope): string => `${hash}/${scope}`;
-
-const scopedSubjectForm = /^[0-9a-f]{32}\/(?:all|[1-9]\d{0,15})$/;
 
 /** The hash of the subject that an entry revokes for this tenant. Undefined for a token id, or an entry of another tenant. */
 export function subjectHashFor([kind, value]: Revocation['cells'], tenantId: number): string | undefined {

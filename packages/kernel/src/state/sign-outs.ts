@@ -7,15 +7,22 @@ import type { KernelState } from './state.ts';
 // A tenant's own revocations are rows, because they are as many as its users: they lie on disk, count against its quota, expire and
 // move with it. The cluster's list is in memory, and has one limit for all tenants.
 
-export type SignOutCells = readonly [kind: 'subject' | 'session', name: string, at: number];
+export type SignOutCells = readonly [kind: 'subject' | 'session' | 'tenant', name: string, at: number];
 
 export const signOutKey = (kind: SignOutCells[0], name: string): string =>
   keyPart('text', false, kind) + keyPart('text', false, name);
+
+/** The name in the row of kind `tenant`, which covers all of the tenant's tokens that were issued up to its time. */
+export const everyToken = '*';
+const everyTokenKey = signOutKey('tenant', everyToken);
 
 /** After more sign-outs than this between two checks, a node checks all its connections. */
 const recentNamesMax = 128;
 
 export function withSignOut({ entries, expiring, position, signOuts }: Revocations, name: string): Revocations {
+  // Without a list of names, a node checks all its connections.
+  if (name === everyToken)
+    return { entries, expiring, position, signOuts: { ...signOuts, count: signOuts.count + 1, names: [] } };
   const names = signOuts.names.slice(1 - recentNamesMax);
   names.push(name);
   return { entries, expiring, position, signOuts: { origin: signOuts.origin, count: signOuts.count + 1, names } };
@@ -42,8 +49,11 @@ export function isSignedOut(state: Pick<KernelState, 'tables' | 'revocations'>, 
   const rows = state.tables.get(namedKey(tenantId, signOutsTable))?.rows;
   // A session's later tokens are covered too, because a renewal can race with the sign-out.
   if (session !== null && rows?.get(signOutKey('session', session)) !== undefined) return true;
-  const row = subject === null ? undefined : rows?.get(signOutKey('subject', subject));
-  if (row !== undefined && issuedAtMs * 1000 <= (row.cells as SignOutCells)[2]) return true;
+  const covers = (key: string): boolean => {
+    const row = rows?.get(key);
+    return row !== undefined && issuedAtMs * 1000 <= (row.cells as SignOutCells)[2];
+  };
+  if ((subject !== null && covers(signOutKey('subject', subject))) || covers(everyTokenKey)) return true;
   validAt.set(signIn, signOuts);
   return false;
 }

@@ -38,6 +38,7 @@ function rulesOf(version: number) {
     buildsInTurns: since('build-turns'),
     buildsInRuns: since('index-runs'),
     hasWiderSearch: since('wider-search'),
+    keepsIssuedIds: since('issued-ids'),
   });
 }
 

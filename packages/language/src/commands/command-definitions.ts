@@ -268,6 +268,12 @@ export const commandDefinitions = {
     access: 'custom',
     addsData: true,
   },
+  CarryOver: {
+    ...unremembered,
+    members: { 6: ['type', 'tenantId', 'lastIds', 'signOuts', 'revocations'] },
+    access: 'custom',
+    addsData: true,
+  },
   TimerFired: internal,
   AdvanceActions: internal,
   ContinueWork: internal,

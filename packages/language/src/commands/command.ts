@@ -5,6 +5,7 @@ import type { PackedJson } from '../packed/packed-json.ts';
 import type { PackedWhere } from '../queries/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
+import type { CarryOver } from './carry-over-types.ts';
 import type { FreezeTenant, MoveTenant } from './move-types.ts';
 import type { StoreRelease } from './release-types.ts';
 
@@ -572,6 +573,7 @@ export type Command<F = Row> =
   | Invoke
   | MoveTenant
   | StoreRelease
+  | CarryOver
   | FreezeTenant;
 
 export type CommandType = Command['type'];
@@ -659,7 +661,7 @@ interface ScheduleInput extends Omit<Schedule, 'at' | 'if' | 'commands'>, PartsI
 }
 
 /** Commands that the public unions leave out, because a new member breaks the programs that handle every member. */
-type Unlisted = SignOut | StoreRelease;
+type Unlisted = SignOut | StoreRelease | CarryOver;
 
 export type TransactionPartInput =
   | InTransaction<Exclude<TransactionPart, Schedule | Unlisted>>

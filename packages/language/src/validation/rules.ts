@@ -27,6 +27,7 @@ function rulesOf(version: number) {
       2: ['$revocations', '$timers'],
       4: ['$actions', '$moves'],
       5: ['$releases'],
+      6: ['$signOuts', '$issuedIds'],
     }),
     specialColumns: since<string>({ 1: ['$version', '$expiresAt'], 2: ['*'] }),
     quotaNames: since({ 1: version1Quotas, 2: ['idempotencyWindow'] }),

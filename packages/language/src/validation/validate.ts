@@ -26,6 +26,7 @@ import {
 } from './validate-value.ts';
 import { checkWithTypes } from './validate-types.ts';
 import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
+import { checkCarryOver } from './validate-carry-over.ts';
 import { checkStoreRelease } from './validate-release.ts';
 import { quotaNames, rulesIn } from './rules.ts';
 
@@ -213,6 +214,7 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, common: CommonMembe
   Invoke: checkInvoke,
   MoveTenant: checkMoveTenant,
   StoreRelease: checkStoreRelease,
+  CarryOver: checkCarryOver,
   FreezeTenant: checkFreezeTenant,
 };
 

@@ -115,6 +115,9 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   CreateProjection: (grant, { type, tenantId, table, projection }) =>
     need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
   StoreRelease: (grant, { type }) => clusterDenial(grant, type, 'deploy'),
+  // A revocation can cover an operator's token.
+  CarryOver: (grant, { type, tenantId, revocations }) =>
+    need(grant, type, 'admin', revocations.length > 0 ? all : tenantId, all),
   // Any writer of a tenant can take its idempotency keys.
   ClaimKey: (grant, { type, tenantId }) =>
     tenantId === 0
@@ -170,6 +173,8 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
     case '$tenants':
     case '$timers':
     case '$actions':
+    case '$signOuts':
+    case '$issuedIds':
       return need(grant, table, 'read', tenantId, all);
     case '$tables':
     case '$indexes':

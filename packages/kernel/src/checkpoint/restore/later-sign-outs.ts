@@ -8,9 +8,9 @@ import type { KernelState } from '../../state/state.ts';
 
 export type CopiedSignOut = SignOutRow & { readonly version: number };
 
-/** Copies the sign-outs of all tenants. May throw `SegmentUnavailable`. */
-export function* signOutsOf({ tables }: KernelState): Generator<CopiedSignOut, undefined> {
-  for (const table = tables.ascend(); table.key !== undefined; table.next()) {
+/** Copies the sign-outs of the tables whose keys start with `prefix`. May throw `SegmentUnavailable`. */
+export function* signOutsOf({ tables }: KernelState, prefix = ''): Generator<CopiedSignOut, undefined> {
+  for (const table = tables.ascend(prefix); table.key?.startsWith(prefix) === true; table.next()) {
     const { name, tenantId, rows } = table.value;
     if (name !== signOutsTable) continue;
     for (const at = rows.ascend(); at.key !== undefined; at.next()) {

@@ -8,7 +8,17 @@ import { historyBytes, oldestChangeUs } from '../../history/change-log.ts';
 import { rowKey } from '../../indexes/index-entry.ts';
 import { entryCount } from '../../indexes/index-runs.ts';
 import { isDropped } from '../../rows/columns.ts';
-import { actionColumns, actionsTable, isInternalTable, timerColumns, timersTable } from '../../rows/internal-tables.ts';
+import {
+  actionColumns,
+  actionsTable,
+  isInternalTable,
+  issuedIdColumns,
+  issuedIdsTable,
+  signOutColumns,
+  signOutsTable,
+  timerColumns,
+  timersTable,
+} from '../../rows/internal-tables.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
 import { showReplaced } from '../../schema/replaced-settings.ts';
 import type { Derived, ProjectionState } from '../../state/derived.ts';
@@ -32,7 +42,10 @@ export type Catalogue = Pick<
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
 const schemas: Readonly<
-  Record<Exclude<SystemTable, '$timers' | '$actions' | '$moves' | '$releases'>, readonly Column[]>
+  Record<
+    Exclude<SystemTable, '$timers' | '$actions' | '$moves' | '$releases' | '$signOuts' | '$issuedIds'>,
+    readonly Column[]
+  >
 > = {
   $tenants: [
     column('tenantId', 'int'),
@@ -329,6 +342,8 @@ function storedTable({ tables }: Catalogue, tenantId: number, name: string, colu
 export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);
+  if (name === signOutsTable) return storedTable(state, tenantId, name, signOutColumns);
+  if (name === issuedIdsTable) return storedTable(state, tenantId, name, issuedIdColumns);
   if (name === actionsTable) return storedTable(state, tenantId, name, actionColumns);
   const rules = rulesIn(state.version);
   const columns = [...schemas[name]];
