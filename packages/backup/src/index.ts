@@ -11,6 +11,7 @@ export { expectMachine } from './directory/machine.ts';
 export type { FollowEvent } from './network/follow.ts';
 export { archiveCluster, backUpCluster } from './network/network-backup.ts';
 export { withBackup } from './open-backup.ts';
+export { prepareCarry } from './carry-later-history.ts';
 export { replayBackup } from './replay-backup.ts';
 export { formatFrom, isEmptyDirectory, type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
 export { withWorkspace, type Workspace } from './segments/workspace.ts';

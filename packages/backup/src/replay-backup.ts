@@ -1,25 +1,33 @@
 import type { ReplayedLog, Until } from '@kimberlite/replay';
 import { fail } from '@kimberlite/tooling';
-import type { Replay } from '@kimberlite/vsr';
-import { expectMachineOf, withArchive } from './archive/archive.ts';
+import type { Replay, StateMachine } from '@kimberlite/vsr';
+import { type Archive, expectMachineOf, withArchive } from './archive/archive.ts';
 import { replayArchive } from './archive/replay-archive.ts';
 import { replayDirectory, type ReplayOptions } from './directory/replay-directory.ts';
 import { stateMachineOf } from './directory/machine.ts';
 import { withBackup } from './open-backup.ts';
 import { Workspace } from './segments/workspace.ts';
 
+interface BackupReplayOptions extends ReplayOptions {
+  /** Replaces the state machine that `machine` gives. */
+  readonly stateMachine?: StateMachine<unknown>;
+  /** Runs before the replay if the backup is an archive. */
+  readonly beforeArchive?: (archive: Archive) => Promise<void>;
+}
+
 /**
  * Replays a data directory, backup or archive to its end, or up to `until`. Damage is an error, because a cluster that
  * started from part of the data would hide the loss. `path` may be an `s3://` URL.
  */
-export async function replayBackup(path: string, options: ReplayOptions): Promise<Replay> {
+export async function replayBackup(path: string, options: BackupReplayOptions): Promise<Replay> {
   const { until, machine = null, expect, reporter, access, workspace = new Workspace(access?.spoolDir) } = options;
-  const stateMachine = stateMachineOf(machine);
+  const { stateMachine = stateMachineOf(machine) } = options;
   const { replay, begins } = await withBackup<{ replay: Replay; begins: ReplayedLog['begins'] | null }>(path, access, {
     archive: (open) =>
       withArchive(open, async (archive) => {
         expectMachineOf(path, archive.catalog.origin, machine);
         expect?.(archive.catalog.origin.cluster);
+        await options.beforeArchive?.(archive);
         return {
           replay: await replayArchive(archive, { stateMachine, ...options, workspace }, reporter),
           begins: null,

@@ -119,11 +119,17 @@ export interface Replay {
   /**
    * The initial checkpoint for a new cluster that continues from this state, identical for all its replicas. It has no
    * sessions, because the clients differ. `old` continues this log's positions. `new` avoids positions that another
-   * cluster may have issued. `from` replaces the state, and must have its position.
+   * cluster may have issued. `from` replaces the state, and must have its position. `versionMin` is the protocol
+   * version that it needs.
    */
-  readonly foundation: (cluster: ClusterId, positions: 'old' | 'new', from?: unknown) => Foundation;
-  /** Answers a query from the state after the last op. */
-  readonly query: (body: Uint8Array) => Uint8Array;
+  readonly foundation: (
+    cluster: ClusterId,
+    positions: 'old' | 'new',
+    from?: unknown,
+    versionMin?: number,
+  ) => Foundation;
+  /** Answers a query from the state after the last op, or from one that is derived from it. */
+  readonly query: (body: Uint8Array, from?: unknown) => Uint8Array;
   /** Applies the next op. An error leaves the state unchanged: the prepare is no valid successor, or a segment is lost. */
   readonly apply: (prepare: Prepare) => Result<void, string>;
 }
@@ -231,14 +237,14 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const { schedule, erasure } = checkpointing;
     return encode(r, store, { state, sessions, living, membership, inForce, schedule, erasure });
   };
-  const foundation: Replay['foundation'] = (other, positions, from = r.state) => {
+  const foundation: Replay['foundation'] = (other, positions, from = r.state, versionMin = 0) => {
     const parent = '0'.repeat(32);
     const fields = { cluster: other, op: r.applied, view: 0, parent, timestamp: r.execution.appliedTimestamp };
     const { header } = makePrepare({ ...fields, body: new Uint8Array(0) }, hasher);
     const schedule = { op: r.applied, bytes: 0 };
     const living = r.members.living.map(() => 0);
     const inForce =
-      positions === 'old' ? r.versions.inForce : Math.max(r.versions.inForce, features['fresh-positions']);
+      positions === 'old' ? r.versions.inForce : Math.max(r.versions.inForce, features['fresh-positions'], versionMin);
     const last = from as S;
     const state = positions === 'old' ? last : (stateMachine.refounded?.(last, other) ?? last);
     const first = { state, sessions: new Map(), living, membership: null, schedule, inForce };
@@ -250,9 +256,9 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     settle: () => settle(r, store),
     state: () => r.state,
     version: () => r.versions.inForce,
-    query: (body) => {
+    query: (body, from = r.state) => {
       store?.states.trim();
-      return stateMachine.query(r.state, body);
+      return stateMachine.query(from as S, body);
     },
     content: () => checkpoint().content(),
     checkpoint,

@@ -137,6 +137,19 @@ async function requireRevocations({ tenantId, source, target }: Preflight, from:
   );
 }
 
+/** The same for the ids that a restore has recorded, and for its sign-out of a whole tenant. */
+async function requireIssuedIds({ tenantId, source, target }: Preflight): Promise<void> {
+  if (isInForce('issued-ids', target.version) || !isInForce('issued-ids', source.version)) return;
+  const { rows: ids } = await askWhole(source.client, { tenantId, table: '$issuedIds' });
+  const { rows: signOuts } = await askWhole(source.client, { tenantId, table: '$signOuts', where: { kind: 'tenant' } });
+  if (ids.length + signOuts.length === 0) return;
+  throw fail(
+    'UpgradeNeeded',
+    `The target runs protocol version ${target.version}, but what a restore has recorded for tenant ${tenantId} needs ${features['issued-ids']}.`,
+    'Finish upgrading all of its nodes.',
+  );
+}
+
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target } = options;
@@ -158,6 +171,7 @@ export async function checkMove(options: Preflight): Promise<void> {
     throw fail('MoveConflict', problem, 'Resume or abort that move first.');
   }
   const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
+  await requireIssuedIds(options);
   await requireRevocations(options, from);
   await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

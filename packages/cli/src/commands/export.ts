@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { replayBackup, withWorkspace } from '@kimberlite/backup';
+import { prepareCarry, replayBackup, withWorkspace } from '@kimberlite/backup';
 import {
   type ExportFlags,
   type ExportProgress,
@@ -35,12 +35,12 @@ export function addExport(program: Command, context: Context): void {
   const command = withCluster(program.command('export'))
     .summary('export tables as JSON lines or CSV')
     .description(
-      'Export tenants, tables, rows, indexes, projections and timers as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
+      'Export tenants, tables, rows, indexes, projections, timers and revocations as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
         'With --format csv, export the rows of one table instead.\n' +
         'Rows and timers are read as of one position. If it leaves the retained history, JSON lines continue from the newest rows, with a warning.\n' +
         'With --backup, export from a backup, an archive or a data directory, without a running cluster.',
     )
-    .argument('[tables...]', 'export only these tables, and no timers (default: all)')
+    .argument('[tables...]', 'export only these tables, and no timers or revocations (default: all)')
     .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--out <file>', 'write to this file (default: stdout)')
     .addOption(new Option('--format <format>', 'write this format (default: jsonl)').choices(['jsonl', 'csv']))
@@ -111,8 +111,12 @@ async function withSource<T>(
   if (flags.backup === undefined) return work({ endpoints: endpointsOf(context, flags) });
   const { location, access } = await backupLocation(context, flags.backup, flags);
   return withWorkspace(access.spoolDir, async (workspace) => {
-    const replay = await replayBackup(location, { access, until: targetOf(flags), reporter, workspace });
-    return work({ state: stateReader(replay.query) });
+    const options = { access, until: targetOf(flags), reporter, workspace };
+    // CSV holds neither counters nor revocations.
+    const carry = flags.format === 'csv' ? undefined : await prepareCarry(location, options);
+    const replay = await replayBackup(location, options);
+    const state = carry?.(replay).state;
+    return work({ state: stateReader((query) => replay.query(query, state)) });
   });
 }
 

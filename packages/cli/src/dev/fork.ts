@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { formatFrom, replayBackup, withWorkspace } from '@kimberlite/backup';
+import { formatFrom, prepareCarry, replayBackup, withWorkspace } from '@kimberlite/backup';
 import { type KernelState, withoutMoves } from '@kimberlite/kernel';
 import type { LoadedMachine } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
@@ -95,19 +95,15 @@ async function prepare(
   const cluster: DevCluster = { clusterId, nodes: nodes.length, basePort, formatted: false };
   const reporter = terminalReporter(context.terminal);
   await withWorkspace(from.access.spoolDir, async (workspace) => {
-    const replay = await replayBackup(from.location, {
-      access: from.access,
-      until: at,
-      unchecked,
-      machine,
-      reporter,
-      workspace,
-    });
-    const state = machine === null ? withoutMoves(replay.state() as KernelState) : replay.state();
+    const reading = { access: from.access, until: at, unchecked, machine, reporter, workspace };
+    const carry = await prepareCarry(from.location, reading);
+    const replay = await replayBackup(from.location, reading);
+    const { state: carried, version } = carry(replay);
+    const state = machine === null ? withoutMoves(carried as KernelState) : carried;
     writeCluster(directory, cluster);
     writeConfigs(cluster, nodes);
     for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
-      await formatFrom(config, replay.foundation(config.clusterId, 'new', state), machine?.machine.name);
+      await formatFrom(config, replay.foundation(config.clusterId, 'new', state, version), machine?.machine.name);
     }
     writeCluster(directory, { ...cluster, formatted: true });
     const when = new Date(replay.timestamp() / 1000).toISOString();

@@ -1,0 +1,142 @@
+import { prepareBody, SegmentUnavailable } from '@kimberlite/base';
+import { branchOf, type KernelState, LaterHistory, type Parsed } from '@kimberlite/kernel';
+import type { MachineState } from '@kimberlite/machine/runtime';
+import { CliFailure } from '@kimberlite/tooling';
+import { firstVersion, type Replay, type StateMachine } from '@kimberlite/vsr';
+import { cutCommands, type KernelStateMachine } from '@kimberlite/wire';
+import { ArchiveDamage, readPrepares } from './archive/archive-files.ts';
+import type { Archive } from './archive/archive.ts';
+import { hasBase, type Range } from './archive/catalog.ts';
+import { basesFor } from './archive/replay-archive.ts';
+import { loadBase, replayLogs } from './archive/replay-range.ts';
+import { stateMachineOf } from './directory/machine.ts';
+import type { ReplayOptions } from './directory/replay-directory.ts';
+import { replayBackup } from './replay-backup.ts';
+import { withWorkspace } from './segments/workspace.ts';
+
+export const kernelOf = (state: unknown, { machine }: Pick<ReplayOptions, 'machine'>): KernelState =>
+  machine ? (state as MachineState).kernel : (state as KernelState);
+
+/** These commands have no compact form, so the log holds their types as text. */
+const removals = ['DropTable', 'DeleteTenant', 'MoveTenant'];
+
+/** Spares most of a log from being decoded. */
+function mayRemove({ buffer, byteOffset, length }: Uint8Array): boolean {
+  const bytes = Buffer.from(buffer, byteOffset, length);
+  return removals.some((type) => bytes.includes(type));
+}
+
+function removedBy(command: Parsed): readonly [tenantId: number, table?: string] | undefined {
+  if (command.type === 'DropTable') return [command.tenantId, command.table];
+  const removesTenant = command.type === 'DeleteTenant' || (command.type === 'MoveTenant' && command.step === 'finish');
+  return removesTenant ? [command.tenantId] : undefined;
+}
+
+async function mayRemoveBetween({ files }: Archive, { logs }: Range, fromOp: number, toOp: number): Promise<boolean> {
+  for (const log of logs.filter(({ after, end }) => end.op > fromOp && after.op < toOp)) {
+    for await (const { prepare } of readPrepares(files, log))
+      if (prepare.header.op > fromOp && prepare.header.op <= toOp && mayRemove(prepareBody(prepare))) return true;
+  }
+  return false;
+}
+
+/** Reads what a backup shows after `options.until`. Damage there does not stop a restore, because it is often the reason for it. */
+export class LaterHistoryReader {
+  readonly history = new LaterHistory();
+  /** Why the end of the backup cannot be read in full. */
+  problem: string | undefined;
+  /** Damage between the target and an archive's newest base. */
+  earlierProblem: string | undefined;
+  /** Whether the rows of a state that was reached could not be read. */
+  lacksRows = false;
+  private readonly options: ReplayOptions;
+
+  constructor({ reporter, access, ...options }: ReplayOptions) {
+    // The replay to the target gives the warnings and the checks. A machine's code does not affect revocations.
+    const quiet = { reporter: { ...reporter, note: () => {} }, access: access && { ...access, warn: () => {} } };
+    this.options = { ...options, ...quiet, unchecked: true };
+  }
+
+  async read(path: string): Promise<void> {
+    const { access, machine } = this.options;
+    const onGap = (gap: string): void => {
+      this.problem = `it has a ${gap}.`;
+    };
+    const toEnd = { ...this.options, until: undefined, onDamage: this.noteAll, onGap };
+    const noting = !machine && { stateMachine: this.notingRemovals(), beforeArchive: this.readEarlier };
+    try {
+      await withWorkspace(access?.spoolDir, (workspace) =>
+        replayBackup(path, { ...toEnd, ...noting, workspace }).then(this.noteAll),
+      );
+    } catch (error) {
+      // Anything else may pass, and the nodes of one cluster must all get the same state.
+      if (!(error instanceof CliFailure) || !['BackupDamaged', 'WrongMachine'].includes(error.report.code)) throw error;
+      [this.problem] = error.message.split('\n');
+    }
+  }
+
+  /** Replays from an older base only if the next one may lack something: after a removal, or after a gap. */
+  private readonly readEarlier = async (archive: Archive): Promise<void> => {
+    const ranges = archive.catalog.ranges.filter(hasBase);
+    const start = ranges.flatMap((range) => basesFor(range, this.options.until).slice(0, 1)).at(-1);
+    const stretches = ranges.flatMap((range) =>
+      range.bases.map((base, i) => ({ range, base, toOp: range.bases[i + 1]?.op ?? Infinity })),
+    );
+    const { access, reporter } = this.options;
+    const onProgress = (op: number): void => reporter.progress(() => `reading the ids and revocations of op ${op}`);
+    const replaying = {
+      files: archive.files,
+      origin: archive.catalog.origin,
+      stateMachine: this.notingRemovals(),
+      onProgress,
+    };
+    for (const { range, base, toOp } of stretches.slice(0, -1)) {
+      if (start === undefined || base.op < start.op) continue;
+      onProgress(base.op);
+      try {
+        if (toOp !== Infinity && !(await mayRemoveBetween(archive, range, base.op, toOp))) continue;
+        await withWorkspace(access?.spoolDir, async (workspace) => {
+          const options = { workspace, ...replaying };
+          const replay = await loadBase(options, base);
+          await replayLogs(options, replay, range.logs, toOp).finally(() => this.noteAll(replay));
+        });
+      } catch (error) {
+        if (!(error instanceof ArchiveDamage)) throw error;
+        this.earlierProblem ??= `${error.describe()}.`;
+      }
+    }
+  };
+
+  private readonly noteAll = (replay: Replay): void =>
+    this.readRows(() => this.history.noteAll(kernelOf(replay.state(), this.options), replay.version()));
+
+  private readRows(read: () => void): void {
+    try {
+      read();
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      this.problem ??= `${error.message}.`;
+      this.lacksRows = true;
+    }
+  }
+
+  /** The kernel, which notes each table and tenant just before it is removed, also in the middle of a request. */
+  private notingRemovals(): StateMachine<unknown> {
+    const kernel = stateMachineOf(null) as unknown as KernelStateMachine;
+    const apply: typeof kernel.apply = (state, request) => {
+      const logged = mayRemove(request.body) ? kernel.loggedOf(request, request.version ?? firstVersion) : undefined;
+      const removed = logged?.ok
+        ? logged.value.commands.map((each) => (each.ok ? removedBy(each.value) : undefined))
+        : [];
+      let before = state;
+      for (const [i, removal] of removed.entries()) {
+        if (removal === undefined) continue;
+        const body = i > 0 && removed[i - 1] === undefined ? cutCommands(request.body, i) : null;
+        if (body !== null) before = kernel.apply(branchOf(state), { ...request, body }).state;
+        this.readRows(() => this.history.noteRemoval(before, ...removal));
+      }
+      return kernel.apply(state, request);
+    };
+    return { ...kernel, apply } as unknown as StateMachine<unknown>;
+  }
+}
