@@ -24,6 +24,7 @@ import { Tally } from '../rows/value-failure.ts';
 import { isTimerBatch, type TimerBatch } from '../timer-batch.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { alterTable, checksRows } from './alter-table.ts';
+import { CarryOverImport } from './carry-over.ts';
 import type { CommandFile } from './command-file.ts';
 import { commandCount, derivedOf, isOfType, type Item, itemsOf, setsOnlyExpiry, tenantOf } from './command-items.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
@@ -85,7 +86,7 @@ export async function importCommands(
 ): Promise<CommandsResult> {
   const abort = new AbortController();
   const release = onInterrupt(() => abort.abort());
-  const running = new Import(source, reporter);
+  const running = new Import(source, reporter, new CarryOverImport(grantOf(endpoints), reporter));
   try {
     await withClient(endpoints, async (client) => {
       await running.run(client, { endpoints, flags }, abort.signal);
@@ -166,6 +167,7 @@ class Import {
   timers: TimerImport | null = null;
   private readonly source: CommandFile;
   private readonly reporter: Reporter;
+  private readonly carried: CarryOverImport;
   private readonly tables: FileTables;
   private readonly tenantsThere: Set<unknown>;
   private readonly ahead: string[];
@@ -181,8 +183,9 @@ class Import {
   /** Whether the last command was a batch of timers. */
   private isAmongTimers = false;
 
-  constructor(source: CommandFile, reporter: Reporter) {
+  constructor(source: CommandFile, reporter: Reporter, carried: CarryOverImport) {
     this.source = source;
+    this.carried = carried;
     this.done = source.from.lines;
     this.hasCommands = this.done > 0;
     this.tenantsThere = new Set(source.from.tenantsThere);
@@ -246,6 +249,7 @@ class Import {
       await this.writeOrphans(session);
     this.mayHaveOrphans ||= this.tables.mayWait(command);
     if (checksRows(command)) return this.alter(session, item, command);
+    if (isOfType(command, ['CarryOver'])) return this.carryOver(session, item);
     const isLeftOut = command === undefined || this.isOfTenantThere(command);
     const isDefinition = tenantOf(command, definitions) !== undefined;
     const makes = tenantOf(command, ['CreateTenant']);
@@ -262,8 +266,18 @@ class Import {
     const first = await define(client, command, options);
     const second = await createWithPartialFolding(client, command, first, options);
     if (second !== null) this.reporter.note(partialFoldingNote(String(derivedOf(command)?.name)));
-    return second ?? first;
+    const isThere = !first.ok && first.error.code === 'TableAlreadyExists';
+    const raised = isThere ? await this.carried.raiseCounter(client, command, options) : null;
+    return raised?.ok === false ? raised : (second ?? first);
   };
+
+  /** It goes alone, because an older cluster refuses the whole request that holds it. */
+  private async carryOver({ client, options }: Session, item: Item): Promise<void> {
+    await this.settle(0);
+    const row = this.carried.send(client, item.command, options).then((sent) => sent ?? leftOut);
+    this.waiting.push({ item, row, makes: undefined });
+    await this.settle(0);
+  }
 
   /** Later lines may rely on the new schema, so they wait until the cluster has checked the rows. */
   private async alter(

@@ -18,6 +18,7 @@ import {
   withClient,
 } from '@kimberlite/tooling';
 import { byteOrderMark, csvHeader, csvRows } from './csv-output.ts';
+import { carryOverCommands } from './export-revocations.ts';
 import { spoolTimers } from './export-timers.ts';
 import { jsonLines } from './json-lines.ts';
 import { type ExportedTable, readStableSchema } from './schema-commands.ts';
@@ -132,9 +133,22 @@ async function begin(
   const tables = schema.tables.map((each) =>
     each.closing !== undefined && withTimers.has(each.tenantId) ? { ...each, closing: [] } : each,
   );
-  const bytes = sink.write(
+  let bytes = sink.write(
     isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
   );
+  // They precede the rows, so that a revoked token never reads an imported one.
+  if (!isCsv && names.length === 0 && (grant?.tables ?? null) === null) {
+    const tenantIds = [...new Set(schema.tenants.map(({ tenantId }) => Number(tenantId)))];
+    for await (const command of carryOverCommands(
+      reader,
+      { tenantIds, isCluster: flags.tenant === undefined, grant },
+      reporter,
+    )) {
+      if (sink.isClosed()) break;
+      bytes = sink.write(jsonLines([command]));
+      await sink.drained();
+    }
+  }
   const held = { from: timers.bytes, table: timers.bytes, to: timers.bytes };
   const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv, timers, held };
   const begun = flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot };

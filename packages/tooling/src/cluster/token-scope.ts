@@ -1,10 +1,10 @@
 import { readUnverifiedToken } from '@kimberlite/auth';
-import type { Grant } from '@kimberlite/base';
+import type { Caller, Grant } from '@kimberlite/base';
 import type { Reader } from './ask.ts';
 import type { Endpoints } from './connect.ts';
 
 /** What the token claims to allow. It only selects what to list; the cluster enforces it. */
-export const grantOf = ({ token }: Endpoints): Grant | null =>
+export const grantOf = ({ token }: Endpoints): Caller | null =>
   token === undefined ? null : readUnverifiedToken(token());
 
 /** The column by which a token for some tables may read each catalogue. */

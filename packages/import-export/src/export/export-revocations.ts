@@ -1,0 +1,75 @@
+import type { Grant } from '@kimberlite/base';
+import { type CarryOver, revocationForTenant, signOutSessionsMax } from '@kimberlite/kernel';
+import { ask, type Reader, type Reporter, reportOf } from '@kimberlite/tooling';
+
+type Row = Readonly<Record<string, unknown>>;
+
+interface Scope {
+  readonly tenantIds: readonly number[];
+  /** Whether those are all tenants of the cluster. */
+  readonly isCluster: boolean;
+  readonly grant: Grant | null;
+}
+
+/** The pages of a system table, with each row as a list of the selected cells. Calls `onUnknown` if the cluster's release lacks it. */
+async function* pagesOf(
+  reader: Reader,
+  tenantId: number,
+  table: string,
+  select: readonly string[],
+  onUnknown?: () => void,
+): AsyncGenerator<readonly (readonly unknown[])[]> {
+  let cursor: string | undefined;
+  do {
+    const page = await ask(reader, { tenantId, table, select, limit: signOutSessionsMax, cursor }).catch(
+      (error: unknown) => {
+        if (cursor !== undefined || !['InvalidCommand', 'InvalidTenantId'].includes(reportOf(error).code)) throw error;
+        onUnknown?.();
+        return null;
+      },
+    );
+    cursor = page?.cursor;
+    if (page?.rows.length) yield page.rows.map((row) => select.map((name) => row[name]));
+  } while (cursor !== undefined);
+}
+
+/**
+ * The commands that keep revoked tokens revoked, and the ids of discarded tables issued. They come from the newest state instead
+ * of the export's snapshot, because a later revocation must hold too.
+ */
+export async function* carryOverCommands(
+  reader: Reader,
+  { tenantIds, isCluster, grant }: Scope,
+  reporter: Reporter,
+): AsyncGenerator<Row> {
+  const type = 'CarryOver';
+  let isOlder = false;
+  for (const tenantId of tenantIds) {
+    for await (const signOuts of pagesOf(
+      reader,
+      tenantId,
+      '$signOuts',
+      ['kind', 'name', 'at', '$expiresAt'],
+      () => (isOlder = true),
+    ))
+      yield { type, tenantId, signOuts };
+    if (isOlder) break;
+    for await (const lastIds of pagesOf(reader, tenantId, '$issuedIds', ['table', 'lastId']))
+      yield { type, tenantId, lastIds };
+  }
+  if (isOlder && grant !== null)
+    reporter.note(
+      'Nodes before release 0.6.0 do not list sign-outs, so any are left out. An export with --backup has them.',
+    );
+  if (grant !== null && (grant.role !== 'admin' || grant.tenantId !== 'all'))
+    return reporter.note("Only an admin token for all tenants reads the cluster's revocations, so any are left out.");
+  for await (const page of pagesOf(reader, 0, '$revocations', ['kind', 'value', 'revokedAt', 'expiresAt'])) {
+    for (const tenantId of isCluster ? [0] : tenantIds) {
+      // As in a move, one tenant's file must not name the users of others.
+      const revocations = (page as CarryOver['revocations'])
+        .map((cells) => (isCluster ? cells : revocationForTenant(cells, tenantId, true)))
+        .filter((cells) => cells !== undefined);
+      if (revocations.length > 0) yield { type, tenantId, revocations };
+    }
+  }
+}
