@@ -50,6 +50,13 @@ export const namesAmount = (header: string): boolean =>
     wordsOf(header),
   );
 
+const timeParts = /date|time|born|birth|created|modified|expir|deadline|datum|geburt|fecha|дата|日期|日付|날짜/i;
+const timeWords = /\b(ts|dt|dob|day|week|month|due|start|end|since|until|when|data)\b|\b(at|on|from|to|\w{3,}ed) *$/i;
+
+/** Whether a header names a date or a time, as `Order Date`, `shippedAt` and `Hired` do. */
+export const namesTime = (header: string): boolean =>
+  timeParts.test(header) || (timeWords.test(wordsOf(header)) && !wordsOf(header).split(' ').some(namesAmount));
+
 /** Whether a header names something that is numbered like 1.9, 1.10. */
 export const namesVersion = (header: string): boolean =>
   /\b(version|ver|release|revision|rev|firmware|section|chapter|clause)s?( no| number)? *$/i.test(wordsOf(header));

@@ -13,7 +13,7 @@ import { Collisions } from './collisions.ts';
 import { namesAmount } from './column-names.ts';
 import { confirmsThousands, type Evidence, type FileNotation, NumberSpelling, usesPoint } from './notation.ts';
 import { NullWords } from './null-words.ts';
-import { numberHint, timeHint } from './type-hints.ts';
+import { numberHint, TimeHint } from './type-hints.ts';
 import { cite, type Doubt, type Sample, valueFailure } from './value-failure.ts';
 
 type Origin = Pick<Reading, 'isCsv' | 'isTypeGiven'>;
@@ -101,6 +101,7 @@ export class ColumnSurvey {
   /** The family that takes the most values: the declared one, or text. */
   private readonly fallback: Family;
   private readonly flags: ValueFlags;
+  private readonly timeHint: TimeHint;
 
   /** `declared` is null if the type is to be inferred. */
   constructor(header: string, declared: ColumnType | null, origin: Origin, flags: ValueFlags) {
@@ -111,6 +112,7 @@ export class ColumnSurvey {
         : [declared === 'int' || declared === 'decimal' ? 'float' : declared];
     this.header = header;
     this.declared = declared;
+    this.timeHint = new TimeHint(header);
     this.families = types.map((type) => new Family(type, declared === null, origin, flags));
     this.isCsv = origin.isCsv;
     this.fallback = this.families.reduce((found, family) => (family.type === 'text' ? family : found));
@@ -129,6 +131,7 @@ export class ColumnSurvey {
     this.isUuid &&= text !== null && canonicalUuid.test(field instanceof Bare ? field.asText : String(field));
     const isNull = text !== null && isNullWord(text);
     if (isNull) this.nullWords.observe(text, field, line);
+    else if (this.declared === null && !this.hasNested) this.timeHint.observe(field, line);
     const isJsonGuess = !this.isCsv && this.declared === null;
     if (isJsonGuess && !this.hasNested) this.noteJsonType(field, line);
     for (const family of this.families) {
@@ -234,6 +237,7 @@ export class ColumnSurvey {
         : []),
       ...(this.borrowed === null ? [] : [this.borrowed]),
       ...this.typeNotes(),
+      ...(this.chosen().type === 'float' ? this.timeHint.notes() : []),
       ...candidate.notes(this.header, type),
       ...(type === 'text' && this.isCsv ? this.nullWords.textNotes(wordsReadAsNull) : []),
     ];
@@ -246,8 +250,7 @@ export class ColumnSurvey {
       return [`is ${type} because ${reason}; ${flag === undefined ? '' : `${flag} or `}--types can change that`];
     }
     if (hasNullWords(type) && this.nullWords.count > 0) return this.nullWords.nullNotes();
-    if (this.declared !== null || this.first === null) return [];
-    if (type !== 'text') return type === 'float' ? timeHint(this.header, this.first) : [];
+    if (this.declared !== null || this.first === null || type !== 'text') return [];
     const [near] = this.families
       .flatMap((family) => (hasNullWords(family.type) ? family.candidates : []))
       .filter(({ accepted, mismatches }) => accepted > 0 && accepted >= mismatches)

@@ -1,6 +1,7 @@
 import { Bare, quoted, trimmedText, withoutSpelling } from '../files/field.ts';
 import { type DecimalMark, looksLikeCode, plainNumber } from '../values/numbers.ts';
-import type { Sample } from './value-failure.ts';
+import { namesTime } from './column-names.ts';
+import { cite, type Sample } from './value-failure.ts';
 
 // Notes on inferred columns that may be meant as another type. They never change what is stored.
 
@@ -22,12 +23,41 @@ export function numberHint({ line, field }: Sample, decimal: DecimalMark | undef
     : [];
 }
 
-const timeName = /date|time|born|birth|created|updated|datum|[_ ](at|on)$|^ts$/i;
-/** Spreadsheet days from 1927 to 2064, or seconds, milliseconds or microseconds from 2001 to 2033. */
-const timeNumber = /^([1-5]\d{4}|1\d{9}(\d{3}){0,2})([.,]\d+)?$/;
+/** How each unit writes a likely time: spreadsheet days from 1908 to 2119, and the others from 2001 to 2033. */
+const timeNumbers = [
+  ['excel', /^([3-9]|[1-7]\d)\d{3}([.,]\d+)?$/],
+  ['s', /^1\d{9}([.,]\d+)?$/],
+  ['ms', /^1\d{12}([.,]\d+)?$/],
+  ['us', /^1\d{15}([.,]\d+)?$/],
+] as const;
 
-/** For a number column whose name and first value suggest a time. */
-export function timeHint(header: string, { field }: Sample): readonly string[] {
-  const isLikely = timeName.test(header) && timeNumber.test(trimmedText(field) ?? String(withoutSpelling(field)));
-  return isLikely ? ['is a number; to store times, make it a timestamp with --types and pass --epoch-unit'] : [];
+/** For a number column whose name, and at least half of whose numbers, suggest a time. */
+export class TimeHint {
+  private readonly isNamed: boolean;
+  private first: (Sample & { readonly epochUnit: string }) | null = null;
+  private times = 0;
+  private others = 0;
+
+  constructor(header: string) {
+    this.isNamed = namesTime(header);
+  }
+
+  observe(field: Sample['field'], line: number): void {
+    if (!this.isNamed) return;
+    const text = trimmedText(field) ?? String(withoutSpelling(field));
+    const [epochUnit] = timeNumbers.find(([, form]) => form.test(text)) ?? [];
+    if (epochUnit !== undefined) {
+      this.times += 1;
+      this.first ??= { line, field, epochUnit };
+      return;
+    }
+    // A spreadsheet's formula gives 0 for an empty date.
+    if (text !== '0') this.others += 1;
+  }
+
+  notes(): readonly string[] {
+    if (this.first === null || this.times < this.others) return [];
+    const remedy = `make it a timestamp with --types and pass --epoch-unit ${this.first.epochUnit}`;
+    return [`is a number, but ${cite(this.first)} may be a date; to store times, ${remedy}`];
+  }
 }
