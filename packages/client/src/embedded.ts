@@ -126,7 +126,20 @@ export function encodeJsonCommand(command: unknown, version: number): Result<Enc
     isInForce('shaped-calls', version) && encodeShapedCommand(given, undefined, true, shapesVersion(version));
   if (shaped) return encoded(shaped, given);
   const valid = validate(command);
-  return valid.ok ? encoded(encodeCommand(valid.value), given) : err(rejection(valid.error));
+  return valid.ok ? encoded(encodeCommand(valid.value), given) : encodeConverted(given, rejection(valid.error));
+}
+
+/** JSON needs the SDK's conversion only for a `timeZone`, which validation refuses. Valid commands therefore skip it. */
+function encodeConverted(given: CommandInput, refusal: CallFailure): Result<EncodedCommand, CallFailure> {
+  try {
+    const converted = convertInput(given, untyped);
+    if (converted === given) return err(refusal);
+    const valid = validate(converted);
+    return valid.ok ? encoded(encodeCommand(valid.value), given) : err(rejection(valid.error));
+  } catch (error) {
+    if (!(error instanceof KimberliteError)) throw error;
+    return err({ ...refusal, message: error.message });
+  }
 }
 
 /** The same for a query, but it throws a `KimberliteError`. */

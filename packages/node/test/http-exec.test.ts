@@ -194,3 +194,40 @@ test.each([
   const status = async () => ({ primary: 0, replicas });
   expect(await new ClaimSupport(() => 2).ask(status, 0, () => false)).toBe(verdict);
 });
+
+const hourIn = (timeZone: string) => ({
+  datePart: [{ cast: [Date.UTC(2024, 6, 1, 12) * 1000, 'timestamp'] }, 'hour'],
+  timeZone,
+});
+const assignHour = (zone: string) => ({
+  type: 'UpdateWhere',
+  ...notes,
+  where: { id: small },
+  assign: { n: hourIn(zone) },
+});
+
+test('a command may name a time zone wherever the SDK accepts one', async () => {
+  const { post, counted } = await start();
+  expect(verdicts(await post(assignHour('Europe/Berlin')))).toEqual(['ok']);
+  expect(await counted(small)).toBe(14);
+  const { tenantId, ...part } = assignHour('Asia/Tokyo');
+  const body = [{ type: 'Transaction', tenantId, commands: [part] }, count(small)];
+  expect(verdicts(await post(body, 'key'))).toEqual(['ok', 'ok']);
+  expect(verdicts(await post(body, 'key'))).toEqual(['replay', 'replay']);
+  expect(await counted(small)).toBe(22);
+  const [answer] = rowsOf(await post({ ...read(small), computed: { hour: hourIn('America/New_York') } }));
+  expect(answer.result.rows[0].hour).toBe(8);
+});
+
+test('an unknown time zone fails only its own command', async () => {
+  const { post } = await start();
+  const [first, second] = rowsOf(await post([assignHour('Europe/Nowhere'), count(small)]));
+  expect(first.error).toMatchObject({ outcome: 'not-applied', message: expect.stringContaining('Europe/Nowhere') });
+  expect(second.ok).toBe(true);
+});
+
+test('a body that its time zones make too large is refused whole', async () => {
+  const { post, counted } = await start();
+  expect((await post(Array.from({ length: 10_000 }, () => assignHour('Europe/London')))).status).toBe(413);
+  expect(await counted(small)).toBe(0);
+});

@@ -4,6 +4,9 @@ export const bodyBytesMax = 4_194_304;
 /** Bytes of the bodies of all running requests. */
 export const bodyBytesTotalMax = 16 * bodyBytesMax;
 
+/** Bytes of one body's encoded commands. Only time zones get there: each expands to a few kilobytes of offsets. */
+export const encodedBytesMax = 4 * bodyBytesMax;
+
 /** Commands in one body. */
 export const commandsMax = 10_000;
 

@@ -14,7 +14,7 @@ import type { CommandQueue } from './command-queue.ts';
 import { ExecResponse, tooManyResponses } from './exec-response.ts';
 import { claimsOf, keyOf, withId } from './idempotency-key.ts';
 import { largeLengthOf } from './large-json.ts';
-import { commandsMax } from '../callers/http-limits.ts';
+import { commandsMax, encodedBytesMax } from '../callers/http-limits.ts';
 import { parseBody, roleProblem, sizeProblem, tooManyCommands } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
@@ -72,6 +72,8 @@ function* commandsOf(body: Buffer): Steps<Result<readonly unknown[], Answer>> {
   return commands.length > commandsMax ? err(tooManyCommands()) : ok(commands);
 }
 
+const tooManyOffsets = `with the offsets of its time zones, the body has more than ${encodedBytesMax} bytes; split it into several requests`;
+
 /** Encodes everything first, so that the parsed body is garbage while the commands run. */
 function* planOf(
   body: Buffer,
@@ -90,6 +92,7 @@ function* planOf(
   const [key, count] = [checkedKey.value, given.value.length];
   const commands: EncodedCommand[] = [];
   const invalid = new Map<number, ErrorReport>();
+  let encodedBytes = 0;
   for (const [i, command] of given.value.entries()) {
     const tooLarge = sizeProblem(command);
     if (tooLarge !== null) {
@@ -101,6 +104,8 @@ function* planOf(
     const encoded = encodeJsonCommand(keyed, version);
     if (encoded.ok) commands.push(encoded.value);
     else invalid.set(i, reportOf(encoded.error));
+    encodedBytes += encoded.ok ? encoded.value.packed.length : 0;
+    if (encodedBytes > encodedBytesMax) return err(refusal(413, 'RequestTooLarge', tooManyOffsets));
   }
   const response = new ExecResponse({ count, invalid, budget, resize });
   if (!budget.admits(response.expectedBytes)) return err(errorAnswer(tooManyResponses));
