@@ -1,3 +1,4 @@
+export { type FileSystem, fileSystems, obstacleToVolumes } from './rig/volume.ts';
 export type { FaultKind } from './faults.ts';
 export { compareHashes, type HashesAtOp, type HashStatus, isDiverged } from './hashes.ts';
 export { Load, type LoadOptions, longestGap, type Recorded } from './load.ts';

@@ -64,6 +64,8 @@ interface Member extends Ports {
 const threadsFlag = (nodes: number): string =>
   `--v8-pool-size=${Math.min(Math.max(Math.floor(availableParallelism() / nodes), 1), 4)}`;
 
+export const dataDirOf = (directory: string, replica: number): string => join(directory, `node-${replica}`);
+
 const loopback = (port: number): string => `127.0.0.1:${port}`;
 
 /**
@@ -136,7 +138,7 @@ export class ProcessCluster implements StruckCluster {
       loopback((to === replica ? undefined : await routes?.peer?.(replica, to, peer)) ?? peer);
     const proxy = await routes?.client?.(ports.client);
     const endpoint = `${this.credentials === null ? 'ws' : 'wss'}://${loopback(proxy ?? ports.client)}`;
-    const dataDir = join(directory, `node-${replica}`);
+    const dataDir = dataDirOf(directory, replica);
     const contents = {
       clusterId: this.clusterId,
       replica,

@@ -17,6 +17,7 @@ import {
 } from './scenarios/network.ts';
 import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
+import { powerCut } from './scenarios/power-cut.ts';
 import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
 import { webSite } from './scenarios/web-flood-site.ts';
@@ -57,6 +58,8 @@ const links: Setup = { proxies: 'peers' };
 const machine: Setup = { preload: true };
 /** The log is trimmed soon, so that a new node has to fetch a checkpoint. */
 const shortLog: Setup = { settings: { checkpointInterval: 512 } };
+/** Checkpoints are frequent, so that cuts also interrupt them and the trimming of the log. */
+const volumes: Setup = { hasVolumes: true, settings: { checkpointInterval: 128 } };
 const large: Setup = { dataBytes: 256 * 2 ** 20 };
 
 export const scenarios = {
@@ -78,6 +81,7 @@ export const scenarios = {
   ...rigged('slow-disk', slowDisk, machine, "delay each sync of the primary's disk by 500 ms"),
   ...rigged('full-disk', fullDisk, machine, "fill the primary's disk, then all disks, and recover by deleting rows"),
   ...rigged('failed-sync', failedSync, machine, "fail one sync of the primary's disk"),
+  ...rigged('power-cut', powerCut, volumes, 'kill all nodes, and drop what they have not synced (needs root)'),
   ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log, checkpoint and packs"),
   ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),
   ...rigged('lost-quorum', lostQuorum, {}, 'kill a majority, and restore a new cluster from the survivors'),

@@ -5,6 +5,7 @@ import type { KindVerdict } from './mixed/findings.ts';
 import { MixedWorkload } from './mixed/mixed-workload.ts';
 import { Probe } from './probe.ts';
 import { Rig, type Sizes } from './rig/rig.ts';
+import type { FileSystem } from './rig/volume.ts';
 import { type ScenarioName, scenarios } from './scenario-table.ts';
 import { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
@@ -74,6 +75,11 @@ export interface ScenarioOptions extends RoundsOptions, Sizes {
   readonly secure?: boolean;
   /** Path of an older `kimberlite.js`, from which `rolling-upgrade` upgrades. */
   readonly from?: string;
+  /**
+   * The file system of the nodes' volumes in `power-cut`.
+   * @default 'ext4'
+   */
+  readonly fileSystem?: FileSystem;
 }
 
 export interface Fault {

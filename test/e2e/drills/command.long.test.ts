@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type DrillReport, scenarios } from '@kimberlite/drill';
+import { type DrillReport, obstacleToVolumes, scenarios } from '@kimberlite/drill';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { cli } from '../../support/cli.ts';
 import { startDev } from '../../support/dev.ts';
@@ -20,7 +20,8 @@ describe('--all', () => {
     const out = join(place.path, 'kept');
     const page = join(out, 'report.html');
     const run = place.drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
-    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => name !== 'rolling-upgrade');
+    const skipped = ['rolling-upgrade', ...((await obstacleToVolumes()) === null ? [] : ['power-cut'])];
+    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => !skipped.includes(name));
     await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
     for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
     expect((await run.ended).code).toBe(1);

@@ -25,6 +25,11 @@ export const abortsStartedActions: readonly Patch[] = [
   { directory: 'packages/node', find: 'actions.unfinished === 0 || graceMs === 0', replace: 'true' },
 ];
 
+/** Nodes take a write for durable while it is only in the page cache. */
+export const skipsSyncs: readonly Patch[] = [
+  { directory: 'packages/node', find: 'fs.constants.O_RDWR | fs.constants.O_DSYNC', replace: 'fs.constants.O_RDWR' },
+];
+
 /** The primary commits an op as soon as any one replica has it, which may be the primary itself. */
 export const acknowledgesEarly: readonly Patch[] = [
   vsr('acks.get(commit + 1) ?? 0) >= r.quorums.replication', 'acks.get(commit + 1) ?? 0) >= 1'),

@@ -1,14 +1,21 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runScenario, type ScenarioName, type ScenarioOptions } from '@kimberlite/drill';
+import { obstacleToVolumes, runScenario, type ScenarioName, type ScenarioOptions } from '@kimberlite/drill';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Inject } from '../../../packages/drill/src/faults.ts';
 import { Rig } from '../../../packages/drill/src/rig/rig.ts';
 import { drillCluster } from '../../../packages/drill/src/scenario.ts';
 import { noisyFunctions } from '../../../packages/drill/src/scenarios/noisy-tenant/function-noise.ts';
 import { noisyTenant } from '../../../packages/drill/src/scenarios/noisy-tenant/noisy-tenant.ts';
-import { abortsStartedActions, acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
+import {
+  abortsStartedActions,
+  acknowledgesEarly,
+  patchedCopy,
+  readsWithoutRound,
+  shippedBin,
+  skipsSyncs,
+} from './patched-copy.ts';
 
 // One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
 
@@ -92,6 +99,12 @@ describe('a drill fails', () => {
     const bin = patchedCopy(join(scratch, 'actions'), abortsStartedActions);
     const report = await runScenario('web-flood', short({ bin, clients: 1, concurrency: 2 }));
     expect(report.problems).toEqual([expect.stringContaining('started actions ran again')]);
+  });
+
+  it('when nodes that do not sync their writes lose power', async ({ skip }) => {
+    if ((await obstacleToVolumes()) !== null) skip();
+    const bin = patchedCopy(join(scratch, 'syncs'), skipsSyncs);
+    expect((await runScenario('power-cut', short({ bin }))).verdict).toBe('fail');
   });
 
   it('when its fault misses the cluster', async () => {

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import {
   acknowledgedMinDefault,
+  fileSystems,
   type HandOver,
   holdMsDefault,
   observeMsMax,
@@ -17,6 +18,7 @@ import {
   ownClusterAdvice,
   planDrills,
   runDrills,
+  runnableScenarios,
   scenarioHelp,
 } from '@kimberlite/drill/front-end';
 import { askPrimary } from '@kimberlite/operations';
@@ -55,7 +57,10 @@ export function addDrill(program: Command, context: Context): void {
     // Unlike the description, this text is not rewrapped.
     .addHelpText('after', `\n${scenarioHelp()}`)
     .argument('[scenario]', 'run this scenario')
-    .option('--all', 'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from')
+    .option(
+      '--all',
+      'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from, and power-cut root',
+    )
     .option('--report <file>', 'write the results and plots to this HTML file')
     .option(
       '--max-gap-ms <n>',
@@ -63,7 +68,9 @@ export function addDrill(program: Command, context: Context): void {
       wholeNumber('--max-gap-ms', 1, observeMsMax),
     )
     .action(async (scenario: string | undefined, flags: DrillFlags) => {
-      process.exitCode = await act(context, chooseScenarios(scenario, flags), flags);
+      const note = (text: string): void => line(context.terminal.err, text);
+      const names = await runnableScenarios(chooseScenarios(scenario, flags), flags, note);
+      process.exitCode = await act(context, names, flags);
     });
   addLoadOptions(command);
   addClusterOptions(command);
@@ -124,6 +131,9 @@ function addClusterOptions(command: Command): void {
       wholeNumber('--cache-mib', 1, sizeMibMax),
     )
     .option('--from <file>', 'start rolling-upgrade from this older kimberlite.js')
+    .addOption(
+      new Option('--file-system <name>', 'run power-cut on this file system (default: ext4)').choices(fileSystems),
+    )
     .option('--out <dir>', 'keep data and node logs here (default: a temporary directory, deleted after a pass)')
     .option('--endpoints <list>', 'use this running cluster (comma-separated ws:// or wss:// endpoints)')
     .option(

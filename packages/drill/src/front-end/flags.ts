@@ -1,12 +1,14 @@
 import {
+  type FileSystem,
   isScenario,
   observedCallsMax,
+  obstacleToVolumes,
   remoteRateDefault,
   type ScenarioName,
   scenarios,
   type WorkloadName,
 } from '../index.ts';
-import { UsageFailure } from '@kimberlite/tooling';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 
 export interface DrillFlags {
   readonly endpoints?: string;
@@ -22,6 +24,7 @@ export interface DrillFlags {
   readonly out?: string;
   readonly secure?: boolean;
   readonly from?: string;
+  readonly fileSystem?: FileSystem;
   readonly report?: string;
   readonly maxGapMs?: number;
   readonly duration?: number;
@@ -80,6 +83,10 @@ export function chooseScenarios(scenario: string | undefined, flags: DrillFlags)
     flags.from === undefined && scenario === 'rolling-upgrade',
     'rolling-upgrade needs an older build. Pass its bin/kimberlite.js to --from.',
   );
+  refuseIf(
+    flags.fileSystem !== undefined && !names.includes('power-cut'),
+    '--file-system applies only to power-cut and --all.',
+  );
   if (scenario === 'observe') checkObserve(flags);
   else {
     refuseIf(
@@ -89,6 +96,19 @@ export function chooseScenarios(scenario: string | undefined, flags: DrillFlags)
   }
   checkRate(rateOf(scenario ?? '', flags), flags);
   return names;
+}
+
+/** The scenarios that this host can run. `--all` skips another with a note; one that was asked for by name is an error. */
+export async function runnableScenarios(
+  names: readonly DrillName[],
+  flags: DrillFlags,
+  note: (text: string) => void,
+): Promise<readonly DrillName[]> {
+  const obstacle = names.includes('power-cut') ? await obstacleToVolumes(flags.fileSystem) : null;
+  if (obstacle === null) return names;
+  if (flags.all !== true) throw fail('DrillFailed', `power-cut cannot run, because ${obstacle}.`);
+  note(`power-cut is skipped, because ${obstacle}`);
+  return names.filter((name) => name !== 'power-cut');
 }
 
 /** Undefined if the load is unlimited. */

@@ -1,5 +1,5 @@
 // Choosing, checking and running the scenarios of `kimberlite drill`.
 export type { DrillEnvironment } from './environment.ts';
-export { chooseScenarios, type DrillFlags, type DrillName, scenarioHelp } from './flags.ts';
+export { chooseScenarios, type DrillFlags, type DrillName, runnableScenarios, scenarioHelp } from './flags.ts';
 export { planDrills, runDrills } from './run-all.ts';
 export { ignoresEndpoints, notTested, ownClusterAdvice } from './tested.ts';

@@ -55,7 +55,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
   const cluster = {
     bin,
     nodes: nodesFor(name, flags),
-    ...given({ out: run.out, from: run.from, secure: flags.secure }),
+    ...given({ out: run.out, from: run.from, secure: flags.secure, fileSystem: flags.fileSystem }),
     ...given({ dataBytes: bytesOf(flags.dataMib), cacheBytes: bytesOf(flags.cacheMib) }),
   };
   const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(run.handOver), {

@@ -2,10 +2,11 @@ import { setMaxListeners } from 'node:events';
 import { existsSync, realpathSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
-import { ProcessCluster, type ProcessClusterOptions } from '../process-cluster.ts';
+import { dataDirOf, ProcessCluster, type ProcessClusterOptions } from '../process-cluster.ts';
 import { Machines } from './machines.ts';
 import { Network } from './network.ts';
 import { runCli } from './run-cli.ts';
+import { type FileSystem, Volume, volumeBytesMin } from './volume.ts';
 
 /** The size of a new cluster's data and caches. */
 export interface Sizes {
@@ -33,6 +34,8 @@ export interface Setup extends Pick<Sizes, 'dataBytes'> {
   readonly secure?: boolean;
   /** Whether the rig has a `partner`. */
   readonly hasPartner?: boolean;
+  /** Whether each data directory is one of the rig's `volumes`, which needs root. */
+  readonly hasVolumes?: boolean;
   /** The JavaScript of the nodes' module of functions. */
   readonly functions?: string;
   readonly settings?: ProcessClusterOptions['settings'];
@@ -43,7 +46,11 @@ export interface RigOptions
   extends Sizes,
     Pick<ProcessClusterOptions, 'bin' | 'nodes' | 'directory' | 'secure' | 'signal'> {
   readonly from?: string;
+  readonly fileSystem?: FileSystem;
 }
+
+/** Space on a volume for each byte of rows: the log, two checkpoints and unreclaimed packs. */
+const volumeBytesPerByte = 8;
 
 /** Long enough for hundreds of TLS handshakes on a loaded machine. */
 const connectMsMax = 60_000;
@@ -51,7 +58,7 @@ const connectMsMax = 60_000;
 /** On a loaded machine, every node can miss the CLI's short status timeout. */
 const operateAttemptsMax = 10;
 
-type Parts = Pick<Rig, 'cluster' | 'partner' | 'network' | 'machines' | 'bin' | 'from' | 'dataBytes'>;
+type Parts = Pick<Rig, 'cluster' | 'partner' | 'network' | 'machines' | 'volumes' | 'bin' | 'from' | 'dataBytes'>;
 
 /** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
 export class Rig {
@@ -60,6 +67,8 @@ export class Rig {
   readonly partner: ProcessCluster | null;
   readonly network: Network;
   readonly machines: Machines;
+  /** By replica. Empty unless the scenario asks for them. */
+  readonly volumes: readonly Volume[];
   readonly bin: string;
   /** The build that the nodes started with, if that is not `bin`. */
   readonly from: string | undefined;
@@ -68,11 +77,12 @@ export class Rig {
   private readonly clients = new Set<Database>();
   private lastRowId = 0;
 
-  private constructor({ cluster, partner, network, machines, bin, from, dataBytes }: Parts) {
+  private constructor({ cluster, partner, network, machines, volumes, bin, from, dataBytes }: Parts) {
     this.cluster = cluster;
     this.partner = partner;
     this.network = network;
     this.machines = machines;
+    this.volumes = volumes;
     this.bin = bin;
     this.from = from;
     this.dataBytes = dataBytes;
@@ -97,7 +107,12 @@ export class Rig {
     const functions = resolve(directory, 'functions.mjs');
     if (setup.functions !== undefined) writeFileSync(functions, setup.functions);
     const settings = { ...setup.settings, ...(setup.functions !== undefined && { functions }) };
+    const volumes: Volume[] = [];
     try {
+      for (let replica = 0; setup.hasVolumes === true && replica < options.nodes; replica++) {
+        const bytes = volumeBytesMin + volumeBytesPerByte * dataBytes;
+        volumes.push(await Volume.create(dataDirOf(directory, replica), options.fileSystem ?? 'ext4', bytes));
+      }
       const cluster = await ProcessCluster.create({
         ...options,
         directory,
@@ -120,9 +135,10 @@ export class Rig {
             settings: { ...settings, ...(cacheBytes !== undefined && { cacheBytes }) },
           })
         : null;
-      return new Rig({ cluster, partner, network, machines, bin, from, dataBytes });
+      return new Rig({ cluster, partner, network, machines, volumes, bin, from, dataBytes });
     } catch (error) {
       network.close();
+      await Promise.allSettled(volumes.map((volume) => volume.close()));
       throw error;
     }
   }
@@ -174,5 +190,6 @@ export class Rig {
     await Promise.all([this.cluster.close(), this.partner?.close()]);
     this.network.close();
     await this.disconnect();
+    await Promise.all(this.volumes.map((volume) => volume.close()));
   }
 }
