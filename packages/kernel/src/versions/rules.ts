@@ -39,9 +39,6 @@ function rulesOf(version: number) {
     buildsInRuns: since('index-runs'),
     hasWiderSearch: since('wider-search'),
     keepsIssuedIds: since('issued-ids'),
-    // Protocol 6
-    keepsFailedTimers: since('failed-timers'),
-    hasStableRunIds: since('stable-run-ids'),
   });
 }
 
