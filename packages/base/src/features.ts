@@ -136,6 +136,8 @@ export const features = {
   'wider-search': 5,
   /** A table or tenant that a restore has discarded leaves a record of its ids, and CarryOver imports ids and revocations. */
   'issued-ids': 6,
+  /** Replicas tell each other how far each has acknowledged, and which views prepared their committed ops. */
+  'log-summaries': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
