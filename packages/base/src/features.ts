@@ -138,6 +138,10 @@ export const features = {
   'issued-ids': 6,
   /** Replicas tell each other how far each has acknowledged, and which views prepared their committed ops. */
   'log-summaries': 6,
+  /** A remembered outcome records its caller, and a full idempotency window evicts from the caller that holds the most. */
+  'key-shares': 6,
+  /** A node's watchdog reports to its peers which function endangers the process. */
+  'crash-notices': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

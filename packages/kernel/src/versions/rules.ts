@@ -39,6 +39,7 @@ function rulesOf(version: number) {
     buildsInRuns: since('index-runs'),
     hasWiderSearch: since('wider-search'),
     keepsIssuedIds: since('issued-ids'),
+    hasKeyShares: since('key-shares'),
   });
 }
 
