@@ -3,7 +3,8 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
-import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import type { VitestPluginContext } from 'vitest/node';
+import { LongestFirst, timesRecorder } from './test/support/file-times.ts';
 import { sharedPool } from './test/support/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
@@ -12,19 +13,11 @@ const root = dirname(fileURLToPath(import.meta.url));
 process.env['INSTALL_CA_CERTS'] ||= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
+// The tests start thousands of processes. From Node 22 on, these share their compiled code.
+process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compiled');
+
 // A test's file name says how it runs; test/README.md has the table.
 const named = (kind: 'slow' | 'mock' | 'alone' | 'long'): string => `{packages,sim,test}/**/*.${kind}.test.ts`;
-
-/** Tests of these subjects start first, so that no worker idles while the last one finishes. */
-const longest = /\/test\/e2e\/(install|drills)\//;
-
-class LongestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification): number => Number(longest.test(moduleId));
-    const group = ({ project }: TestSpecification): number => project.config.sequence.groupOrder;
-    return (await super.sort(files)).sort((a, b) => group(a) - group(b) || isLong(b) - isLong(a));
-  }
-}
 
 /** The source file that an import of workspace code names, or null for any other import. */
 function sourceOf(specifier: string, importer: string): string | null {
@@ -58,10 +51,19 @@ const propertySeed = `${root}/test/support/property-seed.ts`;
 /** Loading the packages takes longer than most files' tests, so files share a process while they leave it clean. */
 const shared = { isolate: false, pool: sharedPool, setupFiles: [propertySeed, `${root}/test/support/report-clean.ts`] };
 
+/** A plugin, because reporters on the command line replace those of the configuration. */
+const recordTimes = {
+  name: 'record-times',
+  configureVitest({ vitest: { config } }: VitestPluginContext): void {
+    if (process.env['UPDATE_TIMES'] === '1' && !config.reporters.includes(timesRecorder))
+      config.reporters.push(timesRecorder);
+  },
+};
+
 function project(name: string, test: { exclude?: string[] } & Record<string, unknown>, fromSource = false) {
   const skipped = process.env['TEST_ALL_CASES'] === '1' ? [] : [named('long')];
   return {
-    plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1')],
+    plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1'), recordTimes],
     test: {
       name,
       setupFiles: [propertySeed],
