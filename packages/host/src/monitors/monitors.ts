@@ -1,5 +1,6 @@
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusWarning } from '@kimberlite/wire';
+import { CatchUpPacer } from '../catch-up/catch-up-pacer.ts';
 import type { HostContext } from '../context/host-context.ts';
 import type { DiskStatus, HostPhase } from '../context/host-options.ts';
 import { MemoryGuards } from '../memory/memory-guards.ts';
@@ -35,6 +36,7 @@ export class Monitors<State> {
   readonly spareSpace: SpareSpace;
   readonly sync: SyncProgress;
   private readonly options: MonitorsOptions<State>;
+  private readonly catchUp = new CatchUpPacer();
   private readonly clock: ClockMonitor;
   private readonly erasure: ErasureMonitor;
   private loggedCodes: readonly string[] = [];
@@ -90,6 +92,7 @@ export class Monitors<State> {
     this.quorumHealth.contacts(replica, replica.now);
     if (this.memory !== undefined && (phase === 'opening' || phase === 'running')) this.spareSpace.refresh(replica);
     this.memory?.monitor(replica);
+    this.catchUp.check(replica);
     this.reportShortDisk(replica);
     this.options.segments.countReads();
     this.logWarnings(this.warnings(replica));
@@ -114,7 +117,13 @@ export class Monitors<State> {
     const own = this.options.host.warnings?.() ?? [];
     if (replica === undefined) return own;
     const memory = this.memory?.warnings(replica) ?? [];
-    return [...own, ...memory, ...clockWarnings(replica), ...this.packCheck.warnings(replica)];
+    return [
+      ...own,
+      ...memory,
+      ...clockWarnings(replica),
+      ...this.packCheck.warnings(replica),
+      ...this.catchUp.warnings(),
+    ];
   }
 
   /** Logs each warning once when it appears and once when it clears. */

@@ -15,6 +15,7 @@ import { postponeDue } from './due-commands.ts';
 import { canExpand, expandBatch, leastUsedFirst, mayOverlap, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
+import { chargePace, withoutPaced } from './pace.ts';
 import {
   type Admission,
   admissionKey,
@@ -155,7 +156,8 @@ export function takeBatch<S>(
   command: Uint8Array | null = null,
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
-  const { ready: rested, resting } = withoutResting(r, r.intake.queue, timestamp);
+  const { ready: allowed, paced } = withoutPaced(r, r.intake.queue);
+  const { ready: rested, resting } = withoutResting(r, allowed, timestamp);
   const { ready: fetched, waiting } = withoutPrefetching(r, rested, timestamp);
   const { ready, passed } = withWaitingFirst(r, fetched);
   load.holdFor(ready, mayOverlap(r));
@@ -172,10 +174,11 @@ export function takeBatch<S>(
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   for (const tenant of load.largeTenants) r.shares.startBulk(tenant, r.now / 1000);
   r.intake.queue =
-    taken === batch.length && passed.length + waiting.length + resting.length === 0
+    taken === batch.length && passed.length + waiting.length + resting.length + paced.length === 0
       ? rest
-      : [...batch.slice(taken), ...rest, ...passed, ...waiting, ...resting];
+      : [...paced, ...batch.slice(taken), ...rest, ...passed, ...waiting, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
+  if (taken > 0) chargePace(r, logged);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
 }

@@ -45,6 +45,15 @@ export interface Admission extends Queued {
   readonly waiting: Map<number, WeighedRequest>;
 }
 
+/** A limit on the rate at which client requests enter the log. */
+export interface Pace {
+  readonly bytesPerSecond: number;
+  /** The end of the pause that the ops so far have caused. */
+  readonly untilUs: number;
+  /** From this time, sessions with little in the queue may pass during the pause. */
+  readonly lightUntilUs: number;
+}
+
 /** Requests that the primary has admitted but not applied. Cleared when it leaves its view. */
 export interface IntakeState {
   /** The in-flight index is built, so requests may be admitted. */
@@ -65,6 +74,8 @@ export interface IntakeState {
   due: Due;
   /** The host sets this while the disks are nearly full. It covers the work that admission cannot judge. */
   isGrowthStopped: boolean;
+  /** The host sets this while it lets a voter catch up. */
+  pace?: Pace | undefined;
 }
 
 /** The state when a primary starts serving, and after each scheduled command. */
@@ -82,6 +93,7 @@ export const createIntakeState = (): IntakeState => ({
   admissions: new Map(),
   due: createDue(),
   isGrowthStopped: false,
+  pace: undefined,
 });
 
 export const cloneIntakeState = (intake: IntakeState): IntakeState => ({
