@@ -20,6 +20,8 @@ export {
   type LogIdentity,
 } from './format/layout.ts';
 export type { Log, PackSpace } from './log.ts';
+export type { LogHold } from './held/trimmed-files.ts';
+export type { TrimmedRead } from './held/read-trimmed.ts';
 export type { LogError } from './log-error.ts';
 export { type OpenedLog, type OpenOptions, openLog } from './recovery/open.ts';
 export { parseScrubPosition, type ScrubPosition } from './integrity/scrub-position.ts';
@@ -33,7 +35,7 @@ export {
 } from './integrity/verify-checkpoints.ts';
 export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';
 export type { OpInView } from './write/log-file-ages.ts';
-export { packFile, parseFileName } from './format/layout.ts';
+export { isTrimmed, packFile, parseFileName } from './format/layout.ts';
 export { listPack, type PackedSegment } from './format/pack-file.ts';
 export type { PackOptions } from './packs/load-pack.ts';
 export { openPackReader, openPackStore, type PackStoreOptions } from './packs/open-packs.ts';

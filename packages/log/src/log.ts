@@ -19,6 +19,8 @@ import { inTurn, together } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
 import { GroupCommit } from './write/group-commit.ts';
 import { fileName, isAfter, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
+import { TrimmedFiles, type LogHold } from './held/trimmed-files.ts';
+import { readTrimmed, type TrimmedRead } from './held/read-trimmed.ts';
 import type { LocationIndex } from './location-index.ts';
 import type { PackFiles } from './packs/pack-files.ts';
 import type { SegmentStore } from './packs/segment-store.ts';
@@ -43,6 +45,15 @@ export interface PackSpace {
   readonly isReclaiming: () => boolean;
   /** Starts a round of reclaiming although little has been written. */
   readonly reclaim: () => void;
+}
+
+/** The trimmed files that stay for a `LogHold`. */
+export interface HeldLog {
+  readonly sizeBytes: () => number;
+  /** Deletes what the hold no longer covers. Call it when the hold may have changed. */
+  readonly release: () => void;
+  /** Reads consecutive committed prepares, as far as their files still exist. A closed log has none. */
+  readonly read: (wanted: TrimmedRead, done: (prepares: readonly Prepare[]) => void) => void;
 }
 
 /** An open log. Callbacks run after the call has returned, and never after a fatal error. */
@@ -99,8 +110,8 @@ export interface Log {
   ) => void;
   /**
    * Trims the log before `op`, and checkpoints that are neither in `keep` nor newer. A file is deleted once no later op
-   * needs it and the superblock records the trim. After the call, earlier ops cannot be read, and appending one
-   * completes without a write.
+   * needs it and the superblock records the trim. After the call, only `held` can read earlier ops, and appending
+   * one completes without a write.
    */
   readonly trim: (op: Op, keep: readonly CheckpointRef[]) => void;
   /**
@@ -127,7 +138,8 @@ export interface Log {
   readonly checkPackSizes: (done: (isChanged: boolean) => void) => void;
   /** Does now what the scrub does after the packs: repairs known damage, and reports the segments that `checkpoints` lack. */
   readonly repairPacks: (checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void) => void;
-  /** Bytes of all files. */
+  readonly held: HeldLog;
+  /** Bytes of all files, except the held ones. */
   readonly usedBytes: () => number;
   /**
    * Free space that the next checkpoint and compaction are expected to need. The log does not grow into it.
@@ -160,6 +172,9 @@ export interface OpenLogOptions extends MarkPort {
   /** Checkpoint files and their sizes. */
   readonly checkpoints: ReadonlyMap<string, number>;
   readonly packFiles: PackFiles;
+  readonly hold?: LogHold | undefined;
+  /** Trimmed files that an earlier process held. */
+  readonly held: readonly string[];
   /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
   readonly onFatal: (error: Error) => void;
@@ -187,7 +202,9 @@ function afterFailure(code: DiskError['code']): string {
 export class OpenLog implements Log {
   readonly segments: SegmentStore;
   readonly packSpace: PackSpace;
+  readonly held: HeldLog;
   private readonly options: OpenLogOptions;
+  private readonly trimmedFiles: TrimmedFiles;
   private readonly commit: GroupCommit;
   private readonly files: FileAllocator;
   private readonly superblock: SuperblockWrites;
@@ -242,7 +259,20 @@ export class OpenLog implements Log {
       reclaim: () => void (this.state === 'open' && this.packed.reclaim()),
     };
     this.scrubber = new Scrubber({ ...shared, packed: this.packed });
-    this.trimming = new Trimming({ ...shared, receiver, onTrimmed: () => this.packed.trimmed() });
+    const held = new TrimmedFiles({ ...shared, isLowOnSpace: () => files.lowOnSpace, onFreed: () => files.freed() });
+    this.trimmedFiles = held;
+    this.held = {
+      sizeBytes: () => held.sizeBytes,
+      release: () => void (this.state === 'open' && held.release()),
+      read: (wanted, done) => held.jobs.run(readTrimmed(shared, wanted), done, () => done([])),
+    };
+    held.take(options.held, superblock.trim.op);
+    this.trimming = new Trimming({
+      ...shared,
+      receiver,
+      holdFiles: (names, lowestOp) => held.take(names, lowestOp),
+      onTrimmed: () => this.packed.trimmed(),
+    });
     this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
   }
 
@@ -253,6 +283,7 @@ export class OpenLog implements Log {
     const { commit, files, superblock, writer, receiver, trimming, erasure, scrubber } = this;
     for (const part of [commit, files, superblock, writer, receiver, trimming, erasure, scrubber]) part.stop();
     this.packed.packs.jobs.stop();
+    this.trimmedFiles.jobs.stop();
     const what = `The disk failed (${error.code}, ${error.file}): ${error.message}`;
     this.options.onFatal(new Error(`${what}. ${afterFailure(error.code)}`));
   }
@@ -333,10 +364,15 @@ export class OpenLog implements Log {
     this.assertOpen();
     assert(header.cluster === this.options.identity.cluster, 'a checkpoint belongs to this cluster');
     if (this.state !== 'open') return;
-    if (segments === undefined) this.writer.write(header, content, done);
+    const finish = (ref: CheckpointRef | null): void => {
+      // Under a file system quota, this can be the only sign that the disk is full.
+      if (ref === null) this.trimmedFiles.releaseAll();
+      done(ref);
+    };
+    if (segments === undefined) this.writer.write(header, content, finish);
     else
       this.packed.pace(() =>
-        this.packed.write(segments, (written) => this.writer.write(header, content, written), done),
+        this.packed.write(segments, (written) => this.writer.write(header, content, written), finish),
       );
   }
 
@@ -370,8 +406,20 @@ export class OpenLog implements Log {
 
   erase(point: OpInView, done: (isErased: boolean) => void): void {
     this.later(() =>
-      this.erasure.run(point, (isErased) => (isErased ? this.packed.erase(point.op, done) : done(false))),
+      this.erasure.run(point, (isErased) =>
+        this.eraseHeld(point, isErased, () => (isErased ? this.packed.erase(point.op, done) : done(false))),
+      ),
     );
+  }
+
+  /** Any held file may have erased data, until the erasure has trimmed the last log file that has some. */
+  private eraseHeld({ op }: OpInView, isLogErased: boolean, done: () => void): void {
+    const { hold } = this.options;
+    if (hold === undefined || hold.erasedOp === op) return done();
+    this.trimmedFiles.releaseAll(() => {
+      if (isLogErased) hold.erasedOp = op;
+      if (this.state === 'open') done();
+    });
   }
 
   scrub(
@@ -446,6 +494,7 @@ export class OpenLog implements Log {
       (next) => writer.close(next),
       (next) => receiver.close(next),
       (next) => trimming.whenIdle(next),
+      (next) => this.trimmedFiles.jobs.close(next),
       (next) => superblock.whenIdle(next),
       (next) => files.whenIdle(next),
     ];

@@ -5,6 +5,7 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk } from '../disk.ts';
 import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
 import { withDisk } from '../format-log.ts';
+import type { LogHold } from '../held/trimmed-files.ts';
 import { SlotScan, type HeaderRepair } from './slot-scan.ts';
 import {
   blockBytes,
@@ -38,6 +39,8 @@ import { readTolerant } from '../tolerant-read.ts';
 
 export interface OpenOptions extends LogIdentity, MarkPort {
   readonly disk: Disk;
+  /** Without it, trimmed files are deleted at once, also those that an earlier process held. */
+  readonly hold?: LogHold | undefined;
   /** Called at most once; nothing completes afterwards. */
   readonly onFatal: (error: Error) => void;
   /** Called with true when appends start to wait for free disk space, and with false when they resume. */
@@ -59,8 +62,10 @@ interface Opening {
   readonly options: OpenOptions;
   /** Excludes the files before the start of the log. */
   readonly files: readonly string[];
-  /** Files before the start of the log, left by an interrupted trim. */
+  /** Files before the start of the log, left by an interrupted trim or a hold that has ended. */
   readonly trimmed: readonly string[];
+  /** Files before the start of the log that stay for the hold. */
+  readonly held: readonly string[];
   readonly superblock: Superblock;
   readonly found: SlotScan;
   /** Reconstructed header records, which are written last. */
@@ -110,10 +115,12 @@ function beginOpening(options: OpenOptions, files: readonly string[], superblock
   const found = new SlotScan(geometry, options, trim.op, options);
   const trimmed = files.filter((file) => isTrimmed(file, geometry, trim));
   const kept = files.filter((file) => !trimmed.includes(file));
+  const isHeld = (options.hold?.afterOp ?? null) !== null;
   return {
     options,
     files: kept,
-    trimmed,
+    trimmed: isHeld ? [] : trimmed,
+    held: isHeld ? trimmed : [],
     superblock,
     found,
     repairs: [],
@@ -416,7 +423,7 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
   inTurn([...[...torn].map(clear), ...[...logFiles].map(sync)], done);
 }
 
-function openedLog({ options, files, superblock, found, mended, checkpoints, packFiles }: Opening): OpenedLog {
+function openedLog({ options, files, held, superblock, found, mended, checkpoints, packFiles }: Opening): OpenedLog {
   const { geometry, trim } = superblock;
   // A damaged record that reads as zeros looks like free space, but its header record shows that it is used.
   const logFiles = sequencesOf(files, 'segment');
@@ -445,6 +452,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints, pac
       headers: { lowest: lowestHeaders, highest: headers.at(-1) ?? lowestHeaders - 1 },
     },
     checkpoints,
+    held,
     packFiles,
     ...options,
   });

@@ -24,6 +24,8 @@ export interface TrimmingOptions extends MarkPort {
   readonly superblock: SuperblockWrites;
   readonly lost: LostPrepares;
   readonly ages: LogFileAges;
+  /** Returns true if it takes over the deletion of these trimmed files. */
+  readonly holdFiles: (files: readonly string[], lowestOp: number) => boolean;
   /** Called when the removal of files is durable. */
   readonly onTrimmed: () => void;
   readonly onFailure: (error: DiskError) => void;
@@ -129,7 +131,9 @@ export class Trimming {
     files.holdHeaders(lowest.headers);
     superblock.write({ trim }, () =>
       files.whenIdle(() => {
-        if (!this.stopped) this.removeFiles(files.moveLowEnd(lowest), doomed);
+        if (this.stopped) return;
+        const trimmed = files.moveLowEnd(lowest);
+        this.removeFiles(this.options.holdFiles(trimmed, op) ? [] : trimmed, doomed);
       }),
     );
   }
