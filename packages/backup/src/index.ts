@@ -9,6 +9,7 @@ export { verifyDirectory, type VerifyDocument } from './directory/verify-directo
 export { type CommandFilter, commandTypeOf, findCommands } from './find-commands.ts';
 export { expectMachine } from './directory/machine.ts';
 export type { FollowEvent } from './network/follow.ts';
+export { retireArchive } from './network/retire-archive.ts';
 export { archiveCluster, backUpCluster } from './network/network-backup.ts';
 export { withBackup } from './open-backup.ts';
 export { prepareCarry } from './carry-later-history.ts';

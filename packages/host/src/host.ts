@@ -26,6 +26,7 @@ import type { SingleCall } from './clients/single-calls.ts';
 import { EffectRunner } from './effect-runner.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './context/host-options.ts';
 import type { SpareSpace } from './memory/spare-space.ts';
+import { ArchiveHold } from './monitors/archive-hold.ts';
 import { Monitors } from './monitors/monitors.ts';
 import { type Loading, loadingOf, operatorProblem } from './monitors/progress-log.ts';
 import { statusRow } from './monitors/status-row.ts';
@@ -48,6 +49,8 @@ export class Host<State> {
   readonly segments: HostSegments<State>;
   readonly spareSpace: SpareSpace;
   readonly sync: SyncProgress;
+  /** @internal */
+  readonly archiveHold: ArchiveHold<State>;
   private readonly options: HostOptions<State>;
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
@@ -90,6 +93,7 @@ export class Host<State> {
     const onView = (): void => this.clients.responses.broadcastView();
     this.monitors = new Monitors({ segments, onView, ...context });
     this.spareSpace = this.monitors.spareSpace;
+    this.archiveHold = new ArchiveHold(context, this.spareSpace);
     this.sync = this.monitors.sync;
     this.effects = new EffectRunner({
       scrub: this.monitors.scrub,
@@ -123,15 +127,18 @@ export class Host<State> {
       this.monitors.diskSpace.changed(full);
       this.post({ type: 'disk-full', full });
     };
-    openLog({ disk, hasher, crc32, cluster, replica, onFatal, onFull, ...listener }, (result) => {
-      if (this.phase !== 'opening') return;
-      if (!result.ok) return this.fail(new Error(result.error.message));
-      this.boot(result.value);
-      if (this.phase === 'opening') {
-        this.phase = 'running';
-        opened();
-      }
-    });
+    openLog(
+      { disk, hasher, crc32, cluster, replica, onFatal, onFull, hold: this.archiveHold, ...listener },
+      (result) => {
+        if (this.phase !== 'opening') return;
+        if (!result.ok) return this.fail(new Error(result.error.message));
+        this.boot(result.value);
+        if (this.phase === 'opening') {
+          this.phase = 'running';
+          opened();
+        }
+      },
+    );
   }
 
   /** Handles a frame from a peer. The caller must have verified that the connection belongs to `from`. */

@@ -111,6 +111,7 @@ describe('sources', () => {
       deploys: ['deny', 'allow', 'deny'],
       startedActionsProcess: ['own', 'shared', 'own'],
       cacheBytes: ['5000001', '5000002', '5000003'],
+      archiveHoldBytes: ['1', '2', '3'],
       scrubSeconds: ['1', '2', '3'],
       zone: ['a', 'b', 'c'],
       primaryZones: ['a,b', 'b', 'c'],

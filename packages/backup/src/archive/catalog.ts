@@ -44,6 +44,8 @@ export const logFileSchema = z.object({ after: opMark, end: opMark, bytes: count
 /** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
 const range = z.object({ bases: z.array(base), logs: z.array(logFileSchema).min(1), completeTo: count });
 export const catalogSchema = z.object({
+  /** Names the archive to the nodes. The first archiver of release 0.6.0 or later sets it. */
+  id: backupProtocol.archiveName.shape.id.optional(),
   origin,
   firstOp,
   /** A node has shown another log under this cluster id, and none has continued the hash chain since. */

@@ -1,9 +1,10 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspectSuperblock, isTrimmed, type SuperblockInspection } from '@kimberlite/log';
 import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import { CliFailure, fail, type Reporter, syncPath } from '@kimberlite/tooling';
 import { expectMachine } from './machine.ts';
-import { requireDirectory } from './directory.ts';
+import { completed, requireDirectory, withDirectory } from './directory.ts';
 import { eraseCopy } from './erase-copy.ts';
 import { warnOfOmittedOps } from './omitted-ops.ts';
 import { repairCopy } from './repair-copy.ts';
@@ -56,7 +57,7 @@ export async function copyDirectory({ from, to, machine, reporter }: CopyOptions
       await createDirectory(to);
       if (machine !== null) writeMachineMarker(to, machine.machine.name);
       copyStateMarks(from, to);
-      copy = copyAll(from, to) ? await checkCopy(check, to) : null;
+      copy = copyAll(from, to, await trimmedIn(from)) ? await checkCopy(check, to) : null;
       if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(check, to, copy);
     } catch (error) {
       rmSync(to, { recursive: true, force: true });
@@ -118,8 +119,16 @@ function problemOf(copy: CheckedCopy | null): string | null {
 /** The copied superblock has this name until the copy is complete, so that an interrupted backup cannot be restored. */
 const unfinishedSuperblock = 'unfinished-superblock';
 
+/** Recognises the files that a node only holds for archivers. They can take gigabytes, and no restore reads them. */
+async function trimmedIn(path: string): Promise<(file: string) => boolean> {
+  const { chosen } = await withDirectory(path, (options) =>
+    completed<SuperblockInspection>((done) => inspectSuperblock(options, done)),
+  );
+  return (file) => chosen.ok && isTrimmed(file, chosen.value.geometry, chosen.value.trim);
+}
+
 /** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
-function copyAll(from: string, to: string): boolean {
+function copyAll(from: string, to: string, isSkipped: (file: string) => boolean): boolean {
   // Before any file is held: the superblock may record an erasure, which says that earlier packs are gone.
   copyFileSync(join(from, 'superblock'), join(to, unfinishedSuperblock));
   const files = new HeldFiles(from);
@@ -127,7 +136,7 @@ function copyAll(from: string, to: string): boolean {
     for (const pattern of order) {
       files.holdNew();
       for (const [name, place] of files.places) {
-        if (!pattern.test(name)) continue;
+        if (!pattern.test(name) || isSkipped(name)) continue;
         const copy = join(to, name);
         copyFileSync(place, copy, constants.COPYFILE_FICLONE);
         syncPath(copy);

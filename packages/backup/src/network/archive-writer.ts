@@ -5,12 +5,13 @@ import type { backupProtocol } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
 import { neverAborted } from '../objects/object-store.ts';
 import type { Spool } from '../store/spool.ts';
-import type { ArchiveFiles } from '../archive/archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles, readPrepares } from '../archive/archive-files.ts';
 import { extendLog, markOf, openArchive } from '../archive/archive.ts';
 import {
   type ArchivedBase,
   type Catalog,
   filesOfBases,
+  firstLog,
   hasBase,
   lastLog,
   lastRange,
@@ -44,6 +45,8 @@ export class ArchiveWriter {
   readonly local: LocalFiles;
   /** A node has continued the hash chain since this writer was opened, and none has contradicted it since. */
   isContinued = false;
+  /** Since this writer was opened. */
+  appendedBytes = 0;
   private savedAtMs = 0;
 
   private constructor(path: string, catalog: Catalog, spool: Spool | undefined) {
@@ -105,6 +108,7 @@ export class ArchiveWriter {
     const bytes = Buffer.concat(prepares.map((prepare) => prepare.bytes));
     this.local.append(logFileName(log), log.bytes, bytes);
     log.bytes += bytes.length;
+    this.appendedBytes += bytes.length;
     log.end = markOf(last.header);
     // It described the previous op, and a wrong clock may have put it after this one.
     this.range.completeTo = 0;
@@ -172,6 +176,17 @@ export class ArchiveWriter {
       ...logs.map(logFileName),
     ]);
     removeDataFiles(this.path, new Set(listed));
+  }
+
+  /** The id of the archive's oldest op. Null if it has none, or that is damaged. */
+  async oldestId(signal: AbortSignal): Promise<string | null> {
+    const log = firstLog(this.catalog.ranges[0] ?? this.range);
+    try {
+      for await (const { prepare } of readPrepares(this.files(signal), log)) return prepare.header.id;
+    } catch (error) {
+      if (!(error instanceof ArchiveDamage)) throw error;
+    }
+    return null;
   }
 
   /** The first log file of the last range that has ops after `op` and cannot be read to its end. */

@@ -52,9 +52,15 @@ async function fetchStream({ writer, signal }: Fetching, node: SourceNode, event
 }
 
 /** Why a node may have another history than the archive, where the hash chain cannot tell. Null if it has the same. */
-export function doubtAbout(catalog: Catalog, { firstOp }: backupProtocol.Offer): string | null {
-  if (firstOp === null || catalog.firstOp === null) return "its or the archive's first op is unknown";
-  if (firstOp !== catalog.firstOp) return 'it began with another first op';
+export function doubtAbout(
+  catalog: Catalog,
+  { firstOp }: backupProtocol.Offer,
+  oldestId: string | null = null,
+): string | null {
+  // Nodes before release 0.6.0 could learn the id late, so an archive may have the op although its catalog lacks the id.
+  const own = catalog.firstOp ?? (firstOp === oldestId ? oldestId : null);
+  if (firstOp === null || own === null) return "its or the archive's first op is unknown";
+  if (firstOp !== own) return 'it began with another first op';
   return catalog.hasMetOtherLog ? 'an earlier archiver has met another log under this cluster id' : null;
 }
 
@@ -85,8 +91,12 @@ export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<n
     } catch (error) {
       if (!(error instanceof Trimmed)) throw error;
       const last = writer.log.end;
+      const { catalog } = writer;
+      const oldestId = catalog.firstOp === null ? await writer.oldestId(signal) : null;
       const doubt = (offer: backupProtocol.Offer): string | null => {
-        const reason = writer.isRestorable && last.op > 0 ? doubtAbout(writer.catalog, offer) : null;
+        // Such a cluster has never known its first op. One that was formatted again would know it by its first trim.
+        if (offer.firstOp === null && catalog.firstOp === null && !catalog.hasMetOtherLog) return null;
+        const reason = writer.isRestorable && last.op > 0 ? doubtAbout(catalog, offer, oldestId) : null;
         return reason && `it has trimmed op ${last.op + 1}, and ${reason}`;
       };
       const { start, firstOp } = await offerFrom(fetching, last.op + 1, doubt);

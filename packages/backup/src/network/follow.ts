@@ -1,9 +1,11 @@
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { backupProtocol } from '@kimberlite/node';
+import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { CliFailure, fail, reportOf } from '@kimberlite/tooling';
 import { ArchiveDamage } from '../archive/archive-files.ts';
 import { expectMachineOf, type RangeRow, rangeRows, timeText } from '../archive/archive.ts';
 import { hasCatalog, lastLog, type LogFile, logFileName, type State } from '../archive/catalog.ts';
+import { isUrl } from '../objects/location.ts';
 import { failedWith, isStoreProblem } from '../objects/object-store.ts';
 import { isDiskFull, Workspace } from '../segments/workspace.ts';
 import { cleanStore, tryToClean } from '../store/clean-store.ts';
@@ -52,6 +54,7 @@ export interface FollowOptions extends BackupOptions {
 interface Following extends Fetching, FollowOptions {
   readonly retainMs: number;
   readonly baseEveryMs: number;
+  readonly metrics: MetricsReporter;
 }
 
 /** Such a failure says nothing about the archive's files. */
@@ -61,7 +64,7 @@ const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(err
 type BaseOutcome = { readonly ok: true } | { readonly ok: false; readonly damaged: LogFile | undefined };
 
 async function takeBase(following: Following): Promise<BaseOutcome> {
-  const { writer, machine, signal, onEvent } = following;
+  const { writer, spool, metrics, machine, signal, onEvent } = following;
   let fetched: FetchedBase | undefined;
   const workspace = new Workspace(writer.path);
   try {
@@ -72,7 +75,9 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
         message: `${damage.describe()}. The new base does not use this file, but earlier ones do.`,
       });
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
-    await writer.spool?.ship(writer.catalog, signal);
+    if (spool !== undefined) await shipArchive({ writer, spool, metrics }, signal);
+    // By the first such event, the nodes hold their log for this archive.
+    await metrics.send();
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
     return { ok: true };
   } catch (error) {
@@ -162,8 +167,7 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
 
 /** Runs the archiver's tasks. They stop while a damaged log file is cut back. */
 async function extend(following: Following): Promise<never> {
-  const { writer, sources, spool, signal, onEvent, uploadEveryMs = uploadEveryMsDefault } = following;
-  const metrics = new MetricsReporter(writer, sources);
+  const { writer, metrics, spool, signal, onEvent, uploadEveryMs = uploadEveryMsDefault } = following;
   const storeTasks: ((stop: AbortSignal) => Promise<never>)[] =
     spool === undefined
       ? []
@@ -198,13 +202,26 @@ async function extend(following: Following): Promise<never> {
   }
 }
 
+/**
+ * The catalog keeps the id, wherever the archive goes. A new id follows from the location, so an archive that is begun
+ * again, or whose catalog is rebuilt, replaces its predecessor on the nodes.
+ */
+function nameOf({ catalog, path, spool }: ArchiveWriter): backupProtocol.ArchiveName {
+  const location = spool?.destination.store.location ?? path;
+  const env = spool?.destination.access.env ?? {};
+  const server = isUrl(location) ? (env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL']) : hostname();
+  catalog.id ??= nodeHasher(Buffer.from(JSON.stringify([server, location]))).slice(0, 16);
+  return { id: catalog.id, location };
+}
+
 /** Extends an archive, or begins one, until the signal aborts or an error ends it. */
 export async function follow(options: FollowOptions): Promise<never> {
   const { spool, signal, onEvent } = options;
   const { writer, sources } = await openForFollowing(options);
   const retainMs = options.retainMs ?? writer.catalog.retainMs ?? retainMsDefault;
   const baseEveryMs = options.baseEveryMs ?? Math.min(dayMs, retainMs);
-  const following = { ...options, writer, sources, retainMs, baseEveryMs };
+  const metrics = new MetricsReporter(writer, sources, nameOf(writer));
+  const following = { ...options, writer, sources, metrics, retainMs, baseEveryMs };
   writer.catalog.retainMs = retainMs;
   try {
     // Before the first append, so that a shorter retention can free a full disk.
@@ -226,6 +243,8 @@ export async function follow(options: FollowOptions): Promise<never> {
       onEvent({ event: 'problem', message: reportOf(later).message });
     });
     throw error;
+  } finally {
+    if (signal.aborted) await metrics.send(true);
   }
 }
 

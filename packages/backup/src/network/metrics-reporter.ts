@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { backupProtocol } from '@kimberlite/node';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
@@ -7,25 +8,34 @@ import type { Sources } from './sources.ts';
 /** Each report is a line in a node's audit log. */
 const reportEveryMs = 30_000;
 const pollMs = 250;
+/** Under load it reports after this much log, so that the nodes hold only a file or two for it. */
+const reportEvery = { ops: 8192, bytes: 33_554_432 } as const;
+/** How long an archiver that is ending waits for a node. */
+const lastReportMsMax = 1000;
 
 interface Success {
   /** When the newest base was verified, on the wall clock. */
   readonly verifiedAtMs: number | undefined;
   /** When the archive last had the whole committed log, on the monotonic clock. */
   readonly currentAtMs: number | null;
+  readonly appendedBytes: number;
 }
 
-/** Reports an archive's successes and gaps to every reachable node, for its metrics. */
+/** Reports an archive's successes and gaps to every reachable node: for its metrics, and so that it holds the later log. */
 export class MetricsReporter {
   private readonly writer: ArchiveWriter;
   private readonly sources: Sources;
+  private readonly name: backupProtocol.ArchiveName | undefined;
   private currentAtMs: number | null = null;
-  private stored: Success = { verifiedAtMs: undefined, currentAtMs: null };
+  private stored: Success = { verifiedAtMs: undefined, currentAtMs: null, appendedBytes: 0 };
+  private sending: Promise<void> = Promise.resolve();
   private gaps = 0;
   /** By replica, how many of the gaps it has counted. */
   private readonly counted = new Map<number, number>();
 
-  constructor(writer: ArchiveWriter, sources: Sources) {
+  /** A single backup has no `name`, because it needs no later log. */
+  constructor(writer: ArchiveWriter, sources: Sources, name?: backupProtocol.ArchiveName) {
+    this.name = name;
     this.writer = writer;
     this.sources = sources;
   }
@@ -41,7 +51,7 @@ export class MetricsReporter {
 
   localSuccess(): Success {
     const verifiedAtMs = this.writer.catalog.ranges.findLast(hasBase)?.bases.at(-1)?.verifiedAtMs;
-    return { verifiedAtMs, currentAtMs: this.currentAtMs };
+    return { verifiedAtMs, currentAtMs: this.currentAtMs, appendedBytes: this.writer.appendedBytes };
   }
 
   /** The store has all that the spool had at the time of this `localSuccess`. */
@@ -54,9 +64,25 @@ export class MetricsReporter {
     return this.writer.spool === undefined ? this.localSuccess() : this.stored;
   }
 
-  /** A node that misses a report gets the next. */
-  async send(): Promise<void> {
-    const { gaps } = this;
+  /**
+   * The last op that would survive the loss of this host's spool. Null until the archive is usable and the cluster has
+   * continued it, so that a failed start or wrong endpoints leave nothing to retire.
+   */
+  private get storedOp(): number | null {
+    const { isRestorable, isContinued, spool, log } = this.writer;
+    if (!isRestorable || !isContinued || spool?.storedOp === null) return null;
+    return Math.min(log.end.op, spool?.storedOp ?? Infinity);
+  }
+
+  /** A node that misses a report gets the next. Reports go one at a time, so that no gap counts twice. */
+  send(isLast = false): Promise<void> {
+    this.sending = this.sending.then(() => this.sendNow(isLast));
+    return this.sending;
+  }
+
+  private async sendNow(isLast: boolean): Promise<void> {
+    const { gaps, name, storedOp: op } = this;
+    const hold = name !== undefined && op !== null && { op, stopped: Number(isLast), ...name };
     const { verifiedAtMs, currentAtMs } = this.success;
     const ages = {
       ...(verifiedAtMs !== undefined && { backupAgeMs: Math.max(0, Date.now() - verifiedAtMs) }),
@@ -64,7 +90,8 @@ export class MetricsReporter {
     };
     const reports = this.sources.nodes.map(async (node) => {
       try {
-        await sendReport(node, { gaps: gaps - (this.counted.get(node.replica) ?? 0), ...ages });
+        const report = { gaps: gaps - (this.counted.get(node.replica) ?? 0), ...ages, ...hold };
+        await sendReport(node, report, isLast ? lastReportMsMax : undefined);
         this.counted.set(node.replica, gaps);
       } catch (error) {
         if (!(error instanceof SourceError)) throw error;
@@ -75,7 +102,11 @@ export class MetricsReporter {
 
   /** Reports a change at once, and otherwise periodically. */
   async run(signal: AbortSignal): Promise<never> {
-    const news = (): string => `${this.gaps} ${this.success.verifiedAtMs} ${this.success.currentAtMs === null}`;
+    const news = (): string => {
+      const { verifiedAtMs, currentAtMs, appendedBytes } = this.success;
+      const steps = [(this.storedOp ?? -1) / reportEvery.ops, appendedBytes / reportEvery.bytes].map(Math.floor);
+      return [this.gaps, verifiedAtMs, currentAtMs === null, ...steps].join();
+    };
     for (;;) {
       const sent = news();
       await this.send();

@@ -116,8 +116,21 @@ export const requestProfile = async (
 ): Promise<backupProtocol.Profile> =>
   documentOf(await post(node, backupProtocol.paths.profile, { tenant }, signal), backupProtocol.profile);
 
-export async function sendReport(node: SourceNode, report: backupProtocol.Report): Promise<void> {
-  await bodyOf(await post(node, backupProtocol.paths.report, { ...report }, AbortSignal.timeout(silenceMsMax)));
+export async function sendReport(
+  node: SourceNode,
+  report: backupProtocol.Report,
+  timeoutMs = silenceMsMax,
+): Promise<void> {
+  await bodyOf(await post(node, backupProtocol.paths.report, { ...report }, AbortSignal.timeout(timeoutMs)));
+}
+
+/** The archives that a node knows, after it has forgotten the one with the id `retire`. */
+export async function requestArchives(
+  node: SourceNode,
+  retire?: string,
+): Promise<readonly backupProtocol.ArchiveName[]> {
+  const response = await post(node, backupProtocol.paths.archives, { retire }, AbortSignal.timeout(silenceMsMax));
+  return (await documentOf(response, backupProtocol.archiveList)).archives;
 }
 
 export type Frame = Uint8Array | backupProtocol.Progress;

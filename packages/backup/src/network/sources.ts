@@ -100,6 +100,11 @@ export class Sources {
       );
   }
 
+  /** The members that did not answer the last `refresh`. */
+  get unreachable(): readonly number[] {
+    return this.status?.replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) ?? [];
+  }
+
   /** The primary at the last `refresh`. */
   get primary(): number | null {
     return this.status?.primary ?? null;

@@ -10,6 +10,7 @@ import {
   generateKeyFile,
   isStore,
   isUrl,
+  retireArchive,
 } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
 import { writeNewFiles } from '@kimberlite/operations';
@@ -30,6 +31,7 @@ interface Flags extends ClusterOptions, BackupFlags {
   readonly uploadEvery?: number;
   readonly singleWriter?: boolean;
   readonly newKey?: boolean;
+  readonly retire?: boolean;
 }
 
 export function addBackup(program: Command, context: Context): void {
@@ -62,8 +64,13 @@ export function addBackup(program: Command, context: Context): void {
     )
     .option('--single-writer', 'use a store without conditional writes; never run two backups to one location')
     .option('--new-key', 'take no backup, but write a new key for --key-file to the file that the argument names')
+    .option(
+      '--retire',
+      'take no backup, but make the nodes stop keeping their log for the archive with this location or id',
+    )
     .option(...machineOption)
     .action(async (directory: string, to: string | undefined, flags: Flags) => {
+      if (flags.retire === true) return retire(context, directory, to, flags);
       if (flags.newKey === true) return newKey(context, directory, to, flags);
       expectUsable(flags, to !== undefined);
       const destination = await backupLocation(context, to ?? directory, flags);
@@ -75,6 +82,7 @@ export function addBackup(program: Command, context: Context): void {
   examples(command, [
     ['back up a cluster over the network', 'kimberlite backup --endpoints ws://127.0.0.1:7001 backup-today'],
     ['archive 30 days of history', 'kimberlite backup --follow --retain 30d archive'],
+    ['retire an archiver that is stopped for good', 'kimberlite backup --retire archive'],
     ['create a key', 'kimberlite backup --new-key backup.key'],
     ['archive to a bucket, encrypted', 'kimberlite backup --follow --key-file backup.key s3://backups/db'],
     ['copy a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
@@ -105,6 +113,17 @@ async function newKey(context: Context, file: string, second: string | undefined
   writeNewFiles(dirname(path), [{ name: basename(path), text, isSecret: true }]);
   if (flags.json === true) return printJson(context, { ok: true, keyFile: path, publicKey: recipient });
   line(context.terminal.out, `Wrote ${path}. Keep a copy away from the cluster: no backup can be read without it.`);
+}
+
+async function retire(context: Context, name: string, second: string | undefined, flags: Flags): Promise<void> {
+  if ((second ?? flags.follow ?? flags.newKey) !== undefined)
+    throw new UsageFailure('--retire takes one archive, and no backup. Example: kimberlite backup --retire archive');
+  expectUsable(flags, false);
+  const { location } = await backupLocation(context, name, flags);
+  const retired = await retireArchive(endpointsOf(context, flags), { id: name, location });
+  if (flags.json === true) return printJson(context, { ok: true, retired });
+  const shown = escapeControls(retired.location);
+  line(context.terminal.out, `Retired ${shown}. The nodes keep no log for it, unless its archiver runs again.`);
 }
 
 async function fetchBackup(context: Context, { location: path, access }: BackupLocation, flags: Flags): Promise<void> {

@@ -190,6 +190,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   }
   if (document.replicas.some(isBlanked))
     line(terminal.out, 'Disk use, state hashes and warnings need a token for all tenants.');
+  if (document.backupWarning !== undefined) line(terminal.out, colors.yellow(document.backupWarning));
   printAgreement(terminal, document);
   if (document.functionsWarning !== undefined) line(terminal.out, colors.yellow(document.functionsWarning));
   printZones(terminal, document);

@@ -1,5 +1,5 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result, Role } from '@kimberlite/base';
-import type { ScrubPosition } from '@kimberlite/log';
+import type { LogHold, ScrubPosition } from '@kimberlite/log';
 import type { Effect, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
 import type {
   AccessPolicy,
@@ -43,6 +43,8 @@ export interface HostOptions<State> {
   readonly scrubSeconds?: number;
   /** Without it, each boot begins a new pass of the scrub. */
   readonly scrubPositions?: ScrubPositions;
+  /** What the known archivers need of the log. The host lowers the bound to what the disk can spare. */
+  readonly archives?: LogHold | undefined;
   /**
    * Bounds the pages of the state that stay in memory. A function receives the size of the segment table at the boot.
    * @default 256 MiB
@@ -98,7 +100,10 @@ export interface Admission {
 
 /** The process-level fields of a replica's status. */
 export interface ShellStatus
-  extends Pick<StatusRow, 'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers'> {
+  extends Pick<
+    StatusRow,
+    'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers' | 'hasBackup'
+  > {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
   readonly dataDir: string;

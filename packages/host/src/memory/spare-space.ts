@@ -23,7 +23,7 @@ export const unstoredBytes = <State>(replica: Replica<State>): number =>
 
 export interface SpareSpaceOptions {
   readonly disk: Pick<Disk, 'free'>;
-  readonly log: () => Pick<Log, 'usedBytes' | 'reservedBytes' | 'packSpace'> | undefined;
+  readonly log: () => (Pick<Log, 'usedBytes' | 'reservedBytes' | 'packSpace'> & Partial<Pick<Log, 'held'>>) | undefined;
   /** Called when the space for checkpoints has become known. */
   readonly onKnown?: () => void;
 }
@@ -72,6 +72,8 @@ export class SpareSpace {
     const pendingBytes = checkpointBytes(replica) - storedCheckpointBytes(replica);
     const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
     log.packSpace.expect(isPaged(replica) ? pendingBytes * copies(replica) : Number.POSITIVE_INFINITY);
+    // The log that is held for archivers counts as free, because it gives way to every other use.
+    const heldBytes = log.held?.sizeBytes() ?? 0;
     this.options.disk.free((free) => {
       this.isReading = false;
       // The disk reports an unknown size as the largest one.
@@ -79,17 +81,19 @@ export class SpareSpace {
       const wasKnown = this.forCheckpoints !== undefined;
       this.bytes = this.forCheckpoints = undefined;
       if (this.freeBytes === undefined) return;
+      // A file that was deleted during the call must not count twice.
+      const freeBytes = this.freeBytes + Math.min(heldBytes, log.held?.sizeBytes() ?? 0);
       const workingBytes = log.packSpace.workingBytes();
-      const usableBytes = Math.max(unstoredBytesMin, (this.freeBytes - workingBytes) / copies(replica));
-      this.isLogInTheWay = isPaged(replica) && this.freeBytes < 2 * workingBytes;
+      const usableBytes = Math.max(unstoredBytesMin, (freeBytes - workingBytes) / copies(replica));
+      this.isLogInTheWay = isPaged(replica) && freeBytes < 2 * workingBytes;
       this.forCheckpoints = { op: applied, bytes: Math.floor(usableBytes - pendingBytes), isFreeing };
-      const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
+      const marginBytes = Math.min(margin.bytesMax, margin.share * (freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);
       // Storing the changes raises the log's reserve. Repeated writes to one row count each time, so the state's size is a limit.
       const stateBytes = (replica.machine.sizeBytes?.(replica.state) ?? changedBytes) * copies(replica);
       const reservedBytes = log.reservedBytes(Math.min(changedBytes, stateBytes));
-      this.bytes = Math.max(0, Math.floor(this.freeBytes - reservedBytes - changedBytes - marginBytes));
+      this.bytes = Math.max(0, Math.floor(freeBytes - reservedBytes - changedBytes - marginBytes));
       if (!wasKnown) this.options.onKnown?.();
     });
   }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { Grant, Role } from '@kimberlite/base';
+import type { Caller, Role } from '@kimberlite/base';
 import { type Host, revokedMessage } from '@kimberlite/host';
 import { type Authenticator, bearerToken, type Login } from '../security/authenticator.ts';
 
@@ -32,7 +32,7 @@ export interface AdminGuard {
    */
   readonly isStillAdmitted: (request: IncomingMessage) => boolean;
   /** What an admitted request's token allows. Undefined if the node does not check tokens. */
-  readonly grantOf: (request: IncomingMessage) => Grant | undefined;
+  readonly grantOf: (request: IncomingMessage) => Caller | undefined;
 }
 
 const refusal = (code: AccessRefusal['code'], reason: string): AccessRefusal => ({
@@ -76,7 +76,7 @@ export function adminGuard<State>(authenticator: Authenticator, host: () => Host
     const denial = access.authorizeRoute(credentials.caller, describeRoute(route), role);
     return denial === null ? null : refusal('PermissionDenied', denial);
   };
-  const grantOf = (request: IncomingMessage): Grant | undefined => {
+  const grantOf = (request: IncomingMessage): Caller | undefined => {
     const credentials = logins.get(request)?.credentials;
     return credentials?.isVerified ? credentials.caller : undefined;
   };

@@ -37,6 +37,7 @@ function partsOf(node: NodeAssembly): NodeParts {
     clients,
     functions: node.functions,
     usage: node.usage,
+    backups: node.backups,
     heap,
     metrics,
     logger: node.logger,

@@ -3,6 +3,7 @@ import type { Clock, HostOptions } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
 import { timerWarnings } from '../monitoring/timer-warning.ts';
+import { ArchiveWarnings } from '../backup/archive-warnings.ts';
 import { failureTiming } from '../config/failure-timing.ts';
 import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
@@ -26,6 +27,7 @@ export function hostOptionsOf(
   clock: Clock,
 ): HostOptions<unknown> {
   const { clusterId, replica, scrubSeconds, clientQueueBytes, failureTimeoutMs } = node.config;
+  const archiveWarnings = new ArchiveWarnings(node.backups, () => node.host);
   const effects = createAppliedEffects(node.logger, node.metrics);
   return {
     cluster: clusterId,
@@ -45,6 +47,8 @@ export function hostOptionsOf(
     beforeBoot: ({ isEmpty }) => {
       if (!inMemory) claimForMachine(node.directory.path, program?.machine.name ?? null, isEmpty);
     },
+    afterEvents: () => node.identity.noteFirstOp(),
+    archives: node.backups,
     scrubSeconds,
     scrubPositions: node.scrubPositions,
     cacheBytes:
@@ -76,7 +80,7 @@ export function hostOptionsOf(
       journal: node.logger,
       applied: {
         execute: (applied) => {
-          node.identity.noteApplied();
+          node.identity.noteFences();
           node.releases?.noteApplied();
           effects.execute(applied);
         },
@@ -94,6 +98,7 @@ export function hostOptionsOf(
       ...(node.releases?.warnings() ?? []),
       ...node.appActions.warnings(),
       ...node.refusals.warnings(),
+      ...archiveWarnings.current(),
       ...timerWarnings({ host: node.host, machineName: program?.machine.name }),
     ],
     describe: () => ({
@@ -102,6 +107,7 @@ export function hostOptionsOf(
       ...node.zones.describe(),
       memberPeers: node.peers.peerAddresses(),
       dataDir: node.directory.path,
+      hasBackup: node.backups.backupAtMs !== null,
       pid: process.pid,
       version,
     }),

@@ -104,7 +104,13 @@ async function stop(node: NodeAssembly): Promise<void> {
   node.closing.abort();
   const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop()]);
   await Promise.race([closed, expire(closeMaxMs)]);
-  await Promise.all([saved, node.wipedPeerCheck.close(), node.scrubPositions.close(), node.replayGuard?.close()]);
+  await Promise.all([
+    saved,
+    node.wipedPeerCheck.close(),
+    node.scrubPositions.close(),
+    node.backups.close(),
+    node.replayGuard?.close(),
+  ]);
   await node.directory.close();
   node.logger.write('info', 'stopped', {});
 }

@@ -10,6 +10,7 @@ import { type AdminGuard, adminGuard } from '../admin/admin-access.ts';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import type { AdminHttp } from '../admin/admin-http.ts';
 import { NodeMetrics } from '../metrics/metrics.ts';
+import { BackupRecords } from '../storage/backup-records.ts';
 import { ClusterIdentity } from '../peers/cluster-identity.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { failureTiming } from '../config/failure-timing.ts';
@@ -95,6 +96,7 @@ export class NodeAssembly {
   readonly machineName: string | undefined;
   readonly wipedPeerCheck: WipedPeerCheck;
   readonly scrubPositions: ScrubPositionFile;
+  readonly backups: BackupRecords;
   readonly timers: NodeTimers;
   readonly descriptors: DescriptorPlan;
   readonly identity: ClusterIdentity;
@@ -174,6 +176,12 @@ export class NodeAssembly {
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
     this.scrubPositions = new ScrubPositionFile(inMemory ? null : directory.path, this.logger);
+    this.backups = new BackupRecords({
+      directory: inMemory ? null : directory.path,
+      cluster: config.clusterId,
+      holdBytes: () => this.settings.current.archiveHoldBytes,
+      logger: this.logger,
+    });
     this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
     this.security = new NodeSecurity(securityFiles, {
       config,

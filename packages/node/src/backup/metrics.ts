@@ -1,31 +1,27 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter } from 'prom-client';
 import { explain } from '../metrics/metric-help.ts';
+import type { NodeParts } from '../monitoring/node-parts.ts';
 import type { Report } from './protocol.ts';
 
-/** Registers a gauge of the latest time that was reported by its age. It has no sample until then. */
-function lastSuccess(registry: Registry, name: string): (ageMs: number | undefined) => void {
-  const gauge = new Gauge({ name: `kimberlite_${name}`, help: explain(name), registers: [registry] });
-  gauge.remove();
-  let latestMs = 0;
-  return (ageMs) => {
-    if (ageMs === undefined) return;
-    latestMs = Math.max(latestMs, Date.now() - ageMs);
-    gauge.set(latestMs / 1000);
-  };
-}
+const seconds = (atMs: number | null): number | null => (atMs === null ? null : atMs / 1000);
 
 /** Registers the backup metrics, and returns the function that records a report of `kimberlite backup`. */
-export function backupMetrics(registry: Registry): (report: Report) => void {
-  const backedUp = lastSuccess(registry, 'backup_last_success_timestamp_seconds');
-  const archived = lastSuccess(registry, 'archive_last_success_timestamp_seconds');
+export function backupMetrics({ metrics, backups, host }: NodeParts): (report: Report) => void {
+  let archivedAtMs: number | null = null;
+  metrics.watchGauge('backup_taken', () => Number(backups.backupAtMs !== null));
+  metrics.watchGauge('backup_last_success_timestamp_seconds', () => seconds(backups.backupAtMs));
+  metrics.watchGauge('archive_last_success_timestamp_seconds', () => seconds(archivedAtMs));
+  metrics.watchGauge('archive_retired', () => Number(backups.isRetired));
+  metrics.watchGauge('archive_held_bytes', () => host.archiveHold.sizeBytes);
+  metrics.watchGauge('archive_hold_limit_bytes', () => host.archiveHold.bytesMax);
   const gaps = new Counter({
     name: 'kimberlite_archive_gaps_total',
     help: explain('archive_gaps_total'),
-    registers: [registry],
+    registers: [metrics.registry],
   });
-  return (report) => {
-    backedUp(report.backupAgeMs);
-    archived(report.archiveAgeMs);
-    gaps.inc(report.gaps ?? 0);
+  return ({ backupAgeMs, archiveAgeMs, gaps: newGaps = 0 }) => {
+    if (backupAgeMs !== undefined) backups.noteBackup(Date.now() - backupAgeMs);
+    if (archiveAgeMs !== undefined) archivedAtMs = Math.max(archivedAtMs ?? 0, Date.now() - archiveAgeMs);
+    gaps.inc(newGaps);
   };
 }

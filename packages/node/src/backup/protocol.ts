@@ -11,8 +11,10 @@ export const paths = {
   segments: '/backup/segments',
   /** `?after=N` streams the applied ops after N, with `progress` notes. */
   log: '/backup/log',
-  /** `?backupAgeMs=&archiveAgeMs=&gaps=` sets the metrics. */
+  /** Takes a `Report` as its parameters. */
   report: '/backup/report',
+  /** Lists the archives for which the node holds its log. With `?retire=ID`, it first forgets that one. */
+  archives: '/backup/archives',
   /** `?tenant=T` returns what a move checks beforehand. */
   profile: '/backup/profile',
   /** `?tenant=T&cursor=C` streams a leaving tenant's parts after C. With `primary=1`, a backup refuses. */
@@ -103,8 +105,19 @@ export const partHead = z.object({
 });
 export type PartHead = z.infer<typeof partHead>;
 
+/** A longer location is cut. It only names the archive in messages. */
+export const locationLengthMax = 256;
+/** The id is stored in the archive, so it stays the same when another host takes over. */
+export const archiveName = z.object({ id: z.string().regex(/^[\da-f]{16}$/), location: z.string() });
+export type ArchiveName = z.infer<typeof archiveName>;
+export const archiveList = z.object({ archives: z.array(archiveName) });
+
 /** Ages instead of times, so that the two machines' clocks need not agree. */
-export interface Report {
+export interface Report extends Partial<ArchiveName> {
+  /** With the archive's name: the last op that it has stored. The node holds its log after that op. */
+  readonly op?: number;
+  /** 1 if the archiver is ending. */
+  readonly stopped?: number;
   readonly backupAgeMs?: number;
   readonly archiveAgeMs?: number;
   /** Gaps that have not been reported to this node. */

@@ -8,7 +8,7 @@ import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
 import { profileOf } from './profile.ts';
-import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
+import { archiveName, locationLengthMax, type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
 import { rootPins } from './root-pins.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
 import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
@@ -67,10 +67,27 @@ function offering({ machineName, host, firstOp }: NodeParts): Handler {
   };
 }
 
+function reporting(parts: NodeParts, guard: AdminGuard): Handler {
+  const record = backupMetrics(parts);
+  return async (response, numbers, query) => {
+    const { op, stopped } = numbers;
+    if (op !== undefined) {
+      const location = query.get('location')?.slice(0, locationLengthMax);
+      const { data: name } = archiveName.safeParse({ id: query.get('id'), location });
+      if (name === undefined) return refuse('InvalidRequest', 'op needs a location, and an id of 16 hex digits');
+      const tokenExpiresAtMs = guard.grantOf(response.req)?.expiresAtMs;
+      parts.backups.noteArchive({ op, isStopped: stopped === 1, tokenExpiresAtMs, ...name }, Date.now());
+    }
+    record(numbers);
+    await parts.backups.saved();
+    replyJson(response, 200, { ok: true });
+    return null;
+  };
+}
+
 /** The routes through which `kimberlite backup` reads checkpoints and the committed log, and `tenant move` a tenant. */
 export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly AdminRoute[] {
   const { host, closed } = parts;
-  const record = backupMetrics(parts.metrics.registry);
   const pin = rootPins((roots) => host.inspectLog()?.pinRoots(roots));
   const responses = new Set<ServerResponse>();
   const streamed = async (response: ServerResponse, run: (stream: FrameStream) => Promise<Refusal | null>) => {
@@ -125,9 +142,13 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
         return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
       },
     ),
-    route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps'], async (response, report) => {
-      record(report);
-      replyJson(response, 200, { ok: true });
+    route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps', 'op', 'stopped'], reporting(parts, guard)),
+    route(parts, paths.archives, [], async (response, _numbers, query) => {
+      const { backups } = parts;
+      const retired = query.get('retire');
+      if (retired !== null) backups.retire(retired);
+      await backups.saved();
+      replyJson(response, 200, { archives: backups.archives.map(({ id, location }) => ({ id, location })) });
       return null;
     }),
   ];

@@ -16,6 +16,7 @@ const stalenessUsMax = 5_000_000;
 export interface Source {
   readonly replica: Readonly<ReplicaState<unknown>>;
   readonly log: Log;
+  readonly hold: Host<unknown>['archiveHold'];
 }
 
 export const refuse = (code: Refusal['code'], reason: string): Refusal => ({ ok: false, code, reason });
@@ -29,7 +30,7 @@ export function trustedSource(host: Host<unknown>): Result<Source, Refusal> {
   }
   return trustedState(replica) === null
     ? err(refuse('Unavailable', 'it is quarantined or loading its state'))
-    : ok({ replica, log });
+    : ok({ replica, log, hold: host.archiveHold });
 }
 
 /** Like `trustedSource`, but the replica must also be up to date. */
@@ -74,7 +75,14 @@ export function progressOf(host: Host<unknown>, source: Source): Omit<Progress, 
 }
 
 /** Reads one batch of the applied ops from `first` to `last`. It ends before an op that the node does not have. */
-export async function readOps({ replica, log }: Source, first: number, last: number): Promise<readonly Uint8Array[]> {
+export async function readOps(source: Source, first: number, last: number): Promise<readonly Uint8Array[]> {
+  const ops = await readUntrimmed(source, first, last);
+  if (ops.length > 0 || first > source.replica.checkpointing.trimmed) return ops;
+  const wanted = { first, opsMax: Math.min(batchOpsMax, last - first + 1), bytesMax: batchBytesMax };
+  return new Promise((resolve) => source.hold.read(wanted, (held) => resolve(held.map(({ bytes }) => bytes))));
+}
+
+async function readUntrimmed({ replica, log }: Source, first: number, last: number): Promise<readonly Uint8Array[]> {
   const reads: (Uint8Array | Promise<Uint8Array | undefined>)[] = [];
   for (let op = first, bytes = 0; op <= last && reads.length < batchOpsMax && bytes < batchBytesMax; op++) {
     const inMemory = replica.wal.bodies.get(op)?.bytes;

@@ -371,6 +371,13 @@ const definitions = {
     defaultText: 'About half of the memory beyond 400 MiB, from 16 MiB to four times the heap',
     report: asIs,
   }),
+  archiveHoldBytes: optional(type.integer('bytes', 0, 1024 * gibibyte), {
+    help: 'bytes of trimmed log that this node keeps for an archiver that is stopped or behind (default 8 GiB)',
+    details: 'less if the disk cannot spare it, and 0 keeps none; see [Gaps](../operations/backup.md#gaps)',
+    defaultText: '8 GiB',
+    reloads: true,
+    report: asIs,
+  }),
   scrubSeconds: defaulted(type.integer('seconds', 1, yearSeconds), {
     help: 'seconds for one scrub of the data directory; small directories finish sooner (default 86400, a day)',
     details: 'the slowest rate is 256 KiB/s',

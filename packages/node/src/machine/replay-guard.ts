@@ -33,7 +33,10 @@ export class ReplayGuard {
       ...options,
       stateMachine: { ...options.stateMachine, apply: preview.apply },
       stateMarks: marks,
-      afterEvents: (replica) => recorder.check(replica),
+      afterEvents: (replica) => {
+        options.afterEvents?.(replica);
+        recorder.check(replica);
+      },
     };
   }
 

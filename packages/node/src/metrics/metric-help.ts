@@ -97,6 +97,10 @@ const help: Readonly<Record<string, string>> = {
     'when a backup over the network was last verified; absent until one reports to this node, so aggregate with `max`',
   archive_last_success_timestamp_seconds:
     'when `kimberlite backup --follow` had last stored the committed log; absent until it reports to this node, so aggregate with `max`',
+  backup_taken: '1 if a backup over the network or an archiver has ever reported a success to this node',
+  archive_retired: '1 if the last known archive was retired',
+  archive_held_bytes: 'trimmed log that this node keeps until its archivers have stored it',
+  archive_hold_limit_bytes: 'the most that it would keep: `archiveHoldBytes`, or what the disk can spare',
   archive_gaps_total: 'times that the cluster trimmed ops before `kimberlite backup --follow` had fetched them',
   function_runs_total:
     'runs of each function that ended as `ok`, `rejected` by the handler, `refused` before it ran, or `failed`; a call can run more than once',

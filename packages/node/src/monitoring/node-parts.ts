@@ -6,6 +6,7 @@ import type { ClientNetwork } from '../client-port/client-network.ts';
 import type { PeerNetwork } from '../peers/peer-network.ts';
 import type { ProcessHeap } from '../platform/process-heap.ts';
 import type { NodeSecurity } from '../security/node-security.ts';
+import type { BackupRecords } from '../storage/backup-records.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { NodeUsage } from '../usage/node-usage.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -24,6 +25,7 @@ export interface NodeParts {
   readonly clients: ClientNetwork;
   readonly functions: NodeFunctions;
   readonly usage: NodeUsage | undefined;
+  readonly backups: BackupRecords;
   readonly heap: ProcessHeap;
   readonly metrics: NodeMetrics;
   readonly logger: Logger;

@@ -42,10 +42,9 @@ export class ClusterIdentity {
     this.checkFounding();
   }
 
-  /** Call after each applied op. */
-  noteApplied(): void {
+  /** Call after the replica has handled events. The first ops may have no effects, and an archiver needs the id at once. */
+  noteFirstOp(): void {
     this.wipedPeerCheck.noteFirstOp(() => this.firstOp());
-    this.noteFences();
   }
 
   /** The data directory's value, or the configured one until the directory has been read. */

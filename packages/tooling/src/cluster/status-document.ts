@@ -31,10 +31,15 @@ export interface StatusDocument {
   readonly states: StateAgreement;
   /** Present if the nodes that answered have different modules of functions, or only some have one. */
   readonly functionsWarning?: string;
+  /** Present if none of the nodes that answered knows of a backup. */
+  readonly backupWarning?: string;
   /** Problems in how the voters are spread over zones. Absent if there are none. */
   readonly zoneWarnings?: readonly StatusWarning[];
   readonly replicas: readonly ReplicaRow[];
 }
+
+const backupWarning =
+  'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host.';
 
 /** Null if no node answered. */
 export function statusDocument(status: ClusterStatus): StatusDocument | null {
@@ -61,6 +66,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
     problem,
     states: stateAgreement(answered),
     ...(functionsWarning !== null && { functionsWarning }),
+    ...(answered.every(({ hasBackup }) => hasBackup === false) && { backupWarning }),
     ...(aboutZones.length > 0 && { zoneWarnings: aboutZones }),
     replicas,
   };

@@ -146,6 +146,8 @@ export interface StatusRow {
   readonly memberZones?: readonly { readonly replica: number; readonly zone: string }[];
   /** The peer addresses of the members that this node reaches directly. Absent before protocol version 3. */
   readonly memberPeers?: readonly { readonly replica: number; readonly address: string }[];
+  /** Whether a backup was ever reported to this node. Absent before protocol version 6, and for a limited token. */
+  readonly hasBackup?: boolean;
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

@@ -95,6 +95,7 @@ const statusRow = () =>
     primaryHoldSeconds: optional(natural),
     memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
     memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
+    hasBackup: optional(boolean),
     health: optional(
       object({
         contacts: replicas,

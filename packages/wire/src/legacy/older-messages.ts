@@ -2,10 +2,17 @@ import type { ServerMessage } from '../client/client-message.ts';
 
 /** Removes what later versions added: clients parse strictly and close the connection on an unknown field. */
 export function toVersion(version: number, messages: readonly ServerMessage[]): readonly ServerMessage[] {
-  if (version > 3) return messages;
-  const older = messages.map(toVersion3);
+  if (version > 5) return messages;
+  if (version > 3) return messages.map(toVersion5);
+  const older = messages.map(toVersion5).map(toVersion3);
   if (version === 1) return older.map(toVersion2).map(toVersion1);
   return version === 2 ? older.map(toVersion2) : older;
+}
+
+function toVersion5(message: ServerMessage): ServerMessage {
+  if (message.type !== 'status') return message;
+  const { hasBackup: _hasBackup, ...row } = message.row;
+  return { ...message, row };
 }
 
 function toVersion3(message: ServerMessage): ServerMessage {
