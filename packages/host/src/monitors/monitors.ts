@@ -90,7 +90,10 @@ export class Monitors<State> {
     if (replica.now < this.dueUs) return;
     this.dueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    if (this.memory !== undefined && (phase === 'opening' || phase === 'running')) this.spareSpace.refresh(replica);
+    // Once the space is known, it must stay current.
+    const needsSpace = (this.memory ?? this.options.host.archives?.afterOp ?? this.spareSpace.bytes) !== undefined;
+    if (needsSpace && (phase === 'opening' || phase === 'running')) this.spareSpace.refresh(replica);
+    log?.held.release();
     this.memory?.monitor(replica);
     this.catchUp.check(replica);
     this.reportShortDisk(replica);
@@ -102,7 +105,7 @@ export class Monitors<State> {
     const log = this.options.log();
     return {
       ...this.scrub.status(),
-      diskUsedBytes: log?.usedBytes() ?? 0,
+      diskUsedBytes: log === undefined ? 0 : log.usedBytes() + log.held.sizeBytes(),
       diskRoom: log === undefined || !log.isLowOnSpace() ? 'enough' : log.isFull() ? 'none' : 'little',
     };
   }
