@@ -21,6 +21,7 @@ export class SavedFile {
   private readonly options: SavedFileOptions;
   private writing: Promise<void> | null = null;
   private changed = false;
+  private isFailing = false;
   private retry: NodeJS.Timeout | undefined;
 
   constructor(options: SavedFileOptions) {
@@ -55,8 +56,10 @@ export class SavedFile {
       this.changed = false;
       try {
         await this.replace(JSON.stringify(contents()));
+        this.isFailing = false;
       } catch (error) {
-        logger.write('warn', `cannot save ${what} to ${name}; retrying`, { error: String(error) });
+        if (!this.isFailing) logger.write('warn', `cannot save ${what} to ${name}; retrying`, { error: String(error) });
+        this.isFailing = true;
         clearTimeout(this.retry);
         this.retry = setTimeout(() => this.save(), retryMs).unref();
       }
@@ -76,5 +79,8 @@ export class SavedFile {
       await file.close();
     }
     await rename(`${path}.new`, path);
+    // Otherwise a power cut could bring back the previous file.
+    const parent = await open(directory, 'r');
+    await parent.sync().finally(() => parent.close());
   }
 }
