@@ -6,6 +6,7 @@ import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/
 import { Host } from '@kimberlite/host';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ActionCallers } from '../../../packages/node/src/actions/action-callers.ts';
+import { tokenCheckMs } from '../../../packages/node/src/actions/protocol/limits.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 
@@ -52,6 +53,8 @@ afterAll(() => cluster.close());
 
 const tokenOf = (subject, more = {}) => cluster.token({ role: 'call', tenantId: 1, subject, ...more });
 const revoke = (token) => db.exec({ type: 'RevokeTokens', tokenId: readUnverifiedToken(token).tokenId });
+const expire = (token, agoMs = 0) =>
+  until('the token has expired', () => Date.now() > readUnverifiedToken(token).expiresAtMs + agoMs);
 
 function begin(path, token, replica) {
   const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
@@ -162,15 +165,15 @@ describe('a run ends', () => {
     await expectEnd(run);
   });
 
-  test('with the expiry of its token, unless the SDK can refresh that', async () => {
+  test('with a revocation after the expiry of its token, but not with the expiry', async () => {
     const runs = [];
-    for (const way of Object.keys(ways).toReversed())
-      runs.push(await waitingRun(way, await tokenOf(way, { ttlMs: 4000 })));
-    const [refreshable, ...others] = runs;
-    for (const run of others) await expectEnd(run);
-    expect(refreshable.signal.aborted).toBe(false);
-    await db.exec({ type: 'RevokeTokens', subject: "an action with the client's token" });
-    await expectEnd(refreshable);
+    let token;
+    for (const way of Object.keys(ways))
+      runs.push(await waitingRun(way, (token = await tokenOf('exa', { ttlMs: 3000 }))));
+    await expire(token, 2 * tokenCheckMs);
+    expect(runs.filter(({ signal }) => signal.aborted)).toEqual([]);
+    await db.exec({ type: 'RevokeTokens', subject: 'exa' });
+    for (const run of runs) await expectEnd(run);
   });
 
   test('with the removal of the signing key', async () => {
@@ -222,23 +225,38 @@ test('an action goes on calling after the SDK has replaced its expired token', a
   expect(await ended(api.act({}))).toBe('other');
 });
 
-test.each([
-  ['revocation', {}, revoke],
-  [
-    'expiry',
-    { ttlMs: 3000 },
-    (token) => until('the token has expired', () => Date.now() >= readUnverifiedToken(token).expiresAtMs),
-  ],
-])('a stream sends nothing after the %s of its token', async (_, options, end) => {
+test('an admitted run outlasts its token, but cannot call once its response has begun', async () => {
+  const token = await tokenOf('ada', { ttlMs: 4000 });
+  async function* chunks(last) {
+    yield 'first,';
+    await expire(token);
+    yield last();
+  }
+  handler = async ({ call }, kind) => {
+    if (kind !== 'pay')
+      return new Response(ReadableStream.from(chunks(() => (kind === 'file' ? 'last' : call('other')))));
+    await expire(token);
+    return (await call('echo', 'paid')).result;
+  };
+  const upload = begin('/page', token, primary);
+  upload.write('"pa');
+  const payments = Object.values(ways).map((way) => way(token, 'pay', (primary + 1) % 3));
+  const streams = ['file', 'events'].map(async (kind) => text(await request('/page', kind, token)).catch(() => 'cut'));
+  expect(await Promise.all([...payments, ...streams])).toEqual([...payments.map(() => 'paid'), 'first,last', 'cut']);
+  const [response] = await once(upload.end('y"'), 'response');
+  expect(await text(response)).toBe('{"result":"paid"}');
+});
+
+test('a stream sends nothing after the revocation of its token', async () => {
   let stream;
   handler = () => new Response(new ReadableStream({ start: (controller) => void (stream = controller) }));
-  const token = await tokenOf('ada', options);
+  const token = await tokenOf('ada');
   const response = await request('/page', {}, token);
   let received = '';
   response.on('data', (chunk) => (received += chunk)).on('error', () => {});
   stream.enqueue('before');
   await until('the first chunk has arrived', () => received !== '');
-  await end(token);
+  await revoke(token);
   // The node may have cancelled the stream already.
   if (stream.desiredSize > 0) stream.enqueue('after');
   await until('the stream is cut', () => response.destroyed || received !== 'before');

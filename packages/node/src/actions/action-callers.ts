@@ -58,11 +58,10 @@ const holderOf = (credentials: Credentials | undefined): Caller | undefined =>
     ? { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null }
     : credentials?.caller;
 
-/** The caller as a run's calls name it. The tokens of a test database never lapse, so they get no expiry. */
+/** The caller as a run's calls name it. It has no expiry, because an admitted run outlasts its token. */
 function runHolderOf(identity: Identity | undefined): Caller | undefined {
   if (identity?.isVerified !== true || identity.caller.isVisitor === true) return holderOf(identity);
-  const { expiresAtMs } = identity.lapsed === undefined ? withoutToken : identity.caller;
-  return { ...identity.caller, expiresAtMs, isPerCall: true };
+  return { ...identity.caller, expiresAtMs: withoutToken.expiresAtMs, isPerCall: true };
 }
 
 /** Admits the callers of actions and routes. The replica that serves a run's call checks its token again. */
@@ -161,7 +160,7 @@ export class AdmittedCall {
 
   /** The run keeps the caller's share until it ends, and a route's until `release`. */
   run(input: Job['input'], key?: string, route?: RouteCaller): RunHandle {
-    const { name, tenantId, address } = this.arrival;
+    const { name, tenantId, address, credentials } = this.arrival;
     const { definition, account, holder, lapsed } = this;
     const caller = callerOf(holder);
     const mayRepeat = key !== undefined;
@@ -184,7 +183,9 @@ export class AdmittedCall {
       mayRepeat,
       input,
     };
-    const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, route });
+    // The tokens of a test database never lapse.
+    const expiresAtMs = credentials?.lapsed === undefined ? undefined : credentials.caller.expiresAtMs;
+    const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, expiresAtMs, route });
     if (this.runOwnsShare) void handle.ended.then(this.share.end);
     return handle;
   }

@@ -1,4 +1,4 @@
-import { err, ok, requestBodyBytesMax, type Result, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
+import { err, ok, requestBodyBytesMax, type Result, tokenLengthMax, visitorAt } from '@kimberlite/base';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Credentials } from '@kimberlite/host';
@@ -46,16 +46,6 @@ function resultOf(answer: Answer): CallResult {
   const { code, message, outcome, retryable, ...details } = answer.error as ErrorReport;
   const known = (code === 'Unavailable' ? 'Overloaded' : code) as CallFailure['code'];
   return { type: 'failure', failure: { code: known, message, outcome, retryable, details } };
-}
-
-/** The SDK refreshes its token on other connections, and a refresh must lose no call. Everything but the expiry still applies. */
-function outlastingExpiry(identity: Identity): Identity {
-  const { caller, lapsed } = identity;
-  return {
-    ...identity,
-    caller: { ...caller, expiresAtMs: withoutToken.expiresAtMs },
-    lapsed: () => lapsed?.('ignore-expiry') ?? null,
-  };
 }
 
 export interface ActionConnectionOptions {
@@ -111,8 +101,7 @@ export class ActionConnection {
     if (problem != null) return err(refusal(503, 'Overloaded', problem));
     if (own === '') return ok({ caller: visitorAt(address), isVerified: true });
     const login = await callers.identify(own ?? this.login?.token, address);
-    if (!login.ok) return login;
-    if (own === undefined) return ok(login.value && outlastingExpiry(login.value));
+    if (!login.ok || own === undefined) return login;
     return login.value === undefined ? err(refusal(401, 'Unauthenticated', 'the token is not a JWT')) : login;
   }
 

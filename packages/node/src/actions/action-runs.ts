@@ -8,6 +8,7 @@ import type { ActionProcess, ProcessEvents } from './action-process.ts';
 import {
   actionMemoryBytesDefault,
   heldBytesMax,
+  lateStartMsMax,
   paceMs,
   routeMemoryShare,
   runBytes,
@@ -39,6 +40,8 @@ export interface RunRequest {
   readonly holder?: Caller | undefined;
   /** Returns why the caller has lost its access, or null. The run then ends. */
   readonly lapsed?: (ignoresSignOut?: boolean) => string | null;
+  /** When the caller's token expires. The run goes on, because ending it could leave its work half done. */
+  readonly expiresAtMs?: number | undefined;
   readonly route?: RouteCaller | undefined;
 }
 
@@ -68,6 +71,8 @@ interface Run extends RunRequest {
   timer: NodeJS.Timeout | undefined;
   /** Whether the handler waits for its request's body, which has a timeout of its own. */
   isPulling: boolean;
+  /** Whether its response has begun. */
+  hasHead: boolean;
   /** Whether its response's body has begun. A head alone does not show the size. */
   hasBody: boolean;
   /** Its calls with the caller's token that have no reply yet. */
@@ -81,6 +86,8 @@ export const tooManyRuns = 'this node has too many waiting actions and routes; t
 
 const tooManyUnread = 'the handler has run, but this node holds too many unread responses; try again shortly';
 
+const tokenExpired = 'the token has expired; get a new one';
+
 /** Waiting runs that begin in one event-loop iteration. */
 const beginsPerIteration = 64;
 
@@ -90,6 +97,9 @@ const bytesOf = ({ job: { input }, route }: RunRequest): number =>
 /** Whether a sign-out may be the run's own work. It may then finish its answer, but not call, sign or read its request. */
 const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
   asking > 0 || performance.now() - mutatedMs < signOutGraceMs;
+
+const hasExpired = ({ expiresAtMs }: Run, graceMs = 0): boolean =>
+  expiresAtMs !== undefined && Date.now() - graceMs >= expiresAtMs;
 
 function messageOf(run: number, question: number, reply: Reply): ToExecutor {
   const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : undefined;
@@ -171,6 +181,7 @@ export class ActionRuns {
         begun: null,
         timer: undefined,
         isPulling: false,
+        hasHead: false,
         hasBody: false,
         asking: 0,
         mutatedMs: -Infinity,
@@ -226,6 +237,8 @@ export class ActionRuns {
   private begin(run: Run): void {
     if (!this.keepsAccess(run)) return;
     const { id, job, account } = run;
+    if (hasExpired(run, lateStartMsMax))
+      return this.end(id, { type: 'notRun', message: tokenExpired, code: 'Unauthenticated' });
     const { timeoutMs } = run.definition;
     clearTimeout(run.timer);
     run.timer = setTimeout(
@@ -245,6 +258,8 @@ export class ActionRuns {
     if (!this.keepsAccess(run, message.type === 'part' && mayHaveSignedOut(run))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
+    // A stream of events could otherwise follow the data long after its token has expired.
+    if (run.hasHead && hasExpired(run)) return this.abort(run.id, tokenExpired);
     const { question, asked } = message;
     // The primary refuses these once the token is revoked, so they cannot return later data.
     const own = Number(asked.type === 'call' && asked.token === undefined);
@@ -261,6 +276,7 @@ export class ActionRuns {
 
   private respond(run: Run, part: ResponsePart): void {
     const isFirst = !run.hasBody && (part.isLast || part.payload.length > 0);
+    run.hasHead = true;
     run.hasBody ||= isFirst;
     if (run.hasBody && !this.memory.hold(run, part.heldBytes, isFirst))
       return run.route?.refuse(

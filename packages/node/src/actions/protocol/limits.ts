@@ -13,6 +13,8 @@ export const runBytes = 8192;
 export const waitMsMax = 20_000;
 /** How often a silent run's token is checked. Any other run's is checked before each call and each part of its response. */
 export const tokenCheckMs = 500;
+/** How long after its token's expiry a run may begin. A caller could otherwise send a body slowly until its revocation is pruned. */
+export const lateStartMsMax = 3_600_000;
 /** How long after its last mutation a run may still answer a caller who is signed out. That mutation may have been the sign-out. */
 export const signOutGraceMs = 5_000;
 
