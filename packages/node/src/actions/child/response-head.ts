@@ -9,6 +9,16 @@ const framingHeaders = ['connection', 'keep-alive', 'trailer', 'transfer-encodin
 /** Bytes that are read and produced to test an encoding. */
 const sampleBytes = 4096;
 
+/** Headers whose value is a URL, or ends in one. */
+const urlHeaders = ['location', 'content-location', 'refresh'];
+
+/**
+ * Each character of a header is sent as one byte, so a browser would follow `/café` to `/caf%E9`, which is another path. A value
+ * that already spells out the bytes of UTF-8, as one copied from another message does, stays as it is.
+ */
+const escapeUrl = (value: string): string =>
+  isUtf8(Buffer.from(value, 'latin1')) ? value : value.replace(/[\x80-\xff]+/g, encodeURIComponent);
+
 export function headOf(response: Response): ResponseHead {
   const head: ResponseHead = { status: response.status, headers: [], length: undefined, encoding: undefined };
   let bytes = 0;
@@ -18,6 +28,7 @@ export function headOf(response: Response): ResponseHead {
     bytes += name.length + value.length;
     if (name === 'content-length') head.length = /^\d{1,15}$/.test(value) ? Number(value) : undefined;
     else if (name === 'content-encoding') head.encoding = value;
+    else if (urlHeaders.includes(name) && response.type === 'default') head.headers.push([name, escapeUrl(value)]);
     else head.headers.push([name, value]);
   }
   if (bytes > responseHeaderBytesMax)
