@@ -26,7 +26,9 @@ export type EditionChange = keyof typeof editionChanges;
 /** A registered symbol, because a module may import another copy of this package than the node's. */
 const editionMark = Symbol.for('kimberlite.edition');
 
-const editionOf = (functions: object): unknown => Reflect.get(functions, editionMark);
+/** The edition that a module names, which this release may not know. @internal */
+export const editionOf = (functions: object): unknown => Reflect.get(functions, editionMark);
+
 const rankOf = (edition: unknown): number => editions.findIndex((known) => known === edition);
 
 /** Whether the module's edition includes a change. @internal */
@@ -47,4 +49,21 @@ export function problemOfEdition(functions: object): string | null {
   if (edition === undefined || rankOf(edition) >= 0) return null;
   const known = editions.map((name) => JSON.stringify(name)).join(' or ');
   return `the edition ${JSON.stringify(edition)} is unknown; use ${known}, or upgrade Kimberlite`;
+}
+
+/**
+ * Reports a mistake in the options of `defineFunctions`. Releases up to 0.5.0 ignored a second argument, so it throws only if the
+ * argument holds an edition, and otherwise warns.
+ * @internal
+ */
+export function checkModuleOptions(options: unknown): void {
+  const fix = `write { edition: '${editions.at(-1)}' }`;
+  const isEdition = (value: unknown): boolean => rankOf(typeof value === 'number' ? String(value) : value) >= 0;
+  if (isEdition(options)) throw new TypeError(`defineFunctions: the options must be an object; ${fix}.`);
+  if (typeof options !== 'object' || options === null) return;
+  const unknown = Object.keys(options).find((name) => name !== 'edition');
+  if (unknown === undefined) return;
+  const message = `defineFunctions: ${JSON.stringify(unknown)} is not an option; remove it, or ${fix}.`;
+  if (Object.values(options).some(isEdition)) throw new TypeError(message);
+  console.warn(message);
 }

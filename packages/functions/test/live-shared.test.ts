@@ -140,6 +140,14 @@ test('each viewer draws its own random values', () => {
   expect(coins.runs).toHaveLength(20);
 });
 
+test('once runs have differed, a few that agree by chance are not shared', () => {
+  let pool = [0, 1];
+  const cluster = clusterWith(({ tx }) => [secretOf(tx, 'all'), pool.shift() ?? 0]);
+  cluster.view(crowd(100));
+  pool = [1, 1, 1, 1, 0];
+  expect([cluster.runsOf(put('all', 2)), cluster.runsOf(put('all', 3))]).toEqual([100, 64]);
+});
+
 test.each([0, 1])('random values in call %i of a set leave the other call shared', (random) => {
   const runs = [0, 0];
   const cluster = clusterWith(({ tx }, input) => {

@@ -12,6 +12,12 @@ const resultsMax = 4;
 /** Viewers wait for another's run for this long, and a multiple of its own time. The run may be short of time or memory. */
 const wait = { ms: 250, factor: 8 } as const;
 
+/**
+ * The runs that must agree before a handler's result is shared. It may draw from a generator or a pool that the node cannot watch, and
+ * two tosses of a coin often agree. An audience that has ever had different results therefore needs many more.
+ */
+const agreeingMin = { usual: 2, afterDifference: 64 } as const;
+
 /** A finished run, without anything of its viewer. */
 export interface Outcome {
   readonly answer: Uint8Array;
@@ -36,8 +42,10 @@ interface Kept {
   through: number;
   /** Whether it is known that `through` cannot advance. */
   isOver: boolean;
-  /** A handler may draw random values in any way, so its result is `single` until a second run has `confirmed` it or `differed`. */
-  status: 'single' | 'confirmed' | 'differed';
+  /** It is `unconfirmed` until enough runs have `confirmed` it, or one has `differed`. */
+  status: 'unconfirmed' | 'confirmed' | 'differed';
+  /** The runs that have given this result. */
+  readonly agreeing: number;
   /** The ticket of its run. */
   readonly ticket: number;
 }
@@ -59,6 +67,8 @@ interface Audience {
   leads: Map<number, Lead> | null;
   /** The reach of the latest run, which the next is expected to have too. */
   reach: Reach;
+  /** Whether two runs on the same rows have ever given different results. */
+  hasDiffered: boolean;
 }
 
 const noResults: readonly Kept[] = [];
@@ -79,7 +89,14 @@ export class Audiences {
   }
 
   join(key: string): Audience {
-    const audience = this.byKey.get(key) ?? { key, size: 0, results: noResults, leads: null, reach: 'rights' };
+    const audience = this.byKey.get(key) ?? {
+      key,
+      size: 0,
+      results: noResults,
+      leads: null,
+      reach: 'rights',
+      hasDiffered: false,
+    };
     this.byKey.set(key, audience);
     audience.size += 1;
     return audience;
@@ -177,12 +194,15 @@ export class Viewer {
       earlier.status = 'differed';
       earlier.isOver = true;
       audience.reach = 'none';
+      audience.hasDiffered = true;
       return;
     }
     const { position } = state;
     if (earlier?.position === position) this.audiences.drop(earlier);
-    const status = earlier !== undefined || this.byCaller === null ? 'confirmed' : 'single';
-    this.audiences.keep({ audience, outcome, position, through: position, isOver: false, status, ticket });
+    const agreeing = (earlier?.agreeing ?? 0) + 1;
+    const needed = audience.hasDiffered ? agreeingMin.afterDifference : agreeingMin.usual;
+    const status = agreeing >= needed || this.byCaller === null ? 'confirmed' : 'unconfirmed';
+    this.audiences.keep({ audience, outcome, position, through: position, isOver: false, status, agreeing, ticket });
   }
 
   /** Its run at `position` needs more slices, and has taken `runMs`. */

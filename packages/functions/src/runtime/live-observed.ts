@@ -32,22 +32,31 @@ export class Observed {
   }
 }
 
+/** The run whose handler is executing, if other viewers could take its result. */
+let current: Observed | null | undefined;
+
+/** Keeps the executing handler's result from other viewers. Comparing two runs would often miss a choice between few values. */
+export function noteRandomDraw(): void {
+  if (current) current.reach = 'none';
+}
+
 /**
- * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. One that uses `Math.random` is not
- * shared: comparing two runs would often miss a choice between few values. Call it outside the sandbox, whose termination skips `finally`.
+ * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. It watches `Math.random`, and the
+ * node reports other draws. Call it outside the sandbox, whose termination skips `finally`.
  */
 export function observing<T>(runs: readonly (Observed | null)[], work: (starts?: (index: number) => void) => T): T {
   if (runs.every((run) => run === null)) return work();
-  let [current] = runs;
+  [current] = runs;
   const { random } = Math;
   // An application may have frozen `Math`.
   Reflect.set(Math, 'random', () => {
-    if (current) current.reach = 'none';
+    noteRandomDraw();
     return random();
   });
   try {
     return work((index) => void (current = runs[index]));
   } finally {
+    current = null;
     Reflect.set(Math, 'random', random);
   }
 }

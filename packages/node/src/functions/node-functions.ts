@@ -13,6 +13,7 @@ import { nodeHasher } from '../platform/checksums.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';
 import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
+import { watchCrypto, watchRandomSources } from './random-sources.ts';
 
 /** What a node starts with: a module that it can reload, functions that the calling process has given it, or none. */
 export type FunctionSource =
@@ -22,7 +23,9 @@ export type FunctionSource =
 type Module = Extract<FunctionSource, { readonly path: string }>;
 
 export async function functionSourceOf(path: string | undefined, functions?: Functions): Promise<FunctionSource> {
+  if (functions !== undefined) watchCrypto();
   if (functions !== undefined || path === undefined) return { functions };
+  watchRandomSources();
   return { path, ...(await loadFunctions(path)) };
 }
 
@@ -148,6 +151,7 @@ export class NodeFunctions {
   /** Loads a module for `adopt`, and starts its process in place of any that was staged before. The current one serves on. */
   stage(load: () => Promise<FunctionSource>): Promise<FunctionSource> {
     return this.inTurn(async () => {
+      watchRandomSources();
       const source = await this.announcing(load);
       await this.follower?.prepare(source);
       return source;

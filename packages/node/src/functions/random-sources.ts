@@ -1,0 +1,46 @@
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { noteRandomDraw } from '@kimberlite/functions/runtime';
+
+// The viewers of a live query must not share a run that has drawn a random value. These wrappers report each draw, and change no
+// result. They are permanent, because a library may keep the function that it finds when it loads, as lodash does.
+
+/** A query's handler is synchronous, so it cannot use the result of the other generators. */
+const cryptoSources = [
+  ...Object.keys(crypto).filter((name) => name.startsWith('random')),
+  'generateKeySync',
+  'generateKeyPairSync',
+  'generatePrimeSync',
+];
+
+const isWatched = { crypto: false, math: false };
+
+function watch(owner: object, names: readonly string[]): void {
+  const apply: ProxyHandler<() => unknown>['apply'] = (target, self, args) => {
+    noteRandomDraw();
+    return Reflect.apply(target, self, args);
+  };
+  for (const name of names) Reflect.set(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
+}
+
+/** Also reaches the imports of a module that has already loaded. */
+export function watchCrypto(): void {
+  if (isWatched.crypto) return;
+  isWatched.crypto = true;
+  watch(crypto, cryptoSources);
+  watch(Object.getPrototypeOf(crypto.webcrypto), ['getRandomValues', 'randomUUID']);
+  syncBuiltinESMExports();
+}
+
+/** Call it before a module loads. */
+export function watchRandomSources(): void {
+  watchCrypto();
+  if (isWatched.math) return;
+  isWatched.math = true;
+  const original = Math.random;
+  // V8 can inline a function into a hot loop, but not a proxy.
+  Reflect.set(Math, 'random', function random() {
+    noteRandomDraw();
+    return original();
+  });
+}
