@@ -12,7 +12,7 @@ import {
   type Rejection,
   rejectionMark,
 } from './definition.ts';
-import { type ModuleOptions, problemOfEdition, withEdition } from './editions.ts';
+import { checkModuleOptions, type ModuleOptions, problemOfEdition, withEdition } from './editions.ts';
 import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
@@ -233,6 +233,7 @@ export function defineFunctions<const F extends Functions, App = unknown>(
 ): F {
   const problem = problemOfFunctions(functions);
   if (problem !== null) throw new TypeError(`defineFunctions: ${problem}.`);
+  checkModuleOptions(options);
   const marked = withEdition(functions, options?.edition);
   const editionProblem = problemOfEdition(marked);
   if (editionProblem !== null) throw new TypeError(`defineFunctions: ${editionProblem}.`);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { editionChanges } from '../src/editions.ts';
 import { defineFunctions, query, z } from '../src/index.ts';
 import { editionHas, problemOfFunctions } from '../src/runtime/index.ts';
@@ -33,4 +33,20 @@ it("has the changes of the manual's table", () => {
   const section = page.split(/^## /m).find((text) => text.startsWith('Editions\n')) ?? '';
   const rows = [...section.matchAll(/^\| (\d\S*) \| \[?([^\]|]+)/gm)];
   expect(rows.map(([, since, summary]) => ({ since, summary }))).toEqual(Object.values(editionChanges));
+});
+
+it.each([{ editon: '0.6' }, { version: 0.6 }, { edition: '0.6', paced: true }, '0.6'])(
+  'refuses the options %j',
+  (options) => {
+    expect(() => defineFunctions(functions, options)).toThrow("write { edition: '0.6' }");
+  },
+);
+
+it('only warns of other options, which earlier releases ignored', () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  expect([defineFunctions(functions, { tables: [] }), ...[functions].map(defineFunctions)]).toEqual([
+    functions,
+    functions,
+  ]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('"tables" is not an option')]]);
 });

@@ -1,6 +1,7 @@
 import { type ReleaseAnswer, shortId } from '@kimberlite/node';
 import { newestOf, pause, relayAction } from '@kimberlite/operations';
 import { type AnsweredRow, type Endpoints, fail, statusOf } from '@kimberlite/tooling';
+import type { NodeEditions } from './edition-warnings.ts';
 
 /** How long a node may take to catch up, unpack, and load a module in two processes. */
 const loadMsMax = 300_000;
@@ -9,6 +10,8 @@ const pollMs = 100;
 export interface Loaded {
   /** After a trial, the exports that a migration needs. */
   readonly schema: string;
+  /** Known only after a trial. */
+  readonly editions: NodeEditions;
   /** The replicas that did not answer. Each loads the release in force before it serves again. */
   readonly down: readonly number[];
 }
@@ -37,11 +40,13 @@ export async function awaitLoaded(endpoints: Endpoints, id: string, position: nu
   if (up.filter(({ replica }) => voters.includes(replica)).length <= voters.length / 2)
     throw fail('Unavailable', 'Fewer than a majority of the nodes answer.', 'See `kimberlite status`.');
   let schema = '';
+  const editions = new Map<number, string | null | undefined>();
   for (const row of up.sort((a, b) => Number(a.replica === primary) - Number(b.replica === primary))) {
     const answer = await askNode(endpoints, row, `/releases/${id}/${position}`);
     if (!answer.ok)
       throw fail('ReleaseFailed', `Node ${row.replica} cannot load release ${shortId(id)}: ${answer.reason}`);
     schema = answer.schema ?? schema;
+    editions.set(row.replica, answer.edition);
   }
-  return { schema, down: replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) };
+  return { schema, editions, down: replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) };
 }

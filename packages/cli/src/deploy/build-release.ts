@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import {
   bundleName,
+  decodeTextFile,
   isSafePath,
   type PackedRelease,
   packRelease,
@@ -11,6 +12,7 @@ import {
 import { fail } from '@kimberlite/tooling';
 import { bundlePackages } from './bundle-packages.ts';
 import { bundlerFor } from './bundler.ts';
+import { editionInSources } from './edition-warnings.ts';
 import { HostPackages } from './host-packages.ts';
 import { type Import, traceModule } from './trace-module.ts';
 
@@ -22,6 +24,11 @@ export interface Project {
   /** Files and directories that the module reads. */
   readonly include: readonly string[];
   readonly external: readonly string[];
+}
+
+interface BuiltRelease extends PackedRelease {
+  readonly onHosts: readonly string[];
+  readonly guessedEdition: string | undefined;
 }
 
 const isInside = (directory: string, path: string): boolean => join(path, sep).startsWith(join(directory, sep));
@@ -62,7 +69,7 @@ function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<st
 }
 
 /** Runs none of the application's code. */
-export async function buildRelease(project: Project): Promise<PackedRelease & { readonly onHosts: readonly string[] }> {
+export async function buildRelease(project: Project): Promise<BuiltRelease> {
   const { directory, module, site } = project;
   const [bundle, onHosts] = [bundlerFor(directory, module), new HostPackages(project.external)];
   const traced = await traceModule(bundle, module, onHosts);
@@ -90,5 +97,10 @@ export async function buildRelease(project: Project): Promise<PackedRelease & { 
       'Pass --site the directory that holds only the built site',
     );
   const contents = readAll(paths, packages.length).set(`code/${bundleName}`, packages);
-  return { onHosts: [...onHosts.used].sort(), ...packRelease({ entry: nameIn(root, module), imports }, contents) };
+  const guessedEdition = editionInSources([...traced.files].map((path) => decodeTextFile(readFileSync(path))));
+  return {
+    guessedEdition,
+    onHosts: [...onHosts.used].sort(),
+    ...packRelease({ entry: nameIn(root, module), imports }, contents),
+  };
 }

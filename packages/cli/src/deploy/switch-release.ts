@@ -2,13 +2,14 @@ import type { Database } from '@kimberlite/client';
 import { type Head, type PackedRelease, releasesKept, shortId } from '@kimberlite/node';
 import { CliFailure, type Endpoints, fail, reportOf } from '@kimberlite/tooling';
 import { awaitLoaded } from './ask-nodes.ts';
+import { editionWarnings } from './edition-warnings.ts';
 import { ReleaseStore } from './release-store.ts';
 
 export interface SwitchOptions {
   readonly client: Database;
   readonly endpoints: Endpoints;
   /** Null rolls back. */
-  readonly release: PackedRelease | null;
+  readonly release: (PackedRelease & { readonly guessedEdition?: string | undefined }) | null;
   /** Runs once the nodes have loaded the release on trial. Its result runs after the switch. */
   readonly migrate: (schema: string) => Promise<() => Promise<void>>;
   readonly report: (text: string) => void;
@@ -40,8 +41,9 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     const uploadedBytes = release === null ? 0 : await store.upload(release);
     if (release !== null) report(`Uploaded ${Math.ceil(uploadedBytes / 1024)} KiB that the cluster lacked.`);
     const { position } = store;
-    const { schema } = await awaitLoaded(endpoints, id, position);
+    const { schema, editions } = await awaitLoaded(endpoints, id, position);
     report(`The nodes have loaded release ${shortId(id)} on trial.`);
+    for (const warning of editionWarnings(editions, release?.guessedEdition)) report(warning);
     await store.confirm();
     if (release !== null)
       outcome = 'The release is not in force. What its migration has done stays, and the next deploy continues it.';

@@ -1,5 +1,5 @@
 import type { Action, Route } from '@kimberlite/functions';
-import { type FunctionRun, Router } from '@kimberlite/functions/runtime';
+import { editionHas, type FunctionRun, Router } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -61,20 +61,21 @@ export class NodeActions {
       },
     };
     this.runs = new ActionRuns(runOptions);
-    // A module may pass data from a started action to a route in a variable, so the default must keep them together.
-    const shared = config.startedActionsProcess === 'own' ? null : this.runs;
-    this.port = new StartedRuns(runOptions, options.hasTestClock !== true, shared);
+    this.port = new StartedRuns(runOptions, options.hasTestClock !== true, this.sharedWith({}));
     metrics.count('action_process_failures_total', 0);
     metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.port.active);
-    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + (shared === null ? this.port.runs.waiting : 0));
+    metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + this.port.own.waiting);
   }
 
   /** The memory to leave to the children. Zero if the module needs none. A release loads only after the cache has been sized. */
   get memoryBytes(): number {
     const { processBytes } = this;
-    const isKnown = this.options.config.deploys !== 'allow';
-    if (!this.port.hasOwnProcess || (isKnown && this.port.names().length === 0))
-      return isKnown && this.definitions.size === 0 ? 0 : processBytes;
+    const { deploys, startedActionsProcess } = this.options.config;
+    const isKnown = deploys !== 'allow';
+    const mayNeedTwo = isKnown
+      ? this.port.hasOwnProcess && this.port.names().length > 0
+      : startedActionsProcess !== 'shared';
+    if (!mayNeedTwo) return isKnown && this.definitions.size === 0 ? 0 : processBytes;
     return (
       processBytes + Math.min(processBytes, Math.max(0, memoryLimitBytes() - processBytes) * startedMemoryShareMax)
     );
@@ -87,7 +88,7 @@ export class NodeActions {
 
   warnings(): readonly StatusWarning[] {
     const warnings = this.runs.supervisor.warnings();
-    return warnings.length > 0 ? warnings : this.port.runs.supervisor.warnings('started actions');
+    return warnings.length > 0 ? warnings : this.port.own.supervisor.warnings('started actions');
   }
 
   find(name: string): Action | Route | undefined {
@@ -101,6 +102,15 @@ export class NodeActions {
   async stop(graceMs: number): Promise<void> {
     this.isStopping = true;
     await Promise.all([this.runs.stop(graceMs), this.port.stop()]);
+  }
+
+  /**
+   * The runs whose process a module's started actions share, or null. A module without an edition may pass data from a started action
+   * to a route in a variable, so its default keeps them together.
+   */
+  private sharedWith(functions: object): ActionRuns | null {
+    const byEdition = editionHas(functions, 'own-actions-process') ? 'own' : 'shared';
+    return (this.options.config.startedActionsProcess ?? byEdition) === 'own' ? null : this.runs;
   }
 
   private launchOf(source: FunctionSource): Launch | null {
@@ -120,6 +130,7 @@ export class NodeActions {
 
   private use(source: FunctionSource): void {
     if (this.isStopping) return;
+    const { functions = {} } = source;
     const own = definitionsOf(source);
     this.definitions = new Map(own);
     this.router = new Router(
@@ -128,7 +139,8 @@ export class NodeActions {
     );
     const launch = this.launchOf(source);
     this.runs.supervisor.replace(launch);
-    this.port.use(new Map(own.filter((entry): entry is [string, Action] => entry[1].kind === 'action')), launch);
+    const actions = own.filter((entry): entry is [string, Action] => entry[1].kind === 'action');
+    this.port.use(new Map(actions), launch, this.sharedWith(functions));
   }
 
   private observe(

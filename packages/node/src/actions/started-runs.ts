@@ -41,8 +41,9 @@ function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
 
 /** Runs the attempts of started actions. A process of their own exists only while there is such work. */
 export class StartedRuns implements ActionPort {
-  readonly runs: ActionRuns;
-  readonly hasOwnProcess: boolean;
+  /** The attempts in a process of their own. They can outlast a change to a module that shares its process. */
+  readonly own: ActionRuns;
+  private shared: ActionRuns | null;
   private readonly reruns: Reruns;
   private readonly hasJitter: boolean;
   private actions: ReadonlyMap<string, Action> = new Map();
@@ -51,9 +52,9 @@ export class StartedRuns implements ActionPort {
   private idle: NodeJS.Timeout | undefined;
 
   constructor(options: ActionRunsOptions, hasJitter: boolean, shared: ActionRuns | null) {
-    this.hasOwnProcess = shared === null;
+    this.shared = shared;
     this.hasJitter = hasJitter;
-    this.runs = shared ?? new ActionRuns(options);
+    this.own = new ActionRuns(options);
     this.reruns = new Reruns(() => {
       if (this.launch === null) return null;
       const spare = new ActionRuns(options);
@@ -62,16 +63,26 @@ export class StartedRuns implements ActionPort {
     });
   }
 
-  /** The attempts outside the shared process. */
-  get active(): number {
-    return (this.hasOwnProcess ? this.runs.slots.used : 0) + this.reruns.size;
+  /** Where new attempts run. */
+  get runs(): ActionRuns {
+    return this.shared ?? this.own;
   }
 
-  /** Running attempts finish with the previous module. */
-  use(actions: ReadonlyMap<string, Action>, launch: Launch | null): void {
+  get hasOwnProcess(): boolean {
+    return this.shared === null;
+  }
+
+  /** The attempts outside the shared process. */
+  get active(): number {
+    return this.own.slots.used + this.reruns.size;
+  }
+
+  /** Running attempts finish with the previous module, in the process where they began. */
+  use(actions: ReadonlyMap<string, Action>, launch: Launch | null, shared: ActionRuns | null): void {
+    this.shared = shared;
     this.actions = actions;
     this.launch = actions.size === 0 ? null : launch;
-    if (this.hasOwnProcess) this.retire();
+    this.retire();
   }
 
   names(): readonly string[] {
@@ -108,12 +119,12 @@ export class StartedRuns implements ActionPort {
   async stop(): Promise<void> {
     this.launch = null;
     clearTimeout(this.idle);
-    await Promise.all([this.hasOwnProcess && this.runs.stop(0), this.reruns.stop()]);
+    await Promise.all([this.own.stop(0), this.reruns.stop()]);
   }
 
   private keepProcess(): void {
     if (this.launch === null || !this.hasOwnProcess) return;
-    if (this.idle === undefined) this.runs.supervisor.replace(this.launch);
+    if (this.idle === undefined) this.own.supervisor.replace(this.launch);
     clearTimeout(this.idle);
     this.idle = setTimeout(() => (this.active > 0 ? this.keepProcess() : this.retire()), idleMsMax).unref();
   }
@@ -121,6 +132,6 @@ export class StartedRuns implements ActionPort {
   private retire(): void {
     clearTimeout(this.idle);
     this.idle = undefined;
-    this.runs.supervisor.replace(null);
+    this.own.supervisor.replace(null);
   }
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '@kimberlite/base';
+import { editionOf } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
@@ -173,7 +174,8 @@ export class NodeReleases {
   private async try(trial: Trial, head: Head): Promise<void> {
     try {
       const source = await this.stage(trial.id);
-      trial.answer = { ok: true, schema: encodeSchemaExports('exports' in source ? source.exports : {}) };
+      const edition = editionOf(source.functions ?? {})?.toString() ?? null;
+      trial.answer = { ok: true, edition, schema: encodeSchemaExports('exports' in source ? source.exports : {}) };
       trial.source = source;
       this.useSites(head);
     } catch (error) {

@@ -50,7 +50,8 @@ export type ReadChunk = (name: string) => Promise<Uint8Array>;
 
 /** A node's answer about one release. `schema` holds the exports that a migration needs. */
 export type ReleaseAnswer =
-  | { readonly ok: true; readonly schema?: string }
+  /** After a trial, `edition` is that of the module, or null. A node of release 0.5.0 ignores editions, and leaves it out. */
+  | { readonly ok: true; readonly schema?: string; readonly edition?: string | null }
   | { readonly ok: false; readonly reason: string; readonly again: boolean };
 
 /** As `status` and the logs show it. */
