@@ -168,7 +168,7 @@ export { findReleaseRows, readReleaseRow } from './schema/release-rows.ts';
 export { cascadeTables, connectedTables } from './schema/relations.ts';
 export { heldUntil, isAway, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
-export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
+export { isShare, isTokenOwner, shareLength, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
 export { hashOfSubject, isRevoked, type RecentSignOuts } from './state/revocations.ts';
 export { hasSignOuts, isSignedOut, signOutsBetween } from './state/sign-outs.ts';
 export {

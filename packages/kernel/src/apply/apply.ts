@@ -7,11 +7,20 @@ import { duplicateIdempotencyId, foreignIdempotencyId } from '@kimberlite/langua
 import { parseCommand } from '@kimberlite/language/shapes';
 import { returnAgain } from '../commands/rows/returning.ts';
 import { isSkipped } from '../commands/schema/skip-schema.ts';
+import { trimWindow } from '../commands/tenants/evict-outcomes.ts';
 import { alertOfBudget, alertOfUse, isBudgetNearlyUsed, noteUse } from '../commands/tenants/quota-alerts.ts';
 import { countCommand, rateProblem } from '../commands/tenants/rate-quota.ts';
 import { reclaim } from '../commands/tenants/reclaim.ts';
 import { Draft } from '../draft/draft.ts';
-import { commandHash, hasFingerprint, markedHash, recall, remember, windowTenant } from '../draft/idempotency.ts';
+import {
+  commandHash,
+  hasFingerprint,
+  markedHash,
+  recall,
+  remember,
+  shareIn,
+  windowTenant,
+} from '../draft/idempotency.ts';
 import { beginTenant } from '../draft/write-limits.ts';
 import { upgradeAccounting } from '../legacy/upgrade-accounting.ts';
 import { withVersion1Wording } from '../legacy/version-1-wording.ts';
@@ -42,6 +51,8 @@ export interface CommittedCommand<C = LoggedCommand> {
   readonly isChained?: boolean;
   /** Its sender, if the log describes one. That needs protocol version 4. */
   readonly owner?: OutcomeOwner | undefined;
+  /** Its caller's share of the idempotency window. That needs protocol version 6. */
+  readonly share?: string | undefined;
   /** The op's limit for the rows of an UpdateWhere, a DeleteWhere or due work. That needs protocol version 5. */
   readonly rowsMax?: number | undefined;
 }
@@ -109,7 +120,13 @@ const retriesRejected = (command: ParsedCommand): boolean =>
   'retryRejected' in command && command.retryRejected === true;
 
 /** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
-function runOnce(draft: Draft, command: ParsedCommand, id: string, sender?: OutcomeOwner): Outcome {
+function runOnce(
+  draft: Draft,
+  command: ParsedCommand,
+  id: string,
+  sender?: OutcomeOwner,
+  loggedShare?: string,
+): Outcome {
   const owner = hasFingerprint(command) ? sender : undefined;
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);
@@ -146,12 +163,14 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, sender?: Outc
   const final =
     outcome.ok || !(retriesRejected(command) || outcome.error.retryable || passingCodes.includes(outcome.error.code));
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
-    remember(draft, tenantId, idKey, hash, storesRejectionsByKind ? storeOutcome(outcome) : outcome, owner);
+    const share = shareIn(draft, tenantId, loggedShare);
+    remember(draft, tenantId, idKey, hash, storesRejectionsByKind ? storeOutcome(outcome) : outcome, owner, share);
+    trimWindow(draft, tenantId, share);
   }
   return outcome;
 }
 
-function run(draft: Draft, { command, idempotencyId, owner }: CommittedCommand<Parsed>): Outcome {
+function run(draft: Draft, { command, idempotencyId, owner, share }: CommittedCommand<Parsed>): Outcome {
   // This precedes a replay, because only the cluster that serves the tenant knows all of its keys.
   if (draft.moves.size > 0 && 'tenantId' in command && command.type !== 'MoveTenant') {
     const moved = draft.tenant(command.tenantId)?.move === null ? undefined : movedProblem(draft, command.tenantId);
@@ -159,7 +178,7 @@ function run(draft: Draft, { command, idempotencyId, owner }: CommittedCommand<P
   }
   const id = idempotencyId ?? (command as { readonly idempotencyId?: string }).idempotencyId;
   if (id === undefined || !takesIdempotencyId(command)) return runFirst(draft, command);
-  return runOnce(draft, command, id, owner);
+  return runOnce(draft, command, id, owner, share);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */

@@ -21,6 +21,7 @@ import {
   tenantPlain,
 } from '../state/entry-digest.ts';
 import { guaranteedBytes } from '../state/idempotency-window.ts';
+import { sharedOutcomeKey } from '../state/key-shares.ts';
 import { isIntactOutcome, isIntactRow } from '../state/record-checks.ts';
 import { revocationPlain } from '../state/revocations.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
@@ -284,11 +285,14 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
   return inSlices((from) => {
     const window = current().idempotency.get(key);
     if (window === undefined) return { problem: null };
-    const { tenantId, outcomes, ids } = window;
+    const { tenantId, outcomes, ids, shares } = window;
     const progress = visitResident(outcomes, from, (positionKey, page, slot): Progress | undefined => {
       const outcome = outcomes.read(page.block, page.offset(slot));
       if (!isIntactOutcome(tenantId, page.block, outcome.at) || lacksEntry(ids, outcome.idKey, positionKey))
         return { problem: `a remembered outcome of tenant ${tenantId}` };
+      const { share } = outcome;
+      if (share !== undefined && lacksEntry(shares.records, sharedOutcomeKey(share, positionKey), ''))
+        return { problem: `a share of the idempotency window of tenant ${tenantId}` };
       if (positionKey >= last) return { problem: null };
       return slice.count(outcome.bytes) ? { from: `${positionKey}\u0000` } : undefined;
     });

@@ -1,13 +1,5 @@
 import { assert } from '@kimberlite/base';
-import {
-  type ClientCommand,
-  type Expecting,
-  idempotencyAgeMaxUs,
-  idempotencyEvictionsPerCommand,
-  idempotencyWindowDefault,
-  idempotencyWindowMin,
-  type LoggedCommand,
-} from '@kimberlite/language';
+import { type ClientCommand, type Expecting, idempotencyAgeMaxUs, type LoggedCommand } from '@kimberlite/language';
 import { type StoredOutcome, usesTenantWindow } from '@kimberlite/language/commands';
 import { Digest, type PlainRecord, scratch, tenantKey, zeroDigest } from '@kimberlite/language/packed';
 import {
@@ -15,12 +7,10 @@ import {
   findOutcome,
   guaranteedBytes,
   type IdempotencyWindow,
-  oldestOutcome,
   removeOutcome,
 } from '../state/idempotency-window.ts';
-import type { OutcomeOwner } from '../state/outcome-owner.ts';
+import { type OutcomeOwner, shareLength } from '../state/outcome-owner.ts';
 import { buildOutcome, type OutcomeView } from '../state/outcome-record.ts';
-import type { KernelState, TenantState } from '../state/state.ts';
 import type { Draft } from './draft.ts';
 
 // Each tenant has its own window, so that it cannot evict another's outcomes. Eviction is by first use, which is
@@ -69,12 +59,6 @@ export function recall(draft: Draft, tenantId: number, idKey: string): OutcomeVi
   return draft.timestamp - found.timestamp > idempotencyAgeMaxUs ? undefined : found;
 }
 
-/** The number of ids that a tenant's window may hold. Without a tenant, that of the cluster's own window. */
-const windowLimit = ({ accounting }: Pick<KernelState, 'accounting'>, tenant: TenantState | undefined): number =>
-  accounting === 1 || tenant === undefined
-    ? idempotencyWindowMin
-    : (tenant.idempotencyWindow ?? idempotencyWindowDefault);
-
 type Totals = Pick<Draft, 'digest' | 'usedBytes' | 'spareOutcomeBytes'>;
 
 /** Adds a window to a state's hash and counts, or removes it from them. */
@@ -94,7 +78,18 @@ export function changeWindow(draft: Draft, tenantId: number, change: (window: Id
   countWindow(draft, window, 1);
 }
 
-/** Remembers the outcome of the current command, and evicts a few that are beyond the window's size or age. */
+const unnamedShare = '0'.repeat(shareLength);
+
+/**
+ * The share for a new outcome, given the one that the log names. Callers without one, as in a cluster without tokens, pay for no
+ * share while they are alone in the window. The outcomes without a share are thus always a window's oldest.
+ */
+export function shareIn(draft: Draft, tenantId: number, logged: string | undefined): string | undefined {
+  if (tenantId === 0 || !draft.rules.hasKeyShares) return undefined;
+  return logged ?? (draft.ownWindow(tenantId).shares.keys > 0 ? unnamedShare : undefined);
+}
+
+/** Remembers the outcome of the current command. `trimWindow` must follow. */
 export function remember(
   draft: Draft,
   tenantId: number,
@@ -102,24 +97,15 @@ export function remember(
   hash: Digest,
   outcome: StoredOutcome,
   owner?: OutcomeOwner,
+  share?: string,
 ): void {
   const { position, timestamp, edit } = draft;
-  const limit = windowLimit(draft, draft.tenant(tenantId));
   changeWindow(draft, tenantId, (window) => {
     const expired = findOutcome(window, idKey);
     if (expired !== undefined) removeOutcome(window, expired, edit);
-    const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner };
+    const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner, share };
     const built = buildOutcome(tenantId, parts, draft.accounting === 1);
     draft.counters.changedBytes += built.bytes;
     addOutcome(window, built, idKey, edit);
-    for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
-      const isWithinLimit = window.outcomes.size <= limit;
-      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
-      const oldest = oldestOutcome(window);
-      assert(oldest !== undefined, 'the newest outcome is never evicted');
-      window.oldestUs = oldest.timestamp;
-      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
-      removeOutcome(window, oldest, edit);
-    }
   });
 }

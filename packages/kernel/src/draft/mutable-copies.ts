@@ -1,5 +1,6 @@
 import { type ChangeLog, copyOpenChunk } from '../history/change-log.ts';
 import type { IdempotencyWindow } from '../state/idempotency-window.ts';
+import { copyShares } from '../state/key-shares.ts';
 import type { IndexState, TableState, TenantState } from '../state/state.ts';
 import type { Edit } from '../storage/collections/ordered-map.ts';
 
@@ -80,6 +81,7 @@ export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWi
   tenantId: window.tenantId,
   outcomes: window.outcomes,
   ids: window.ids,
+  shares: copyShares(window.shares),
   usedBytes: window.usedBytes,
   excessBytes: window.excessBytes,
   oldestUs: window.oldestUs,

@@ -3,6 +3,7 @@ import { changeLogPlain } from '../history/change-log.ts';
 import { columnsHash } from '../rows/entry-hash.ts';
 import type { ProjectionState } from '../state/derived.ts';
 import { constraintsPlain, indexPlain, projectionPlain, tenantPlain } from '../state/entry-digest.ts';
+import { digestWithoutShares } from '../state/idempotency-window.ts';
 import { lineageOf } from '../state/lineage.ts';
 import { findTenant, type IndexState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
 
@@ -44,7 +45,9 @@ export function moveDigest(state: Holder, tenantId: number, revokedThrough = sta
   input.plain([tenantId, revokedThrough]);
   input.plain(tenant === undefined ? null : [carriedTenant(state, tenant), tenant.rows, tenant.usedBytes]);
   input.plain(log === undefined ? null : [changeLogPlain(log), log.link.hex()]);
-  input.lanes(state.idempotency.get(tenantKey(tenantId))?.digest ?? zeroDigest);
+  // A target before protocol version 6 receives the outcomes without their shares.
+  const window = state.idempotency.get(tenantKey(tenantId));
+  input.lanes(window === undefined ? zeroDigest : digestWithoutShares(window));
   input.hash(digest, zeroDigest);
   for (const table of tablesOf(state, tenantId)) {
     input.reset().plain([table.name, table.keyPlaces, table.created, table.lastId]);

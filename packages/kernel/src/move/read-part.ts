@@ -1,19 +1,18 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/language';
-import { intKey, tenantKey } from '@kimberlite/language/packed';
+import { tenantKey } from '@kimberlite/language/packed';
 import { changeEnd, type FullChunk, shapesOf } from '../history/change-chunk.ts';
 import { MutationWriter } from '../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, chunksOf } from '../history/change-log.ts';
 import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
-import { lastSequence } from '../schema/journal.ts';
+import { firstSequence, lastSequence } from '../schema/journal.ts';
 import { findMoveTable } from '../schema/move-tables.ts';
 import { firstCursor, parseCursor } from '../schema/part-cursor.ts';
-import { outcomePlain } from '../state/entry-digest.ts';
-import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { readRevocations } from './copy-revocations.ts';
 import { carriedTenant, moveDigest } from './move-digest.ts';
-import { evictedOutcomesMax, partBytesDefault, PartWriter, partWork } from './part-writer.ts';
+import { partBytesDefault, PartWriter, partWork } from './part-writer.ts';
+import { readOutcomes } from './read-outcomes.ts';
 import { TablesReader } from './read-tables.ts';
 
 // Each function that takes a `PartWriter` adds what the copy lacks of one kind of data, and returns whether all of that fitted.
@@ -32,32 +31,6 @@ export interface PartRead {
   readonly totalRows: number;
   /** Entries of the journal after the cursor. */
   readonly pendingChanges: number;
-}
-
-/** A window gains outcomes only at its end. It loses its oldest, and those whose ids a newer one reuses. */
-function readOutcomes(out: PartWriter, window: IdempotencyWindow | undefined): boolean {
-  const { cursor } = out;
-  for (const at = window?.outcomes.ascend(intKey(cursor.outcomePosition + 1)); at?.key !== undefined; at.next()) {
-    if (out.isFull) return false;
-    const outcome = at.value;
-    const { position, isVersion1 } = outcome;
-    const body = out.begin(isVersion1 ? 'version1Outcome' : 'outcome');
-    body.i64(position);
-    if (isVersion1) body.plain(outcomePlain(outcome));
-    else body.range(outcome.memory.data, outcome.from, outcome.to);
-    if (!out.end(partWork.outcome)) return false;
-    cursor.outcomePosition = position;
-    cursor.outcomes += 1;
-  }
-  const size = window?.outcomes.size ?? 0;
-  while (cursor.outcomes > size) {
-    if (out.isFull) return false;
-    const count = Math.min(cursor.outcomes - size, evictedOutcomesMax);
-    out.begin('eviction').plain([(window && oldestOutcome(window))?.position ?? cursor.position + 1, count]);
-    out.end(count * partWork.outcome);
-    cursor.outcomes -= count;
-  }
-  return true;
 }
 
 function readChunk(out: PartWriter, writer: MutationWriter, chunk: FullChunk): boolean {
@@ -103,7 +76,7 @@ function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
 /**
  * Reads the next part of a leaving tenant's copy, from any state that is not behind the cursor. The part ends after about `bytesMax`,
  * and always fits a request. With `hidesSubjects` it has no revoked subject's name, which needs protocol version 5 at the target.
- * It throws only `SegmentUnavailable`.
+ * With `keepsShares` its outcomes name their shares, which needs version 6. It throws only `SegmentUnavailable`.
  */
 export function readPart(
   state: KernelState,
@@ -111,6 +84,7 @@ export function readPart(
   from: string | null,
   bytesMax = partBytesDefault,
   hidesSubjects = false,
+  keepsShares = false,
 ): Result<PartRead, KernelError> {
   const cursor = from === null ? firstCursor() : parseCursor(from);
   if (cursor === undefined) return err(foreignCursor(tenantId));
@@ -122,6 +96,9 @@ export function readPart(
   const last = lastSequence(journal);
   if (from !== null && (cursor.since !== since || cursor.sequence > last)) return err(foreignCursor(tenantId));
   [cursor.since, cursor.position] = [since, state.position];
+  const window = state.idempotency.get(tenantKey(tenantId));
+  // The entries that the journal has lost may have named evicted outcomes.
+  if (cursor.sequence < firstSequence(journal) && (window?.shares.keys ?? 0) > 0) cursor.outcomePosition = 0;
   const out = new PartWriter(cursor, bytesMax);
   const tables = new TablesReader(state, tenantId, out);
   out.header('tenant', carriedTenant(state, tenant));
@@ -129,7 +106,7 @@ export function readPart(
   const hasAll =
     tables.readJournal(journal) &&
     tables.readScan() &&
-    readOutcomes(out, state.idempotency.get(tenantKey(tenantId))) &&
+    readOutcomes(out, window, keepsShares) &&
     readHistory(out, state.changes.get(tenantKey(tenantId))) &&
     readRevocations(out, state.revocations, tenantId, hidesSubjects);
   const isCurrent = hasAll && !tables.isBuilding;

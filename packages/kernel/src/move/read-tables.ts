@@ -1,12 +1,13 @@
 import { byteStringAt, intKey, keyAt, valueAt, valueEnd } from '@kimberlite/language/packed';
 import { textIndexKeys } from '../indexes/text-index.ts';
-import { firstSequence, lastSequence } from '../schema/journal.ts';
+import { evictedOutcomes, firstSequence, lastSequence } from '../schema/journal.ts';
 import { findMoveTable, movePlaces } from '../schema/move-tables.ts';
 import { isUnfinished } from '../state/derived.ts';
 import { tablePlain } from '../state/entry-digest.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { dependentsPlain, tablesOf } from './move-digest.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
+import { removeEvicted } from './read-outcomes.ts';
 
 // Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the cursor, and
 // the table is copied again.
@@ -79,16 +80,19 @@ export class TablesReader {
       out.header('restart', null);
       cursor.table = '';
     }
-    if (cursor.table === '') cursor.sequence = lastSequence(journal);
+    const followsOutcomes = cursor.outcomePosition > 0 && cursor.sequence >= firstSequence(journal);
+    if (cursor.table === '' && !followsOutcomes) cursor.sequence = lastSequence(journal);
     const added = new Set<string>();
     for (const at = journal.rows.ascend(intKey(cursor.sequence + 1)); at.key !== undefined; at.next()) {
       if (out.isFull) return false;
       out.spend(partWork.entry);
       cursor.sequence += 1;
       const entry = at.value;
-      const { place = '', table } = this.listed.get(entry.cell(movePlaces.table) as string) ?? {};
-      if (table === undefined || place > cursor.table) continue;
+      const name = entry.cell(movePlaces.table) as string;
       const key = byteStringAt(entry.memory.data, entry.locate(movePlaces.data) + cellHeadBytes, entry.to);
+      if (name === evictedOutcomes) removeEvicted(out, key);
+      const { place = '', table } = this.listed.get(name) ?? {};
+      if (table === undefined || place > cursor.table) continue;
       const isAhead = place === cursor.table && cursor.rowKey !== '' && key >= cursor.rowKey;
       if (isAhead) continue;
       out.spend((entry.cell(movePlaces.textWork) as number) * partWork.textWork);

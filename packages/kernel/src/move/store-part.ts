@@ -204,7 +204,7 @@ class ItemStore {
     const outcome = isVersion1
       ? readVersion1Outcome(tenantId, position, plain)
       : decodeOutcome(tenantId, position, reader, end);
-    if (outcome === undefined) return false;
+    if (outcome === undefined || (outcome.hasShare && !draft.rules.hasKeyShares)) return false;
     const { idKey } = outcome;
     draft.counters.changedBytes += outcome.bytes;
     changeWindow(draft, tenantId, (window) => {

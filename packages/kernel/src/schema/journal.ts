@@ -2,6 +2,7 @@ import { type KernelError, moveTableBytesMax, tablesPerTenantMax } from '@kimber
 import { intKey, intOfKey } from '@kimberlite/language/packed';
 import type { Draft } from '../draft/draft.ts';
 import { foreignCursor } from '../rejections/reject-copy.ts';
+import type { OutcomeView } from '../state/outcome-record.ts';
 import type { TableState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
 import { removeClusterRow } from './cluster-tables.ts';
@@ -39,11 +40,25 @@ const keepsJournal = (draft: Draft, tenantId: number): boolean =>
   draft.tenant(tenantId)?.move?.phase === 'leaving' && draft.edit.branch !== forkBranch;
 
 /** `textWork` is what the write took in text indexes. The target will have about the same. */
-export function noteChangedRow(draft: Draft, { tenantId, name }: TableState, key: string, textWork = 0): void {
+export function noteChangedRow(
+  draft: Draft,
+  { tenantId, name }: Pick<TableState, 'tenantId' | 'name'>,
+  key: string,
+  textWork = 0,
+): void {
   if (!keepsJournal(draft, tenantId)) return;
   const journal = ownMoveTable(draft, '$journal', tenantId);
   putMoveRow(draft, journal, lastSequence(journal) + 1, name, key, textWork);
   if (journal.rowBytes > moveTableBytesMax) overflow(draft, tenantId);
+}
+
+/** Stands in the journal in place of a table's name. Such an entry has an outcome's position and then its id. */
+export const evictedOutcomes = '$evicted';
+
+/** Call it for an outcome that may leave older ones behind. A copy can find all other evictions from the window's oldest. */
+export function noteEvictedOutcome(draft: Draft, tenantId: number, outcome: OutcomeView): void {
+  if (keepsJournal(draft, tenantId))
+    noteChangedRow(draft, { tenantId, name: evictedOutcomes }, outcome.positionKey + outcome.idKey);
 }
 
 /** Call it when a table is altered or dropped, and when an index or projection of it is created, built or dropped. */

@@ -1,19 +1,11 @@
 import { assert } from '@kimberlite/base';
 import { idempotencyWindowMin } from '@kimberlite/language';
-import {
-  byteStringAt,
-  Digest,
-  keyOffset,
-  type Memory,
-  valueAt,
-  valueEnd,
-  valueLengthBytes,
-  writeByteString,
-} from '@kimberlite/language/packed';
+import { Digest } from '@kimberlite/language/packed';
 import type { Edit } from '../storage/collections/ordered-map.ts';
 import { ByteMap } from '../storage/pages/byte-map.ts';
-import { checksumBytes, writeChecksum } from '../storage/pages/record-checksum.ts';
-import { type OutcomeView, readOutcome } from './outcome-record.ts';
+import { changeShare, type KeyShares, noShares } from './key-shares.ts';
+import { type OutcomeView, readOutcome, withoutShare } from './outcome-record.ts';
+import { emptyTextMap, putText } from './text-map.ts';
 
 /** The remembered outcomes of one tenant or, for tenant 0, of commands that belong to none. Key: `tenantKey`. */
 export interface IdempotencyWindow {
@@ -23,6 +15,7 @@ export interface IdempotencyWindow {
   outcomes: ByteMap<OutcomeView>;
   /** Derived: each id's key in `outcomes`. An ordered map, so that no choice of ids can make lookups slow. */
   ids: ByteMap<string>;
+  readonly shares: KeyShares;
   usedBytes: number;
   /** Derived: the part of `usedBytes` by which single outcomes exceed `guaranteedOutcomeBytes`. */
   excessBytes: number;
@@ -31,9 +24,6 @@ export interface IdempotencyWindow {
   readonly digest: Digest;
 }
 
-const readPositionKey = ({ data }: Memory, at: number): string =>
-  byteStringAt(data, valueAt(data, at), valueEnd(data, at) - checksumBytes);
-
 export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWindow {
   assert(tenantId >= 0, 'a window belongs to a tenant or, as 0, to none');
   const outcomes = ByteMap.empty(readOutcome);
@@ -41,7 +31,8 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
     edit,
     tenantId,
     outcomes,
-    ids: ByteMap.empty(readPositionKey),
+    ids: emptyTextMap(),
+    shares: noShares(),
     usedBytes: 0,
     excessBytes: 0,
     oldestUs: 0,
@@ -80,25 +71,38 @@ export function* outcomesOf(window: IdempotencyWindow): Generator<OutcomeView, u
 }
 
 const hash = new Digest();
-/** Holds the record of the longest id. */
-const idRecord = new DataView(new ArrayBuffer(256));
+
+function countInShare({ tenantId, shares }: IdempotencyWindow, outcome: OutcomeView, sign: 1 | -1, edit: Edit): void {
+  const { share } = outcome;
+  if (share === undefined) return;
+  const bare = withoutShare(tenantId, outcome);
+  const [gained, lost] = sign > 0 ? [outcome, bare] : [bare, outcome];
+  shares.digest.add(hash.read(gained.memory.data, gained.to));
+  shares.digest.subtract(hash.read(lost.memory.data, lost.to));
+  changeShare(shares, share, outcome.positionKey, { keys: sign, excessBytes: sign * excessOf(outcome) }, edit);
+}
+
+/** The digest that the window would have if no outcome named a share. */
+export function digestWithoutShares(window: IdempotencyWindow): Digest {
+  const digest = window.digest.copy();
+  digest.subtract(window.shares.digest);
+  return digest;
+}
 
 /** Adds an outcome with a new id and position to a draft's own window. */
 export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKey: string, edit: Edit): void {
   const { positionKey, memory } = outcome;
-  idRecord.setUint16(0, idKey.length);
-  const keyEnd = writeByteString(idRecord, keyOffset, idKey);
-  idRecord.setUint32(keyEnd, positionKey.length + checksumBytes);
-  writeChecksum(idRecord, writeByteString(idRecord, keyEnd + valueLengthBytes, positionKey));
+  countInShare(window, outcome, 1, edit);
   window.usedBytes += outcome.bytes;
   window.excessBytes += excessOf(outcome);
   window.digest.add(hash.read(memory.data, outcome.to));
-  window.ids = window.ids.put(idKey, idRecord, 0, edit);
+  window.ids = putText(window.ids, idKey, positionKey, edit);
   window.outcomes = window.outcomes.put(positionKey, memory.data, outcome.at, edit);
   assert(window.ids.size === window.outcomes.size, 'each id has one outcome');
 }
 
 export function removeOutcome(window: IdempotencyWindow, outcome: OutcomeView, edit: Edit): void {
+  countInShare(window, outcome, -1, edit);
   window.usedBytes -= outcome.bytes;
   window.excessBytes -= excessOf(outcome);
   window.digest.subtract(hash.read(outcome.memory.data, outcome.to));

@@ -33,3 +33,9 @@ export function mayReplay(sender: OutcomeOwner, owner: OutcomeOwner | undefined)
   const isSameSubject = sender[0] !== null && sender[0] === owner[0];
   return covers(sender, owner) && (isSameSubject || covers(owner, sender));
 }
+
+/** The hex digits that name a caller's share of an idempotency window. */
+export const shareLength = 12;
+const sharePattern = new RegExp(`^[0-9a-f]{${shareLength}}$`);
+
+export const isShare = (value: unknown): value is string => typeof value === 'string' && sharePattern.test(value);

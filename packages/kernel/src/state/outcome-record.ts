@@ -21,11 +21,11 @@ import {
 import { isRecord } from '@kimberlite/language/values';
 import { digestEntity, outcomeSeed, part } from '../rows/entry-hash.ts';
 import { outcomePlain } from './entry-digest.ts';
-import { isOutcomeOwner, type OutcomeOwner } from './outcome-owner.ts';
+import { isOutcomeOwner, isShare, type OutcomeOwner, shareLength } from './outcome-owner.ts';
 import type { RememberedOutcome } from './state.ts';
 
 // A remembered outcome is a hashed record whose key is its position. The value is
-//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content · packed owner, if any
+//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content · packed owner, if any · share, if any
 // From protocol version 2, checkpoints and the state hash use this value as it is.
 
 const forms = {
@@ -36,6 +36,11 @@ const forms = {
   /** The content is the op as i64, then the packed result or null. */
   success: 3,
 } as const;
+
+/** Added to the form of an outcome that names a share. That needs protocol version 6. */
+const shareFlag = 0x80;
+/** Bytes counted for an outcome's record in its share. */
+const shareOverheadBytes = 40;
 
 const timestampOffset = 1;
 const commandHashOffset = 9;
@@ -89,7 +94,16 @@ export class OutcomeView implements RememberedOutcome {
   }
 
   get isCompactSuccess(): boolean {
-    return this.memory.data.getUint8(this.from) === forms.success;
+    return (this.memory.data.getUint8(this.from) & ~shareFlag) === forms.success;
+  }
+
+  /** The share of the window that it counts towards. */
+  get share(): string | undefined {
+    return this.hasShare ? byteStringAt(this.memory.data, this.to - shareLength, this.to) : undefined;
+  }
+
+  get hasShare(): boolean {
+    return this.memory.data.getUint8(this.from) >= shareFlag;
   }
 
   /** Decoded from the stored bytes, so it is the same whether or not the replica has restarted. */
@@ -114,14 +128,16 @@ export class OutcomeView implements RememberedOutcome {
     reader.at = this.contentAt;
     if (this.isCompactSuccess) reader.i64();
     reader.plain();
-    return reader.at < this.to ? (reader.plain() as OutcomeOwner) : undefined;
+    return reader.at < this.to - (this.hasShare ? shareLength : 0) ? (reader.plain() as OutcomeOwner) : undefined;
   }
 
   /** Bytes that it counts for. The id is stored twice: here and as a key. */
   get bytes(): number {
     const idAt = this.from + idOffset;
     if (this.isVersion1) return this.to - idAt + version1FieldsBytes + entityOverheadBytes;
-    return this.to - this.from + this.contentAt - idAt + outcomeOverheadBytes;
+    return (
+      this.to - this.from + this.contentAt - idAt + outcomeOverheadBytes + (this.hasShare ? shareOverheadBytes : 0)
+    );
   }
 
   private get contentAt(): number {
@@ -141,18 +157,30 @@ export function digestOutcome(out: Digest, tenantId: number, view: OutcomeView):
   else out.hash(outcomeSeed(seed, tenantId), view.memory.data, view.at + keyOffset, view.to);
 }
 
-function begin(position: number): number {
-  writer.reset().u16(positionBytes | hashedFlag);
-  writer.codeUnits(intKey(position));
-  return writer.beginLength();
+function begin(position: number, out = writer): number {
+  out.reset().u16(positionBytes | hashedFlag);
+  out.codeUnits(intKey(position));
+  return out.beginLength();
 }
 
-function seal(tenantId: number, begun: number): OutcomeView {
-  writer.endLength(begun);
-  const view = new OutcomeView(writer, 0);
+function seal(tenantId: number, begun: number, out = writer): OutcomeView {
+  out.endLength(begun);
+  const view = new OutcomeView(out, 0);
   digestOutcome(hash, tenantId, view);
-  writer.lanes(hash);
+  out.lanes(hash);
   return view;
+}
+
+const bareWriter = new PackedWriter();
+
+/** The record as protocol version 5 would have built it. The result is valid until the next call. */
+export function withoutShare(tenantId: number, outcome: OutcomeView): OutcomeView {
+  if (!outcome.hasShare) return outcome;
+  const { memory, from, to } = outcome;
+  const begun = begin(outcome.position, bareWriter);
+  bareWriter.u8(memory.data.getUint8(from) & ~shareFlag);
+  bareWriter.range(memory.data, from + 1, to - shareLength);
+  return seal(tenantId, begun, bareWriter);
 }
 
 export interface NewOutcome {
@@ -162,15 +190,17 @@ export interface NewOutcome {
   readonly commandHash: Lanes;
   readonly outcome: StoredOutcome;
   readonly owner?: OutcomeOwner | undefined;
+  readonly share?: string | undefined;
 }
 
 /** Builds an outcome's record. The result is valid until the next one is built. */
 export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: boolean): OutcomeView {
-  const { idKey, position, timestamp, commandHash, outcome, owner } = parts;
+  const { idKey, position, timestamp, commandHash, outcome, owner, share } = parts;
   assert(idKey.length <= idempotencyIdBytesMax, 'an idempotency id was validated');
   const begun = begin(position);
   const success = !isVersion1 && outcome.ok ? outcome : null;
-  writer.u8(isVersion1 ? forms.version1 : success === null ? forms.rejection : forms.success);
+  const form = isVersion1 ? forms.version1 : success === null ? forms.rejection : forms.success;
+  writer.u8(share === undefined ? form : form | shareFlag);
   writer.i64(timestamp);
   writer.lanes(commandHash);
   writer.u8(idKey.length);
@@ -179,6 +209,7 @@ export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: bo
   // Outcomes are plain data, although their interfaces do not declare it.
   writer.plain((success === null ? outcome : (success.result ?? null)) as unknown as Plain);
   if (owner !== undefined) writer.plain(owner);
+  if (share !== undefined) writer.codeUnits(share);
   return seal(tenantId, begun);
 }
 
@@ -190,7 +221,9 @@ export function decodeOutcome(
   end: number,
 ): OutcomeView | undefined {
   const from = reader.at;
-  const form = reader.u8();
+  const flagged = reader.u8();
+  const form = flagged & ~shareFlag;
+  const shareAt = form === flagged ? end : end - shareLength;
   const timestamp = reader.i64();
   reader.at = from + idOffset - 1;
   const idLength = reader.u8();
@@ -199,8 +232,10 @@ export function decodeOutcome(
   const content = reader.plain();
   const isSuccess = form === forms.success && isNatural(op) && (content === null || isRecord(content));
   const isRejection = form === forms.rejection && isRecord(content) && content['ok'] === false;
-  if (reader.at < end && !isOutcomeOwner(reader.plain())) return undefined;
-  if (!(isSuccess || isRejection) || reader.failed || reader.at !== end) return undefined;
+  if (reader.at < shareAt && !isOutcomeOwner(reader.plain())) return undefined;
+  if (!(isSuccess || isRejection) || reader.failed || reader.at !== shareAt) return undefined;
+  if (shareAt < end && !(reader.passText(shareLength) && isShare(byteStringAt(reader.data, shareAt, end))))
+    return undefined;
   const begun = begin(position);
   writer.range(reader.data, from, end);
   return seal(tenantId, begun);

@@ -28,6 +28,9 @@ export class Side extends StoredReplica {
   /** The reads that succeed in the first attempt at each command or part. */
   readsBeforeFailure = Number.POSITIVE_INFINITY;
 
+  /** The share of the caller of the next commands. */
+  share: string | undefined;
+
   retried<T>(work: () => T): T {
     this.readsLeft = this.readsBeforeFailure;
     try {
@@ -47,7 +50,7 @@ export class Side extends StoredReplica {
     const entry = { position: state.position + 1, op: state.op + 1, timestamp: this.timestamp, session: 7, version };
     return this.retried(() => {
       const batch = new Batch(state);
-      const outcome = batch.apply({ ...entry, command });
+      const outcome = batch.apply({ ...entry, command, share: this.share });
       this.state = batch.finish();
       return outcome;
     });
@@ -177,7 +180,9 @@ export class Copying {
   }
 
   read(bytesMax?: number) {
-    const read = this.source.retried(() => readPart(this.source.state, 1, this.cursor, bytesMax, this.hidesSubjects));
+    const read = this.source.retried(() =>
+      readPart(this.source.state, 1, this.cursor, bytesMax, this.hidesSubjects, this.target.version >= 6),
+    );
     if (!read.ok) throw new Error(read.error.message);
     return read.value;
   }

@@ -4,6 +4,7 @@ import type { ChangeLog } from '../../history/change-log.ts';
 import { projectionMaps } from '../../indexes/projection.ts';
 import type { ProjectionState } from '../../state/derived.ts';
 import type { IdempotencyWindow } from '../../state/idempotency-window.ts';
+import type { KeyShares } from '../../state/key-shares.ts';
 import type { Revocation } from '../../state/revocations.ts';
 import type { Alteration } from '../../state/schema-records.ts';
 import type { IndexState, KernelState, MoveRecord, TableState, TenantState } from '../../state/state.ts';
@@ -20,6 +21,8 @@ interface Entities {
   readonly alteration: Alteration;
   readonly projection: ProjectionState;
   readonly window: IdempotencyWindow;
+  /** Only for a window that has shares, so that the others are stored as under protocol version 5. */
+  readonly shares: KeyShares;
   readonly log: ChangeLog;
   readonly revocation: Revocation;
   readonly move: MoveRecord;
@@ -38,6 +41,7 @@ export const entryKinds: readonly EntryKind[] = [
   'log',
   'revocation',
   'move',
+  'shares',
 ];
 
 export type Entry<K extends EntryKind = EntryKind> = {
@@ -83,8 +87,10 @@ export function* sectionsOf(state: KernelState): Generator<readonly Entry[]> {
     take(owned, 'projection', projections, owner);
     // The flat encoding has no empty window, so a replica that loaded it lacks one.
     if (windows.key === owner && windows.value.outcomes.size === 0) windows.next();
+    const shares = windows.key === owner ? windows.value.shares : undefined;
     take(owned, 'window', windows, owner);
     take(owned, 'log', logs, owner);
+    if (shares !== undefined && shares.keys > 0) owned.push({ kind: 'shares', key: owner, entity: shares });
     for (const entry of owned) if (completes(section, entry)) yield section.splice(0);
     if (section.length > 0) yield section.splice(0);
   }
@@ -117,6 +123,8 @@ export function mapsOf(entry: Entry): readonly ByteMap<unknown>[] {
       return projectionMaps(entry.entity);
     case 'window':
       return [entry.entity.outcomes, entry.entity.ids];
+    case 'shares':
+      return [entry.entity.records];
     case 'tenant':
     case 'log':
     case 'revocation':
@@ -131,6 +139,6 @@ export function mapsOf(entry: Entry): readonly ByteMap<unknown>[] {
 export function describeEntry({ kind, key, entity }: Entry): string {
   const owner = `of tenant ${intOfKey(key)}`;
   if (kind === 'alteration') return `the altered copy of table ${entity.target.name} ${owner}`;
-  if (kind === 'window') return `the idempotency window ${owner}`;
+  if (kind === 'window' || kind === 'shares') return `the idempotency window ${owner}`;
   return 'name' in entity ? `${kind} ${entity.name} ${owner}` : `the change log ${owner}`;
 }

@@ -148,6 +148,18 @@ const readWindow: ReadEntry = (into, key, reader) => {
   return window.ids.size > 0 && window.ids.size === window.outcomes.size && window.excessBytes < window.usedBytes;
 };
 
+const readShares: ReadEntry = (into, key, reader) => {
+  const window = into.idempotency.get(key);
+  if (window === undefined) return false;
+  const { shares } = window;
+  shares.keys = reader.natural();
+  shares.excessBytes = reader.natural();
+  shares.digest.add(reader.digest());
+  shares.records = reader.map(shares.records);
+  const fitsWindow = shares.keys <= window.outcomes.size && shares.excessBytes <= window.excessBytes;
+  return fitsWindow && shares.keys > 0 && shares.keys < shares.records.size;
+};
+
 const readLog: ReadEntry = (into, key, reader) => {
   const header = reader.plain();
   const branches = reader.links('branches', reader.u8());
@@ -164,6 +176,7 @@ export const entryReaders: Readonly<Record<EntryKind, ReadEntry>> = {
   alteration: readAlteration,
   projection: readProjection,
   window: readWindow,
+  shares: readShares,
   log: readLog,
   move: (into, key, reader) => readEntity(into, part.move, key, reader.plain()),
   revocation: (into, key, reader) => readEntity(into, part.revocation, key, reader.plain()),

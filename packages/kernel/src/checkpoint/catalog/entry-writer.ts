@@ -92,6 +92,10 @@ export class EntryWriter {
         out.i64(entry.entity.usedBytes);
         out.i64(entry.entity.excessBytes);
         return out.lanes(entry.entity.digest);
+      case 'shares':
+        out.i64(entry.entity.keys);
+        out.i64(entry.entity.excessBytes);
+        return out.lanes(entry.entity.digest);
       case 'log':
         assert(log !== null, 'a change log is stored before its entry');
         out.plain(log.header);

@@ -11,6 +11,7 @@ import { entryCount, isMerged, mapOf, noRun, runOf } from '../../indexes/index-r
 import { projectionMaps } from '../../indexes/projection.ts';
 import { includes, type ProjectionState } from '../../state/derived.ts';
 import type { IdempotencyWindow } from '../../state/idempotency-window.ts';
+import { type KeyShares, readTotals, sharedOutcomeKey } from '../../state/key-shares.ts';
 import { isIntactOutcome, isIntactRow } from '../../state/record-checks.ts';
 import type { IndexState, KernelState, TableState } from '../../state/state.ts';
 import type { ByteMap } from '../../storage/pages/byte-map.ts';
@@ -140,16 +141,33 @@ function* checkTable(state: KernelState, table: TableState): Check {
   return timer === undefined || state.timers.get(timer) === table.key;
 }
 
-function* checkWindow({ tenantId, outcomes, ids, digest, usedBytes }: IdempotencyWindow): Check {
-  const [sum, expected] = [new Digest(), new ExpectedEntries()];
+/** `expected` has the records of the shares' outcomes. */
+function* checkShares(shares: KeyShares, expected: ExpectedEntries): Check {
+  let { keys, excessBytes } = shares;
+  const isRead = yield* checkDerived(shares.records, (key, value) => {
+    const read = readTotals(key, value);
+    if (read === undefined) return true;
+    keys -= read.totals.keys;
+    excessBytes -= read.totals.excessBytes;
+    for (const rankKey of read.rankKeys) expected.add(rankKey, '');
+    return expected.add(key, value);
+  });
+  return isRead && keys === 0 && excessBytes === 0 && (yield* expected.check(shares.records));
+}
+
+function* checkWindow({ tenantId, outcomes, ids, shares, digest, usedBytes }: IdempotencyWindow): Check {
+  const [sum, expected, shared] = [new Digest(), new ExpectedEntries(), new ExpectedEntries()];
   let bytes = 0;
   const isRead = yield* checkRecords(outcomes, (key, memory, at) => {
     const outcome = outcomes.read(memory, at);
     sum.add(one.read(memory.data, outcome.to));
     bytes += outcome.bytes;
+    const { share } = outcome;
+    if (share !== undefined) shared.add(sharedOutcomeKey(share, key), '');
     return isIntactOutcome(tenantId, memory, at) && expected.add(outcome.idKey, key);
   });
-  return isRead && isSameHash(sum, digest) && bytes === usedBytes && (yield* expected.check(ids));
+  if (!isRead || !isSameHash(sum, digest) || bytes !== usedBytes) return false;
+  return (yield* expected.check(ids)) && (yield* checkShares(shares, shared));
 }
 
 function* checkLog(log: ChangeLog): Check {

@@ -3,15 +3,11 @@ import type { Draft } from '../../draft/draft.ts';
 import { changeWindow } from '../../draft/idempotency.ts';
 import { linkedMove } from '../../draft/move-record.ts';
 import { isCompared } from '../../state/gates.ts';
-import {
-  guaranteedBytes,
-  type IdempotencyWindow,
-  oldestOutcome,
-  removeOutcome,
-} from '../../state/idempotency-window.ts';
+import { guaranteedBytes, type IdempotencyWindow } from '../../state/idempotency-window.ts';
 import { effectiveBudgetBytes, type KernelState, reclaimableBytes } from '../../state/state.ts';
 import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { releaseHistory } from '../rows/record-change.ts';
+import { evictOutcome } from './evict-outcomes.ts';
 
 // From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
@@ -72,9 +68,10 @@ function reclaimIds(draft: Draft, bytes: number): void {
   changeWindow(draft, tenantId, (window) => {
     const bytesMax = window.usedBytes - bytes;
     for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
-      const oldest = oldestOutcome(window);
-      if (oldest === undefined || window.usedBytes === guaranteedBytes(window)) return;
-      removeOutcome(window, oldest, draft.edit);
+      const spare = spareBytes(window);
+      if (spare === 0) return;
+      // A few outcomes with large results can take more of the budget than all other keys.
+      evictOutcome(draft, window, 2 * window.excessBytes > spare ? 'excessBytes' : 'keys');
     }
   });
   draft.counters.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;

@@ -1,0 +1,68 @@
+import { assert } from '@kimberlite/base';
+import {
+  idempotencyAgeMaxUs,
+  idempotencyEvictionsPerCommand,
+  idempotencyWindowDefault,
+  idempotencyWindowMin,
+} from '@kimberlite/language';
+import type { Draft } from '../../draft/draft.ts';
+import { changeWindow } from '../../draft/idempotency.ts';
+import { noteEvictedOutcome } from '../../schema/journal.ts';
+import { type IdempotencyWindow, oldestOutcome, removeOutcome } from '../../state/idempotency-window.ts';
+import { largestShare, type Measure, oldestPositionKey, totalsOf } from '../../state/key-shares.ts';
+import type { OutcomeView } from '../../state/outcome-record.ts';
+
+// A full window evicts the oldest key of the caller that holds the most, so a caller's flood costs it its own keys.
+
+/**
+ * A share within this part of the window is not singled out, and the window's oldest key goes instead. Otherwise, among a million
+ * callers with one key each, a caller's second write would at once evict the key of its first.
+ */
+const smallShare = 1 / 16;
+
+/** The oldest outcome of the largest share, unless that is small, or smaller than the outcomes without a share. */
+function oldestOfLargest(window: IdempotencyWindow, measure: Measure, writer?: string): OutcomeView | undefined {
+  const { shares, outcomes } = window;
+  let share = shares.keys === 0 ? undefined : largestShare(shares, measure);
+  if (share === undefined) return undefined;
+  let amount = totalsOf(shares, share)[measure];
+  if (writer !== undefined && writer !== share) {
+    const own = totalsOf(shares, writer)[measure];
+    if (own >= amount) [share, amount] = [writer, own];
+  }
+  const total = measure === 'keys' ? outcomes.size : window.excessBytes;
+  // The outcomes without a share count as one caller's. They are the window's oldest.
+  if (amount <= total * smallShare || amount < total - shares[measure]) return undefined;
+  return outcomes.get(oldestPositionKey(shares, share) ?? '');
+}
+
+function hasExpired({ timestamp }: Draft, window: IdempotencyWindow): boolean {
+  if (timestamp - window.oldestUs <= idempotencyAgeMaxUs) return false;
+  window.oldestUs = oldestOutcome(window)?.timestamp ?? timestamp;
+  return timestamp - window.oldestUs > idempotencyAgeMaxUs;
+}
+
+/** Removes one outcome from the draft's own window, an expired one if there is any. The `writer` loses a tie between shares. */
+export function evictOutcome(draft: Draft, window: IdempotencyWindow, measure: Measure, writer?: string): void {
+  const chosen = hasExpired(draft, window) ? undefined : oldestOfLargest(window, measure, writer);
+  const outcome = chosen ?? oldestOutcome(window);
+  assert(outcome !== undefined, 'an empty window needs no eviction');
+  if (chosen !== undefined) noteEvictedOutcome(draft, window.tenantId, chosen);
+  removeOutcome(window, outcome, draft.edit);
+}
+
+/** The number of ids that a tenant's window may hold. Without a tenant, that of the cluster's own window. */
+function windowLimit(draft: Draft, tenantId: number): number {
+  const tenant = draft.tenant(tenantId);
+  if (draft.accounting === 1 || tenant === undefined) return idempotencyWindowMin;
+  return tenant.idempotencyWindow ?? idempotencyWindowDefault;
+}
+
+/** Evicts a few outcomes that are beyond the window's size or age. Call it after the share `writer` has gained one. */
+export function trimWindow(draft: Draft, tenantId: number, writer: string | undefined): void {
+  const [window, limit] = [draft.ownWindow(tenantId), windowLimit(draft, tenantId)];
+  for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
+    if (window.outcomes.size <= limit && !hasExpired(draft, window)) return;
+    changeWindow(draft, tenantId, () => evictOutcome(draft, window, 'keys', writer));
+  }
+}

@@ -1,0 +1,67 @@
+import { intKey, intOfKey, zeroDigest } from '@kimberlite/language/packed';
+import { outcomePlain } from '../state/entry-digest.ts';
+import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
+import { buildOutcome, type OutcomeView, withoutShare } from '../state/outcome-record.ts';
+import { evictedOutcomesMax, type PartWriter, partWork } from './part-writer.ts';
+
+// A window gains outcomes only at its end. It loses its oldest, those whose ids a newer one reuses, and those that the journal lists.
+
+/** Returns false if the part has taken only a fragment. */
+function writeOutcome(out: PartWriter, outcome: OutcomeView): boolean {
+  const { position, isVersion1 } = outcome;
+  const body = out.begin(isVersion1 ? 'version1Outcome' : 'outcome');
+  body.i64(position);
+  if (isVersion1) body.plain(outcomePlain(outcome));
+  else body.range(outcome.memory.data, outcome.from, outcome.to);
+  return out.end(partWork.outcome);
+}
+
+function writeEviction(out: PartWriter, below: number, count: number): void {
+  out.begin('eviction').plain([below, count]);
+  out.end(count * partWork.outcome);
+  out.cursor.outcomes -= count;
+}
+
+/** Evicts the copy's outcomes below a position, of which it has at most as many as exceed `size`. Returns whether all fitted. */
+function shrinkCopy(out: PartWriter, size: number, below: number): boolean {
+  while (out.cursor.outcomes > size) {
+    if (out.isFull) return false;
+    writeEviction(out, below, Math.min(out.cursor.outcomes - size, evictedOutcomesMax));
+  }
+  return true;
+}
+
+/** No outcome of a tenant has this position, because creating the tenant takes one. */
+const unusedPosition = 1;
+const positionKeyBytes = 8;
+
+/**
+ * Removes the outcome that an entry of the journal names. A target of an earlier release can only evict its oldest outcomes, so this
+ * one is first replaced by a placeholder with the same id, which is older than all others.
+ */
+export function removeEvicted(out: PartWriter, entry: string): void {
+  if (intOfKey(entry) > out.cursor.outcomePosition) return;
+  const when = { position: unusedPosition, timestamp: 0 };
+  const outcome = { ok: true, op: 0, isReplay: false, ...when } as const;
+  const placeholder = { idKey: entry.slice(positionKeyBytes), commandHash: zeroDigest, outcome, ...when };
+  // The tenant only seeds the record's hash, which a part does not carry.
+  writeOutcome(out, buildOutcome(0, placeholder, false));
+  writeEviction(out, unusedPosition + 1, 1);
+}
+
+/** Adds what the copy's window lacks, and returns whether all of that fitted. */
+export function readOutcomes(out: PartWriter, window: IdempotencyWindow | undefined, keepsShares: boolean): boolean {
+  const { cursor } = out;
+  const end = cursor.position + 1;
+  if (window === undefined) return shrinkCopy(out, 0, end);
+  // After the journal has overflowed, the copy's window starts again.
+  if (cursor.outcomePosition === 0 && !shrinkCopy(out, 0, end)) return false;
+  for (const at = window.outcomes.ascend(intKey(cursor.outcomePosition + 1)); at.key !== undefined; at.next()) {
+    const outcome = at.value;
+    if (out.isFull || !writeOutcome(out, keepsShares ? outcome : withoutShare(window.tenantId, outcome))) return false;
+    cursor.outcomePosition = outcome.position;
+    cursor.outcomes += 1;
+  }
+  const { size } = window.outcomes;
+  return cursor.outcomes <= size || shrinkCopy(out, size, oldestOutcome(window)?.position ?? end);
+}
