@@ -368,6 +368,7 @@ export class Host<State> {
         segments: this.segments.forReplica(opened.log.segments.tableBytes()),
         durable: durable.value,
         recovered,
+        history: this.options.logHistory?.load(),
         versions: codec.versions,
         sessionLimits: this.options.sessionLimits,
         stateMarks: this.options.stateMarks,

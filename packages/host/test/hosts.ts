@@ -1,5 +1,5 @@
 import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
-import { type Heap, Host, type Ports, type ScrubPositions } from '@kimberlite/host';
+import { type Heap, Host, type LogHistoryStore, type Ports, type ScrubPositions } from '@kimberlite/host';
 import { formatLog, type Geometry } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
 import {
@@ -33,6 +33,7 @@ interface HostsOptions {
   readonly clockErrorMs?: (replica: number) => number;
   readonly checkpointInterval?: number;
   readonly scrubPositions?: ScrubPositions;
+  readonly logHistory?: (replica: number) => LogHistoryStore;
   readonly geometry?: Geometry;
   readonly stateMachine?: (replica: number) => ReturnType<typeof createKernelStateMachine>;
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
@@ -187,6 +188,7 @@ export class Hosts {
       stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
       cacheBytes: options.cacheBytes,
       scrubPositions: options.scrubPositions,
+      logHistory: options.logHistory?.(replica),
       seed: replica + 1,
       nonce: String(replica).repeat(32),
       members: () => [],

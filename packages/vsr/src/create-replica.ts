@@ -24,6 +24,7 @@ import { createMembers } from './membership/state.ts';
 import type { ReplicaMark } from './protocol/coverage.ts';
 import type { DurableState } from './protocol/durable-state.ts';
 import { foundingGroup, quorumsOfGroup } from './protocol/group.ts';
+import type { LogHistory } from './protocol/log-summary.ts';
 import type { ReplicaSegments } from './protocol/segmented-states.ts';
 import type { StateMachine } from './protocol/state-machine.ts';
 import { defaultTiming, type Timing } from './protocol/timing.ts';
@@ -62,6 +63,8 @@ export interface ReplicaOptions<S> {
   readonly durable: DurableState;
   /** The result of log recovery. */
   readonly recovered: RecoveredLog;
+  /** The last saved value of `recovery.history`. */
+  readonly history?: LogHistory | undefined;
   /** States that the replay of the log must reproduce. Otherwise `step` throws a `ReplayMismatch`. */
   readonly stateMarks?: readonly StateMark[] | undefined;
   /** For simulations, which need a table that they can fill. Must be equal on all replicas. */
@@ -137,7 +140,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     stateSync: createStateSyncState(),
     audit: createAuditState(options.stateMachine, options.stateMarks ?? []),
     clock: createClockState(from.timestamp),
-    recovery: createRecoveryState(recovered),
+    recovery: createRecoveryState(recovered, durable.logView, options.history),
     shutdown: createShutdownState(),
     checkpointing: createCheckpointing({ interval, refs: checkpoints, stable, recovered }),
     segments: createSegmentState(options.segments ?? null),

@@ -37,6 +37,7 @@ export {
   quorumsOfGroup,
   readMembership,
 } from './protocol/group.ts';
+export { type LogHistory, type LogSummary, viewSpansMax } from './protocol/log-summary.ts';
 export type * from './protocol/message.ts';
 export * from './protocol/state-machine.ts';
 export { clientsWithRunningQueries } from './reads/answers.ts';

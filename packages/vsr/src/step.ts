@@ -30,6 +30,7 @@ import { cancelQueries } from './reads/cancellation.ts';
 import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
 import { onReadIndex, onRequestReadIndex } from './replication/read-index-handlers.ts';
 import { onStart } from './recovery/handlers.ts';
+import { acceptsHistory, advanceOwnMark } from './recovery/old-copies.ts';
 import {
   onHeaders,
   onPrepareRead,
@@ -176,6 +177,7 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
 function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
   if (m.from === r.self || m.from >= replicasMax) return;
   if (isFenced(r, m.from, incarnation)) return answerOldIncarnation(r, m.from, incarnation);
+  if (!acceptsHistory(r, m, incarnation)) return;
   notePeerUp(r, m.from);
   if ('view' in m) {
     const epoch = epochOf(m.view);
@@ -260,6 +262,7 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
     case 'repair':
       return onRepairTimer(r);
     case 'ping':
+      advanceOwnMark(r);
       return sendPings(r);
     case 'sync':
       return onSyncTimer(r);

@@ -407,6 +407,13 @@ export class SimDisk implements Disk {
     this.changes = [];
   }
 
+  /** Replaces all files with those of a `snapshot`, durably. */
+  restore(contents: ReadonlyMap<string, Uint8Array>): void {
+    this.wipe();
+    for (const [name, bytes] of contents) this.names.set(name, SimDiskFile.of(bytes));
+    this.durableNames = new Map(this.names);
+  }
+
   /** Makes the sector at this offset unreadable until it is written again. */
   breakSector(file: string, offset: number): void {
     const found = this.existing(file);

@@ -296,6 +296,10 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'recovery.recovered': reset('read only by the first event after a boot', (r) => {
     r.recovery.recovered = nothingRecovered;
   }),
+  'recovery.history': same('no world reaches a protocol version with log summaries'),
+  'recovery.appliedView': same('no world reaches a protocol version with log summaries'),
+  'recovery.target': same('no world reaches a protocol version with log summaries'),
+  'recovery.conflicts': same('no world reaches a protocol version with log summaries'),
   'recovery.foundHead': state,
   'shutdown.stopping': state,
   'shutdown.stopped': state,

@@ -104,7 +104,7 @@ function check(directory, more = []) {
 
 /** The peer history and the scrub's position are no part of the log. A node ignores a damaged one, and loses no data. */
 function isOfTheLog(file) {
-  return file !== 'peers.json' && file !== 'scrub.json';
+  return !['peers.json', 'history.json', 'scrub.json'].includes(file);
 }
 
 function kindOf(file) {

@@ -1,6 +1,6 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result, Role } from '@kimberlite/base';
 import type { LogHold, ScrubPosition } from '@kimberlite/log';
-import type { Effect, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
+import type { Effect, LogHistory, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
 import type {
   AccessPolicy,
   ActionQueue,
@@ -43,6 +43,8 @@ export interface HostOptions<State> {
   readonly scrubSeconds?: number;
   /** Without it, each boot begins a new pass of the scrub. */
   readonly scrubPositions?: ScrubPositions;
+  /** Without it, a restarted replica does not remember how far its peers had acknowledged. */
+  readonly logHistory?: LogHistoryStore;
   /** What the known archivers need of the log. The host lowers the bound to what the disk can spare. */
   readonly archives?: LogHold | undefined;
   /**
@@ -158,4 +160,11 @@ export interface ScrubPositions {
   readonly load: () => ScrubPosition | null;
   /** Called after every step. It may delay or drop the write. */
   readonly save: (position: ScrubPosition | null) => void;
+}
+
+/** Keeps the replica's log history across restarts. */
+export interface LogHistoryStore {
+  readonly load: () => LogHistory | undefined;
+  /** Replaces the stored value atomically and durably, in the background. */
+  readonly save: (history: LogHistory) => void;
 }

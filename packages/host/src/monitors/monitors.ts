@@ -10,6 +10,7 @@ import { ClockMonitor, clockWarnings } from './clock-monitor.ts';
 import { DiskSpaceMonitor } from './disk-space.ts';
 import { DivergenceLog } from './divergence-log.ts';
 import { ErasureMonitor } from './erasure-monitor.ts';
+import { LogHistorySaver, oldCopyWarnings } from './old-copies.ts';
 import { PackCheck } from './pack-check.ts';
 import { ProgressLog } from './progress-log.ts';
 import { QuorumHealth } from './quorum-health.ts';
@@ -39,6 +40,7 @@ export class Monitors<State> {
   private readonly catchUp = new CatchUpPacer();
   private readonly clock: ClockMonitor;
   private readonly erasure: ErasureMonitor;
+  private readonly history: LogHistorySaver;
   private loggedCodes: readonly string[] = [];
   private dueUs = 0;
 
@@ -50,6 +52,7 @@ export class Monitors<State> {
     this.diskSpace = new DiskSpaceMonitor(ports, log);
     this.divergence = new DivergenceLog(ports);
     this.erasure = new ErasureMonitor(ports);
+    this.history = new LogHistorySaver(host.logHistory);
     this.progress = new ProgressLog(ports, options.onView);
     this.quorumHealth = new QuorumHealth(host, (r) => this.packCheck.completeness(r));
     this.sync = new SyncProgress(ports.journal);
@@ -86,6 +89,7 @@ export class Monitors<State> {
   check(replica: Replica<State>, phase: HostPhase): void {
     const log = this.options.log();
     if (phase === 'running' && log !== undefined) this.erasure.check(replica, log);
+    if (phase !== 'failed') this.history.check(replica);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
     if (replica.now < this.dueUs) return;
     this.dueUs = replica.now + monitorIntervalUs;
@@ -124,6 +128,7 @@ export class Monitors<State> {
       ...own,
       ...memory,
       ...clockWarnings(replica),
+      ...oldCopyWarnings(replica),
       ...this.packCheck.warnings(replica),
       ...this.catchUp.warnings(),
     ];

@@ -1,6 +1,7 @@
 import { checkpointParts } from '@kimberlite/base';
 import { type Group, type Replica, replicaStatus } from '@kimberlite/vsr';
 import type { Ports } from '../context/ports.ts';
+import { conflictProblem } from './old-copies.ts';
 
 /** The progress of loading a checkpoint: `done` of its `parts` are decoded. */
 export interface Loading {
@@ -36,6 +37,8 @@ function isStuck<State>({ group, self, status, stateSync, now, detector, applied
 
 /** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
 export function operatorProblem<State>(replica: Replica<State> | undefined): string | null {
+  const conflict = replica === undefined ? null : conflictProblem(replica);
+  if (conflict !== null) return conflict;
   if (replica !== undefined && isStuck(replica)) {
     return `op ${replica.applied + 1} of its log is damaged, and no standby has supplied a copy; start the standbys; if that does not help, restore the newest backup`;
   }

@@ -49,6 +49,7 @@ export function hostOptionsOf(
     },
     afterEvents: () => node.identity.noteFirstOp(),
     archives: node.backups,
+    logHistory: node.logHistory,
     scrubSeconds,
     scrubPositions: node.scrubPositions,
     cacheBytes:

@@ -107,6 +107,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   await Promise.all([
     saved,
     node.wipedPeerCheck.close(),
+    node.logHistory.close(),
     node.scrubPositions.close(),
     node.backups.close(),
     node.replayGuard?.close(),

@@ -53,6 +53,7 @@ import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
 import { Site } from '../site/site.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
+import { LogHistoryFile } from '../storage/log-history-file.ts';
 import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
@@ -95,6 +96,7 @@ export class NodeAssembly {
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
   readonly wipedPeerCheck: WipedPeerCheck;
+  readonly logHistory: LogHistoryFile;
   readonly scrubPositions: ScrubPositionFile;
   readonly backups: BackupRecords;
   readonly timers: NodeTimers;
@@ -175,6 +177,7 @@ export class NodeAssembly {
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
+    this.logHistory = new LogHistoryFile(inMemory ? null : directory.path, this.logger);
     this.scrubPositions = new ScrubPositionFile(inMemory ? null : directory.path, this.logger);
     this.backups = new BackupRecords({
       directory: inMemory ? null : directory.path,

@@ -1,5 +1,6 @@
 import { hasPeers } from '../core/role.ts';
 import { broadcast, send } from '../core/send.ts';
+import { summaryField } from '../core/summary.ts';
 import { setTimer } from '../core/timers.ts';
 import { markToSend, noteReports, reportIfIdle, reportsToSend } from '../divergence/reports.ts';
 import type { PingMessage, PongMessage } from '../protocol/message.ts';
@@ -12,7 +13,7 @@ export function sendPings<S>(r: Replica<S>): void {
   if (!hasPeers(r)) return;
   reportIfIdle(r);
   const [reports, checkpoint] = [reportsToSend(r), markToSend(r)];
-  broadcast(r, { type: 'ping', from: r.self, sentAtUs: r.now, reports, checkpoint });
+  broadcast(r, { type: 'ping', from: r.self, sentAtUs: r.now, reports, checkpoint, ...summaryField(r) });
   const agreed = clockVerdict(r).type === 'agreed';
   // Ping faster while fetching, because a request is resent only after a later ping has been answered.
   const isWaiting =

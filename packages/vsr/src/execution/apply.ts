@@ -16,6 +16,7 @@ import { considerCompaction } from '../checkpoint/compaction.ts';
 import { startsConversion } from '../checkpoint/schedule.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseRequest } from '../core/send.ts';
+import { noteViewOfApplied } from '../core/summary.ts';
 import { reportState } from '../divergence/reports.ts';
 import { checkMarks } from '../divergence/state-marks.ts';
 import { mayHaveDiverged, noteMemoryDamage } from '../divergence/state.ts';
@@ -103,6 +104,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): voi
   r.members.boundaries.delete(header.op);
   r.applied = header.op;
   r.execution.appliedId = header.id;
+  noteViewOfApplied(r, header);
   checkMarks(r);
   captureAfterOp(r);
   if (effects.length > 0) {

@@ -1,5 +1,6 @@
 import { view as toView } from '@kimberlite/base';
 import { send } from '../core/send.ts';
+import { summaryField } from '../core/summary.ts';
 import { type Membership, membersOf } from '../protocol/group.ts';
 import type { NewEpochMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
@@ -12,6 +13,7 @@ export const newEpoch = <S>(r: Replica<S>, membership: Membership): NewEpochMess
   type: 'new-epoch',
   from: r.self,
   membership,
+  ...summaryField(r),
 });
 
 /** Sends the current membership to a replica that is in an earlier epoch. */

@@ -1,6 +1,7 @@
 import type { CheckpointRef, Checksum, Op, Prepare, PrepareHeader, ReplicaId, Timestamp, View } from '@kimberlite/base';
 import type { CheckpointMark } from './durable-state.ts';
 import type { Membership } from './group.ts';
+import type { LogSummary } from './log-summary.ts';
 
 // Messages between replicas. `view` is always the sender's durable view, except in repair messages,
 // which carry none: a prepare is asked for and accepted by (op, id) alone.
@@ -30,6 +31,11 @@ export interface SuffixMark {
 interface Envelope {
   readonly from: ReplicaId;
   readonly view: View;
+}
+
+interface Summarized {
+  /** Since protocol version 6. */
+  readonly summary?: LogSummary;
 }
 
 export interface PrepareMessage extends Envelope {
@@ -130,7 +136,7 @@ export interface ReadIndexMessage extends Envelope {
 }
 
 /** Samples a peer's clock and carries the sender's state reports, in any view and status. */
-export interface PingMessage {
+export interface PingMessage extends Summarized {
   readonly type: 'ping';
   readonly from: ReplicaId;
   /** The sender's monotonic clock, microseconds. */
@@ -157,7 +163,7 @@ export interface StartViewChangeMessage extends Envelope {
   readonly type: 'start-view-change';
 }
 
-export interface DoViewChangeMessage extends Envelope {
+export interface DoViewChangeMessage extends Envelope, Summarized {
   readonly type: 'do-view-change';
   readonly logView: View;
   readonly commit: Op;
@@ -169,7 +175,7 @@ export interface DoViewChangeMessage extends Envelope {
   readonly suffix: readonly SuffixMark[];
 }
 
-export interface StartViewMessage extends Envelope {
+export interface StartViewMessage extends Envelope, Summarized {
   readonly type: 'start-view';
   /** Linked headers of the log suffix, ascending to the head. Empty only for an empty log. */
   readonly suffix: readonly PrepareHeader[];
@@ -268,7 +274,7 @@ export interface SegmentsMessage {
 }
 
 /** Notifies the receiver that its epoch has ended. Carries the current group and the committed op that created it. */
-export interface NewEpochMessage {
+export interface NewEpochMessage extends Summarized {
   readonly type: 'new-epoch';
   readonly from: ReplicaId;
   readonly membership: Membership;

@@ -1,5 +1,6 @@
 import { isInForce } from '@kimberlite/base';
 import { isNormalPrimary, isSoleVoter } from '../core/role.ts';
+import { keepsHistory, updateSpans } from '../core/summary.ts';
 import { setTimer } from '../core/timers.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
 import type { Replica } from '../replica.ts';
@@ -12,6 +13,7 @@ import { emitStopped } from './state.ts';
 export function onStop<S>(r: Replica<S>): void {
   if (r.shutdown.stopping) return;
   r.shutdown.stopping = true;
+  if (keepsHistory(r)) updateSpans(r);
   if (!isNormalPrimary(r)) return emitStopped(r);
   refuseQueued(r, 'stopping');
   r.shutdown.deadlineUs = r.now + r.timing.stopMs * 1000;

@@ -1,5 +1,6 @@
 import { assert, type Checksum, formatView, type PrepareHeader, type Quorums } from '@kimberlite/base';
 import type { ReplicaMark } from '../protocol/coverage.ts';
+import { lastCommitted } from '../protocol/log-summary.ts';
 import type { DoViewChangeMessage, SuffixMark } from '../protocol/message.ts';
 
 // Log selection (Table B.1 to B.4): a pure function from do_view_change messages to the new view's log.
@@ -27,6 +28,8 @@ export type Selection =
 export interface SelectionInput {
   /** The latest do_view_change of each replica, including the primary's. */
   readonly dvcs: readonly DoViewChangeMessage[];
+  /** The senders that started from an old copy. They may have acknowledged more than they report. */
+  readonly oldCopies?: readonly number[];
   readonly replicaCount: number;
   readonly quorums: Quorums;
   readonly pipelineMax: number;
@@ -72,7 +75,10 @@ export function heldBy(d: DoViewChangeMessage, entry: SelectedEntry): boolean {
 
 export function select(input: SelectionInput): Selection {
   const { dvcs, replicaCount, quorums, pipelineMax, mark } = input;
-  if (dvcs.length < quorums.viewChange) return { type: 'wait', reason: 'quorum', alarm: false };
+  const intact = dvcs.filter((d) => !input.oldCopies?.includes(d.from));
+  // Once every voter has reported, waiting cannot bring a better log. This lets an operator roll all replicas back.
+  const counted = dvcs.length === replicaCount ? dvcs : intact;
+  if (counted.length < quorums.viewChange) return { type: 'wait', reason: 'quorum', alarm: false };
   const logView = Math.max(...dvcs.map((d) => d.logView));
   // The highest log view wins. A longer log from an older view may hold ops that were replaced.
   const candidates = dvcs.filter((d) => d.logView === logView);
@@ -81,16 +87,20 @@ export function select(input: SelectionInput): Selection {
   const commit = Math.max(head - pipelineMax, 0, ...dvcs.map((d) => d.commit));
   assert(head >= commit, () => `op ${commit} is committed, but the highest log view ends at ${head}`);
   const entries = unite(candidates, Math.max(1, Math.min(head, commit)), head);
+  const remembered = Math.max(...candidates.map(({ summary }) => (summary ? lastCommitted(summary) : 0)));
   for (let op = commit + 1; op <= head; op++) {
     const entry = entries.get(op);
     assert(entry !== undefined, 'every op up to the head has an entry');
-    const nacks = dvcs.filter((d) => nackedBy(d, entry)).length;
+    const isHeld = dvcs.some((d) => heldBy(d, entry));
+    // A restart lowers the commit number, but the spans still show that the op was committed.
+    if (isHeld && op <= remembered) continue;
+    const nacks = (isHeld ? intact : counted).filter((d) => nackedBy(d, entry)).length;
     if (nacks >= quorums.nack) {
       mark?.('nacked-head');
       head = op - 1;
       break;
     }
-    if (dvcs.some((d) => heldBy(d, entry))) continue;
+    if (isHeld) continue;
     // The op may be committed, so it must not be truncated. Another replica may supply a copy or a nack.
     mark?.('waits-for-more-replicas');
     return { type: 'wait', reason: 'undecided', alarm: dvcs.length === replicaCount };

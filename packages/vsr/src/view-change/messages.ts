@@ -6,6 +6,7 @@ import {
   timestamp as toTimestamp,
   view as toView,
 } from '@kimberlite/base';
+import { summaryField } from '../core/summary.ts';
 import { bodyAt, isFaultyFor, slotAt } from '../log/entries.ts';
 import type { DurableSuffixEntry } from '../protocol/durable-state.ts';
 import type { DoViewChangeMessage, StartViewMessage, SuffixMark } from '../protocol/message.ts';
@@ -28,6 +29,7 @@ export function startViewMessage<S>(r: Replica<S>, nonce: string): StartViewMess
     commit,
     checkpoint: r.durable.checkpoint,
     nonce,
+    ...summaryField(r),
   };
 }
 
@@ -70,5 +72,6 @@ export function doViewChange<S>(r: Replica<S>): DoViewChangeMessage {
     head: toOp(r.viewChange.suffix.at(-1)?.op ?? 0),
     timestamp: toTimestamp(r.clock.timestamp),
     suffix,
+    ...summaryField(r),
   };
 }

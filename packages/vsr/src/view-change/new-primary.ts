@@ -6,6 +6,8 @@ import { mayHaveDiverged } from '../divergence/state.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
 import { bodyAt, isDurableAt } from '../log/entries.ts';
 import { hasEpochPrefix } from '../membership/epoch-prefix.ts';
+import { droppedOp, isBelowMark, markOfReplica } from '../protocol/log-summary.ts';
+import type { DoViewChangeMessage } from '../protocol/message.ts';
 import { startRepair } from '../repair/fetch.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply, commitByAcks, countAck } from '../replication/commit.ts';
@@ -21,10 +23,11 @@ import { startViewMessage } from './messages.ts';
  * Selects and installs a log, or forfeits (Table B.1 to B.7). `isLate` means that the view-change timer has expired.
  */
 export function choose<S>(r: Replica<S>, isLate = false): void {
-  const dvcs = [...r.viewChange.dvcs.values()].sort((a, b) => a.from - b.from);
+  const dvcs = withoutConflicts([...r.viewChange.dvcs.values()]).sort((a, b) => a.from - b.from);
+  const oldCopies = dvcs.filter((d) => isOldCopy(r, d)).map(({ from }) => from);
   const { quorums, mark } = r;
   const replicaCount = r.group.voters.length;
-  const selection = select({ dvcs, replicaCount, quorums, pipelineMax, mark });
+  const selection = select({ dvcs, oldCopies, replicaCount, quorums, pipelineMax, mark });
   if (selection.type === 'wait') return;
   if (isFarBehind(r, selection.commit)) return enterView(r, r.view + 1);
   if (isBehindLogs(r) && r.viewChange.attempts <= replicaCount) return enterView(r, r.view + 1);
@@ -34,6 +37,17 @@ export function choose<S>(r: Replica<S>, isLate = false): void {
   installLog(r, suffix, selection.head, selection.commit);
   r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);
 }
+
+function isOldCopy<S>({ recovery: { history } }: Replica<S>, d: DoViewChangeMessage): boolean {
+  const mark = markOfReplica(history, d.from);
+  return d.summary?.isOldCopy === true || (mark !== undefined && isBelowMark(d, mark));
+}
+
+/** Two logs can conflict with each other and not with the primary's, if that is shorter. The later one continues. */
+const withoutConflicts = (dvcs: readonly DoViewChangeMessage[]): DoViewChangeMessage[] =>
+  dvcs.filter(
+    ({ summary }) => !dvcs.some(({ summary: other }) => summary && other && droppedOp(summary, other) !== null),
+  );
 
 /**
  * Delays forfeiting after every voter has had a view and none had a state. The first to obtain one proceeds. Changing

@@ -31,6 +31,7 @@ import {
   type CheckpointMark,
   type CheckpointOffer,
   encodeMembership,
+  type LogSummary,
   type Membership,
   type Message,
   type MessageType,
@@ -44,6 +45,7 @@ import {
 import { frameHeaderBytes } from '../frame.ts';
 import { headersPerMessageMax, peerTextBytesMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
+import { encodeLogHistory, readLogHistory } from './log-history-codec.ts';
 
 // Messages between replicas have a fixed binary layout: they are few and frequent, and their fields are numbers and
 // checksums. A prepare is sent as the same bytes that the log stores, so it is never encoded twice.
@@ -164,6 +166,12 @@ function encodeVitals(writer: FixedWriter, vitals: Vitals, version: number): voi
       .u8(space.isFreeing ? 1 : 0);
 }
 
+/** Log view u64 · inherited op u64 · history. It ends its message, and may be absent. */
+function encodeSummary(summary: LogSummary | undefined, version: number): readonly Uint8Array[] {
+  if (summary === undefined || !isInForce('log-summaries', version)) return [];
+  return [new FixedWriter(16).u64(summary.logView).u64(summary.inherited).bytes, encodeLogHistory(summary)];
+}
+
 /** The fixed part, and the bytes that follow it. */
 function encodeParts(message: Message, writer: FixedWriter, version: number): readonly Uint8Array[] {
   switch (message.type) {
@@ -200,7 +208,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
     case 'ping':
       writer.u64(message.sentAtUs);
       encodeCheckpointMark(writer, message.checkpoint);
-      return [encodeReports(message.reports)];
+      return [encodeReports(message.reports), ...encodeSummary(message.summary, version)];
     case 'pong':
       writer.u64(message.sentAtUs).u64(message.realtimeUs);
       if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals, version);
@@ -211,12 +219,12 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
     case 'do-view-change':
       writer.u64(message.view).u64(message.logView).u64(message.commit).u64(message.checkpoint);
       writer.u64(message.head).u64(message.timestamp).u16(message.suffix.length);
-      return message.suffix.map(encodeMark);
+      return [...message.suffix.map(encodeMark), ...encodeSummary(message.summary, version)];
     case 'start-view':
       writer.u64(message.view).u64(message.commit).u64(message.checkpoint);
       encodeText(writer, message.nonce);
       writer.u16(message.suffix.length);
-      return message.suffix.map(encodePrepareHeader);
+      return [...message.suffix.map(encodePrepareHeader), ...encodeSummary(message.summary, version)];
     case 'request-start-view':
       writer.u64(message.view);
       encodeText(writer, message.nonce);
@@ -255,7 +263,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
         encodeNames(message.lacking),
       ];
     case 'new-epoch':
-      return [encodeMembership(message.membership)];
+      return [encodeMembership(message.membership), ...encodeSummary(message.summary, version)];
     default:
       return unreachable(message);
   }
@@ -402,7 +410,7 @@ class MessageReader {
   headers(): PrepareHeader[] {
     const count = this.fields.u16();
     const headers: PrepareHeader[] = [];
-    if (count > headersPerMessageMax || count * prepareHeaderBytes !== this.fields.remaining) {
+    if (count > headersPerMessageMax || count * prepareHeaderBytes > this.fields.remaining) {
       this.fail(`the header list is too long or does not match its declared length of ${count}`);
       return headers;
     }
@@ -412,6 +420,13 @@ class MessageReader {
       headers.push(header);
     }
     return headers;
+  }
+  summary(): { readonly summary?: LogSummary } {
+    if (this.fields.remaining === 0) return {};
+    const [logView, inherited, history] = [this.view(), this.op(), readLogHistory(this.fields)];
+    if (history !== null) return { summary: { logView, inherited, ...history } };
+    this.fail('unexpected bytes after the message, which are not a log summary');
+    return {};
   }
   marks(): SuffixMark[] {
     const count = this.fields.u16();
@@ -471,7 +486,14 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
       return { type, from, view, number, op, commit, head, nonce: reader.text(), codeId: reader.text() };
     }
     case 'ping':
-      return { type, from, sentAtUs: fields.u64(), checkpoint: reader.checkpointMark(), reports: reader.reports() };
+      return {
+        type,
+        from,
+        sentAtUs: fields.u64(),
+        checkpoint: reader.checkpointMark(),
+        reports: reader.reports(),
+        ...reader.summary(),
+      };
     case 'pong': {
       const [sentAtUs, realtimeUs] = [fields.u64(), fields.u64()];
       const answer = { type, from, sentAtUs, realtimeUs };
@@ -488,11 +510,22 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
         reader.op(),
       ];
       const timestamp = fields.u64() as Timestamp;
-      return { type, from, view, logView, commit, checkpoint, head, timestamp, suffix: reader.marks() };
+      return {
+        type,
+        from,
+        view,
+        logView,
+        commit,
+        checkpoint,
+        head,
+        timestamp,
+        suffix: reader.marks(),
+        ...reader.summary(),
+      };
     }
     case 'start-view': {
       const [view, commit, checkpoint, nonce] = [reader.view(), reader.op(), reader.op(), reader.text()];
-      return { type, from, view, commit, checkpoint, nonce, suffix: reader.headers() };
+      return { type, from, view, commit, checkpoint, nonce, suffix: reader.headers(), ...reader.summary() };
     }
     case 'request-start-view': {
       const [view, nonce] = [reader.view(), reader.text()];
@@ -532,7 +565,7 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
     }
     case 'new-epoch': {
       const membership = reader.membership();
-      return membership === null ? null : { type, from, membership };
+      return membership === null ? null : { type, from, membership, ...reader.summary() };
     }
     default:
       return unreachable(type);
