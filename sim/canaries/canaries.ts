@@ -16,6 +16,7 @@ import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
 import { model } from './model.ts';
 import { moves } from './moves.ts';
+import { oldCopies } from './old-copies.ts';
 import { published } from './published.ts';
 import { relations } from './relations.ts';
 import { segments } from './segments.ts';
@@ -46,6 +47,7 @@ export const canaries: readonly Canary[] = [
   ...availability,
   ...model,
   ...membership,
+  ...oldCopies,
   ...divergence,
   ...lostHeads,
 ].sort((a, b) => (inOrder(a.id) < inOrder(b.id) ? -1 : 1));

@@ -1,6 +1,7 @@
 import { assert, type Hasher } from '@kimberlite/base';
 import { runDegraded } from './degraded.ts';
 import { type CoverageMark, coverageMarks } from './coverage-marks.ts';
+import { oldCopyRun } from './nemesis/old-copy.ts';
 import { slowSyncRun } from './nemesis/slow-sync.ts';
 import type { FaultKind, RunOptions } from './options.ts';
 import { type RunResult, type RunStats, runSeed } from './run.ts';
@@ -125,6 +126,9 @@ const movesEvery = 20;
 /** One seed in this many also runs a slow state sync under writes. */
 const slowSyncEvery = 100;
 
+/** One seed in this many also starts a replica from an old copy. It is odd, so that the cluster sizes alternate. */
+const oldCopyEvery = 45;
+
 /** Whether the seed chooses freely among all cluster sizes and faults. */
 const isDrawn = ({ nodes, faults, moves }: CampaignOptions): boolean =>
   moves !== true && nodes === undefined && faults === undefined;
@@ -140,6 +144,10 @@ export function executeRun(seed: number, options: CampaignOptions, hasher?: Hash
   const ofSync = seed % slowSyncEvery === slowSyncEvery - 1 ? runSeed(seed, slowSyncRun, hasher).failure : null;
   if (ofSync !== null)
     return { ...report, failure: { kind: 'performance', message: `slow sync: ${ofSync.kind}: ${ofSync.message}` } };
+  const ofCopy =
+    seed % oldCopyEvery === oldCopyEvery - 1 ? runSeed(seed, oldCopyRun(seed % 2 === 0 ? 5 : 3), hasher).failure : null;
+  if (ofCopy !== null)
+    return { ...report, failure: { kind: 'performance', message: `old copy: ${ofCopy.kind}: ${ofCopy.message}` } };
   if (seed % compareEvery !== 0) return report;
   const { failure } = runDegraded(seed, hasher);
   return failure === null ? report : { ...report, failure: { kind: 'performance', message: failure.message } };

@@ -57,6 +57,7 @@ export { describeAction, type FaultAction } from './nemesis/action.ts';
 export { faultsWithoutMoves } from './moves/moves-plan.ts';
 export { type RunPlan } from './plan.ts';
 export { type Judge, type MessageVerdict, type Ploy, type Scenario, type Stage } from './nemesis/scenario.ts';
+export { oldCopyRun } from './nemesis/old-copy.ts';
 export { slowSyncRun } from './nemesis/slow-sync.ts';
 export { type FaultKind, faultKinds, type Plants, type RunOptions } from './options.ts';
 export { type Execute, type RunResult, type RunStats, runSeed } from './run.ts';

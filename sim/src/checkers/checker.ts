@@ -52,6 +52,7 @@ const checkerNames = [
   'orderly-views',
   'epochs',
   'replacement',
+  'old-copies',
   'log-trim',
   'pipeline-bound',
   'effects',
@@ -181,6 +182,8 @@ export interface Checker {
   readonly down?: (replica: number) => void;
   /** The replica's disk is lost, and its promises with it. An empty one takes over (replica replacement, Table H). */
   readonly wiped?: (replica: number) => void;
+  /** The replica's disk was replaced by an older copy. `world.superblock` has that copy's. */
+  readonly rolledBack?: (replica: number) => void;
   /** A message to other replicas is about to be sent. Called for the types in `sentTypes`, or for all by default. */
   readonly sent?: (replica: number, message: Message) => void;
   readonly sentTypes?: readonly MessageType[];

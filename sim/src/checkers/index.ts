@@ -22,6 +22,7 @@ import { issueOrder, logOrder } from './log-order.ts';
 import { nackRules } from './nacks.ts';
 import { logTrim } from './log-trim.ts';
 import { neverBack } from './monotonicity.ts';
+import { oldCopies } from './old-copies.ts';
 import { operationsOnce } from './operations.ts';
 import { persistence } from './persistence.ts';
 import { Disks } from './durable-bytes.ts';
@@ -77,6 +78,7 @@ export function createCheckers(
     prepares.checker,
     persistence(world, disks, prepares, fail),
     nackRules(fail),
+    oldCopies(groups, fail),
     neverBack(world, fail),
     orderlyViews(groups, fail),
     epochChecker,

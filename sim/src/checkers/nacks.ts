@@ -45,12 +45,15 @@ export function nackRules(fail: Fail): Checker {
     }
   };
 
+  const forget = (replica: number): void => {
+    acked[replica] = undefined;
+    for (const name of held.keys()) if (name.startsWith(`${replica}/`)) held.delete(name);
+  };
+
   return {
     name: 'nacks',
-    wiped: (replica) => {
-      acked[replica] = undefined;
-      for (const name of held.keys()) if (name.startsWith(`${replica}/`)) held.delete(name);
-    },
+    wiped: forget,
+    rolledBack: forget,
     sentTypes: ['prepare-ok', 'do-view-change'],
     sent: (replica, message) => {
       if (message.type === 'prepare-ok') {

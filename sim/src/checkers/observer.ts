@@ -16,7 +16,7 @@ import type { SegmentArchive } from '../environment/segment-archive.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Awaited, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
-import { emptySuperblock, type WatchableDisk, watchDisk } from './superblocks.ts';
+import { emptySuperblock, type WatchableDisk, type WatchedDisk, watchDisk } from './superblocks.ts';
 
 type Hook = Exclude<keyof Checker, 'name' | 'sent' | 'sentTypes' | 'heard' | 'heardTypes'>;
 type Listeners = { readonly [Name in Hook]: readonly NonNullable<Checker[Name]>[] };
@@ -36,6 +36,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     booted: of('booted'),
     down: of('down'),
     wiped: of('wiped'),
+    rolledBack: of('rolledBack'),
     recorded: of('recorded'),
     headerRecorded: of('headerRecorded'),
     superblockWritten: of('superblockWritten'),
@@ -113,6 +114,7 @@ export class Observer {
   private readonly listeners: Listeners;
   private readonly sent: MessageListeners;
   private readonly heard: MessageListeners;
+  private readonly disks: WatchedDisk[] = [];
   private readonly superblocks: SuperblockView[] = [];
   /** By replica: a state decoded from a checkpoint that the replica has not used yet. */
   private readonly decoded: (KernelState | undefined)[] = [];
@@ -134,7 +136,7 @@ export class Observer {
 
   watchDisk(disk: WatchableDisk, replica: number): CrashableDisk {
     const { recorded, headerRecorded, superblockWritten, superblockSynced, synced } = this.listeners;
-    return watchDisk(disk, {
+    const watched = watchDisk(disk, {
       wrote: (file, offset, bytes) => {
         eachRecord(file, offset, bytes, (record) => {
           for (const listener of recorded) listener(replica, record);
@@ -159,6 +161,18 @@ export class Observer {
       },
       synced: synced.length === 0 ? null : (file) => synced.forEach((listener) => listener(replica, file)),
     });
+    this.disks[replica] = watched;
+    return watched;
+  }
+
+  /** Call it when a disk is copied, and call the result when that copy replaces the disk. */
+  diskCopied(replica: number): () => void {
+    const superblock = this.superblocks[replica] ?? emptySuperblock;
+    return () => {
+      this.disks[replica]?.forget();
+      this.superblocks[replica] = superblock;
+      for (const listener of this.listeners.rolledBack) listener(replica);
+    };
   }
 
   watchCodec(codec: Codec, replica: number, alive: () => boolean): Codec {

@@ -92,6 +92,11 @@ export interface DiskListener {
 
 export type WatchableDisk = CrashableDisk & Pick<DurableStorage, 'holds' | 'isSynced'>;
 
+export interface WatchedDisk extends CrashableDisk {
+  /** Forgets the superblocks that were written, because the disk's contents are replaced. */
+  readonly forget: () => void;
+}
+
 interface Copy {
   readonly offset: number;
   /** Without the trailing zeros, which are most of a copy, because all copies are kept and compared. */
@@ -123,7 +128,7 @@ function paddedBytes({ bytes, lengthBytes }: Copy): Uint8Array {
  * completed before a sync began, or if it survived a crash intact and a later process synced it. Until then a replica
  * must not act on the superblock: if the existing copies were lost, the previous superblock would be in force again.
  */
-export function watchDisk(disk: WatchableDisk, listener: DiskListener): CrashableDisk {
+export function watchDisk(disk: WatchableDisk, listener: DiskListener): WatchedDisk {
   /** Copies whose write has completed but is not yet synced. */
   let written: readonly Copy[] = [];
   /** By offset: what was synced there last. */
@@ -156,6 +161,13 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
       if (result.ok) onSynced(file);
       done(result);
     });
+  };
+  const forget = (): void => {
+    written = [];
+    settled.clear();
+    synced = null;
+    copies.clear();
+    left = [];
   };
   return {
     list: (done) => disk.list(done),
@@ -220,12 +232,9 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
       disk.remove(file, done);
     },
     free: (done) => disk.free(done),
+    forget,
     wipe: () => {
-      written = [];
-      settled.clear();
-      synced = null;
-      copies.clear();
-      left = [];
+      forget();
       listener.wiped();
       disk.wipe();
     },

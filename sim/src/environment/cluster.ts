@@ -345,6 +345,7 @@ export class Cluster {
             network: { versionTo: (to) => this.releases.versionBetween(index, to), ...ports.network },
           },
           scrubSeconds: this.setup.scrubSeconds ?? scrubSecondsDefault,
+          logHistory: machine.logHistoryStore(),
           members: () => this.members,
           isBusy: () => seed % 2 === 0,
           describe: () => ({
@@ -370,6 +371,21 @@ export class Cluster {
     const machine = this.machines[index];
     if (machine === undefined || machine.power === 'off') return;
     machine.crash();
+  }
+
+  /** Takes a snapshot of a machine's disk. The result crashes the machine, and puts the snapshot in place of its disk. */
+  copyDisk(index: number): () => void {
+    const machine = this.machineFor(index);
+    const { storage, logHistory } = machine;
+    const files = storage.snapshot();
+    const notifyCheckers = this.observer.diskCopied(index);
+    return () => {
+      this.crash(index);
+      this.note('operator', `replica ${index}: its disk is replaced by an old copy`);
+      storage.restore(files);
+      machine.logHistory = logHistory;
+      notifyCheckers();
+    };
   }
 
   /** The replica's state while its process runs. */

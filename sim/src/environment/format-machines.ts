@@ -71,6 +71,7 @@ export function formatJoining(cluster: Cluster, index: number, membership: Membe
 function formatEmpty(cluster: Cluster, index: number, durable: DurableState, done: () => void): void {
   const machine = cluster.machines[index];
   assert(machine !== undefined && machine.power === 'off', 'the new machine does not run yet');
+  machine.logHistory = undefined;
   const { disk, replica } = machine;
   const superblock = encodeDurableState(durable);
   formatLog({ disk, hasher: cluster.hasher, crc32, cluster: cluster.id, replica, superblock, geometry }, (result) => {

@@ -1,8 +1,8 @@
 import type { ReplicaId } from '@kimberlite/base';
-import type { Host, HostTimer, Ports } from '@kimberlite/host';
+import type { Host, HostTimer, LogHistoryStore, Ports } from '@kimberlite/host';
 import type { Completion, Disk, LogMark } from '@kimberlite/log';
 import type { KernelState } from '@kimberlite/kernel';
-import type { Effect, ReplicaMark } from '@kimberlite/vsr';
+import type { Effect, LogHistory, ReplicaMark } from '@kimberlite/vsr';
 import { assertReplica } from '../checkers/replica-invariants.ts';
 import type { SimClock } from './clock.ts';
 import type { SimDisk } from './disk.ts';
@@ -35,6 +35,9 @@ export interface MachineOutlets {
   readonly powered: (from: ReplicaId, power: Power) => void;
 }
 
+/** How long the log history takes to become durable. */
+const historySaveUs = 20_000;
+
 export type Power = 'off' | 'on' | 'paused';
 
 /**
@@ -54,6 +57,8 @@ export class Machine {
   /** Whether the host is handling an input. */
   isHandling = false;
   host: Host<KernelState> | null = null;
+  /** The durable log history, which a real node keeps in a file beside its log. */
+  logHistory: LogHistory | undefined;
   private readonly scheduler: Scheduler;
   private readonly outlets: MachineOutlets;
   private readonly timers = new Map<HostTimer, Scheduled>();
@@ -92,6 +97,18 @@ export class Machine {
     const host = createHost(this.createPorts(this.incarnation));
     this.host = host;
     this.input(() => host.start(opened));
+  }
+
+  /** The store of the running process. A crash loses the save that is under way. */
+  logHistoryStore(): LogHistoryStore {
+    const { incarnation } = this;
+    return {
+      load: () => this.logHistory,
+      save: (history) =>
+        void this.scheduler.after(historySaveUs, () => {
+          if (this.incarnation === incarnation && this.power !== 'off') this.logHistory = history;
+        }),
+    };
   }
 
   /** Ends the process and crashes the disk. */

@@ -1,0 +1,56 @@
+import { formatView } from '@kimberlite/base';
+import { quorumsOf } from '@kimberlite/vsr';
+import type { Checker, Fail } from './checker.ts';
+import type { Groups } from './groups.ts';
+
+/**
+ * A view starts with the do_view_changes of all voters, or of a quorum that has forgotten nothing (pitfall 64d). No replica reports
+ * an old copy or a conflict that does not exist (pitfall 64e).
+ */
+export function oldCopies(groups: Groups, fail: Fail): Checker {
+  const rolledBack = new Set<number>();
+  /** Those of them that have not received a primary's log since. */
+  const forgetful = new Set<number>();
+  /** By view: the senders of the do_view_changes that its primary has received, and whether each was intact. */
+  const reports = new Map<number, Map<number, boolean>>();
+  const started = new Set<number>();
+  let falseAlarm: string | undefined;
+
+  const checkStart = (primary: number, view: number): void => {
+    const senders = new Map(reports.get(view)).set(primary, !forgetful.has(primary));
+    const { length } = groups.votersOf(view);
+    const old = [...senders].flatMap(([sender, isIntact]) => (isIntact ? [] : [sender]));
+    if (old.length === 0 || senders.size === length || senders.size - old.length >= quorumsOf(length).viewChange)
+      return;
+    fail('old-copies', `${formatView(view)} has a quorum only with the old copy of replica ${old.join(' and ')}`);
+  };
+
+  return {
+    name: 'old-copies',
+    rolledBack: (replica) => {
+      rolledBack.add(replica);
+      forgetful.add(replica);
+    },
+    heardTypes: ['do-view-change', 'start-view'],
+    heard: (replica, message) => {
+      if (message.type !== 'do-view-change') return void forgetful.delete(replica);
+      const { view, from } = message;
+      reports.set(view, new Map(reports.get(view)).set(from, !forgetful.has(from)));
+    },
+    sentTypes: ['start-view'],
+    sent: (replica, message) => {
+      if (message.type !== 'start-view' || started.has(message.view)) return;
+      started.add(message.view);
+      checkStart(replica, message.view);
+      forgetful.delete(replica);
+    },
+    journaled: (replica, { message, fields: { code } }) => {
+      if (code === 'log-conflict' || (code === 'old-copy' && !rolledBack.has(replica)))
+        falseAlarm ??= `replica ${replica} wrongly reports that ${message}`;
+    },
+    // Another bug can make the alarm true, and its own checker names the cause better.
+    ended: ({ replicas }) => {
+      if (falseAlarm !== undefined && replicas.length > 0) fail('old-copies', falseAlarm);
+    },
+  };
+}
