@@ -1,4 +1,5 @@
 import type { Nulls } from '@kimberlite/language';
+import { warnOfRollback } from './driver/default-notices.ts';
 import { checkConnectionOptions, openDriver, type TenantClientOptions } from './driver/open-driver.ts';
 import { TableDriver } from './driver/table-driver.ts';
 import type { Known, Only } from './calls/typed-rows.ts';
@@ -41,7 +42,7 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   checkConnectionOptions('connect', options);
   const { endpoints, ints = 'auto', nulls = 'lowest' } = options;
   if (nulls !== 'lowest' && nulls !== 'sql') throw new TypeError(`connect: nulls must be 'sql' or 'lowest'.`);
-  const onNotice = options.onNotice ?? (() => {});
+  const onNotice = options.onNotice ?? warnOfRollback;
   const driver = await openDriver(
     'connect',
     options,

@@ -1,5 +1,6 @@
 import { type Access, checkToken } from '../access/access.ts';
 import type { Token, TokenSource } from '../access/token-source.ts';
+import { warnOfRollback } from '../driver/default-notices.ts';
 import { Driver } from '../driver/driver.ts';
 import { apiOf } from '../functions/api.ts';
 import { type Finish, FunctionCalls, type FunctionOptions } from '../functions/function-calls.ts';
@@ -65,7 +66,7 @@ export function functionsClient(
       { ...access, tokens, requiresTls },
       known ?? endpoints,
       timing,
-      options.onNotice ?? (() => {}),
+      options.onNotice ?? warnOfRollback,
       functionsDialect,
     );
     driver.onRound = (position, mayLag) => resultsOf(mayLag).onRound(position);

@@ -39,7 +39,7 @@ export interface TenantClientOptions extends ConnectionOptions {
   readonly followMoves?: boolean | undefined;
   /**
    * Receives notices, such as of a quota that is nearly used or a tenant that has moved. Each is delivered at most once. The
-   * callback must not throw.
+   * callback must not throw. Without it, `PositionWentBack` is printed as a warning.
    */
   readonly onNotice?: (notice: Notice) => void;
 }

@@ -91,6 +91,8 @@ export interface Request {
   earlierBodies?: readonly (readonly Call[])[];
   /** A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch. */
   fillsGap: boolean;
+  /** The highest op that the client had seen when it made the request. */
+  seenOp: number;
 }
 
 /** A query that was taken from the queue. */

@@ -35,6 +35,8 @@ export class Link extends MeasuredLink {
   declare isBusy: boolean | undefined;
   /** When it stopped taking new calls because a newer token arrived. */
   outdatedMs?: number;
+  /** The highest op that the client had seen when the handshake completed. */
+  seenOp = 0;
 }
 
 /** A late dial may take this many times the usual timeout, while other endpoints are tried. */
@@ -158,6 +160,7 @@ export class Connections {
     this.cluster ??= welcome.cluster;
     this.#pacing.welcomed(link, nowMs);
     link.phase = 'ready';
+    link.seenOp = this.#flight.seenOp;
     link.sinceMs = nowMs;
     this.#policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);

@@ -2,6 +2,7 @@ import { speaks, unreachable } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire/client';
 import type { Link } from './connections.ts';
 import { onReply } from './on-reply.ts';
+import { noticeRollback } from './rollback-notice.ts';
 import { restartSending, type SessionState } from './session-state.ts';
 
 // Decodes a frame, and handles the messages that concern the connection or the cluster.
@@ -54,6 +55,9 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
       return onNotice(state, message);
     case 'status':
       if (message.isLeading) link.leadingMs = nowMs;
+      // A primary that has lost this session answers no request, so only its status shows the rollback.
+      if (message.isLeading && message.row.view === state.links.known?.view)
+        noticeRollback(state, link.seenOp, message.row.op, message.row.position);
       link.isBusy = message.isBusy;
       state.links.onStatus(link, message.row, nowMs);
       if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);

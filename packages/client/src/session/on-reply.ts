@@ -9,6 +9,7 @@ import { onDenied, onQueryRefused, onRefused, reject } from './on-refusal.ts';
 import type { Reply } from './refusals.ts';
 import { rejection } from './rejection.ts';
 import { answeredCalls, certainlyNotAdmitted } from './request.ts';
+import { noticeRollback } from './rollback-notice.ts';
 import { noSession } from './sender.ts';
 import type { SessionState } from './session-state.ts';
 
@@ -56,6 +57,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
     for (const call of request.calls) state.calls.fail(call, failure('ProtocolError', 'unknown', text));
     return;
   }
+  noticeRollback(state, request.seenOp, reply.op, outcomes.value[0]?.position ?? 0);
   if (request.replyShare > 0) state.calls.queue.sizes?.learn(calls, outcomes.value, reply.body.length);
   settleCalls(state, link, calls, outcomes.value, isHalted || state.flight.isLastIssued(request));
 }
@@ -121,6 +123,9 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
     return state.calls.requeue([query.call]);
   }
   if (!answer.value.ok) return reject(state, link, query.call, rejection(answer.value.error));
+  // A query that follows a request reads the state just after it, which may be older than what a weaker read has seen.
+  if (query.call.level.type === 'linearizable' && query.after === 0)
+    noticeRollback(state, query.seenOp, reply.op, answer.value.value.position);
   const staleForUs = reply.staleForUs ?? null;
   state.calls.settle(query.call, { type: 'answer', answer: answer.value.value, op: reply.op, staleForUs });
 }

@@ -27,6 +27,7 @@ export function makeRequest(number: RequestNumber, calls: readonly Call[], seale
     connection: 0,
     lostElsewhere: 0,
     fillsGap: false,
+    seenOp: 0,
   };
 }
 

@@ -20,9 +20,10 @@ export class RequestsInFlight {
   roundTripMs = 0;
   /** Whether a request has had a mutation, so that replies may be halted. */
   mayHalt = false;
+  /** The highest op that an outcome or answer has reflected. */
+  seenOp = 0;
   readonly #timing: ClientTiming;
   readonly #sealer: Sealer;
-  #seenOp = 0;
   #nextNumber = 1;
   #nextQuery = 1;
   /** The queries that later commands wait for. Some may already be finished. */
@@ -84,6 +85,7 @@ export class RequestsInFlight {
 
   addRequest(calls: readonly Call[]): Request {
     const request = makeRequest(requestNumber(this.#nextNumber++), calls, this.#sealer);
+    request.seenOp = this.seenOp;
     this.requests.add(request.number, request);
     this.#replyShares += request.replyShare;
     this.#lastIssued = request.number;
@@ -98,7 +100,7 @@ export class RequestsInFlight {
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.#nextQuery++;
     if (call.level.type === 'linearizable') this.#lastIssued = noRequest;
-    const query = new QueryInFlight(number, call, after, this.#seenOp);
+    const query = new QueryInFlight(number, call, after, this.seenOp);
     this.queries.add(number, query);
     // Prune here too, because a client that never writes does not call `isHeldBack`.
     if (call.isBarrier) this.#barriers = [...this.#barriers.filter((earlier) => this.queries.has(earlier)), number];
@@ -163,7 +165,7 @@ export class RequestsInFlight {
 
   /** Records the op that an outcome or answer reflects. */
   noteOp(op: number): void {
-    if (op > this.#seenOp) this.#seenOp = op;
+    if (op > this.seenOp) this.seenOp = op;
   }
 
   /** Records how long a reply took. After a resend it is unknown which transmission was answered. */

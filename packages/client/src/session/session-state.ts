@@ -27,6 +27,8 @@ export interface SessionState {
   welcomed: boolean;
   /** Time since the active connection last replied, not counting stalls of this process. */
   listenedMs: number;
+  /** The highest op that the client had seen when it last reported a rollback. */
+  rolledBackOp: number;
   /** The position of the latest notice. */
   noticedPosition: number;
   /** The texts already reported for that position. One command can cause several notices. */
@@ -59,6 +61,7 @@ export function createSessionState(
     version: new VersionInForce(),
     welcomed: false,
     listenedMs: 0,
+    rolledBackOp: 0,
     noticedPosition: 0,
     noticed: new Set(),
   };
