@@ -18,6 +18,7 @@ import {
 import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
 import { powerCut } from './scenarios/power-cut.ts';
+import { oldSnapshot, steadyView } from './scenarios/old-snapshot.ts';
 import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
 import { webSite } from './scenarios/web-flood-site.ts';
@@ -84,6 +85,7 @@ export const scenarios = {
   ...rigged('power-cut', powerCut, volumes, 'kill all nodes, and drop what they have not synced (needs root)'),
   ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log, checkpoint and packs"),
   ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),
+  ...rigged('old-snapshot', oldSnapshot, steadyView, 'start a backup from an old snapshot while the primary is down'),
   ...rigged('lost-quorum', lostQuorum, {}, 'kill a majority, and restore a new cluster from the survivors'),
   ...rigged('lost-zone', lostZone, threeZones, "silence the primary's zone, with 20 to 40 ms between zones"),
   ...rigged('clock-jump', clockJump, machine, "set the primary's clock an hour ahead, then an hour back"),
