@@ -1,6 +1,14 @@
-import { prepareBodyBytesMax, requestBodyBytesMax, sha256Hasher, tokenLengthMax } from '@kimberlite/base';
+import {
+  commandsPerRequestMax,
+  prepareBodyBytesMax,
+  requestBodyBytesMax,
+  sha256Hasher,
+  tokenLengthMax,
+  visitorAt,
+} from '@kimberlite/base';
 import { decodeBatch, encodeBatch } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
+import { decodeSender, encodeSender } from '../src/access/logged-sender.ts';
 import { createKernelStateMachine, decodeOutcomes, encodeCommands } from '../src/index.ts';
 
 const callerOf = (tables, subject = 'ada') => ({ role: 'write', tenantId: 1, tables, issuer: null, subject });
@@ -23,7 +31,7 @@ function replicas(version = 4) {
     const request = { client: '1'.repeat(32), session: 1, number: 1, floor: 1, checksum: sha256Hasher(body), body };
     expect(primary.admit(body, request.checksum)).toMatchObject({ ok: true });
     if (caller) expect(primary.access.authorize(caller, { type: 'request', request }, states[0]).allowed).toBe(true);
-    return { ...request, sender: primary.describeSender({ ...request, caller }) };
+    return { ...request, sender: primary.describeSender({ ...request, caller }, version) };
   };
   const commit = (request) => {
     const logged = { ...decodeBatch(encodeBatch([request])).value[0], op: ++op, timestamp: op, version };
@@ -89,4 +97,28 @@ test('the largest request fits into a prepare with the longest list, and an unli
   expect(decodeBatch(batch).value[0].sender).toHaveLength(request.sender.length);
   expect(decodeBatch(batch.subarray(0, -1)).ok).toBe(false);
   expect(admit(callerOf(null), remove).sender).toBeUndefined();
+});
+
+const keyed = (idempotencyId) => ({ type: 'Upsert', ...parents, row: { id: 1 }, idempotencyId });
+
+test.each([5, 6])('from protocol version 6, a flood of keys leaves those of another subject (%i)', (version) => {
+  const { admit, run } = replicas(version);
+  run(undefined, { type: 'SetQuota', tenantId: 1, idempotencyWindow: 4 });
+  run(callerOf(null), keyed('paid'));
+  for (let i = 0; i < 6; i++) run(callerOf(null, 'bob'), keyed(`flood ${i}`));
+  expect(run(callerOf(null), keyed('paid'))).toMatchObject([{ isReplay: version === 6 }]);
+  expect(admit(callerOf(null), keyed('new')).sender !== undefined).toBe(version === 6);
+  expect(admit(callerOf(null), remove).sender).toBeUndefined();
+});
+
+test('each call has the share of its own token, and visitors have one together', () => {
+  const call = { type: 'Invoke', tenantId: 1, name: 'pay', input: '{}', idempotencyId: 'key' };
+  const webhook = { ...callerOf(null, 'anonymous'), internalRole: 'visitor' };
+  const callers = new Map([callerOf(null), callerOf(null, 'bob'), webhook, visitorAt('192.0.2.1')].entries());
+  const { shares } = decodeSender(encodeSender({ caller: visitorAt('192.0.2.2'), callers }, Array(5).fill(call), 6));
+  expect(shares.map((share) => shares.indexOf(share))).toEqual([0, 1, 2, 3, 3]);
+
+  const caller = callerOf(['parents', '\ufffd'.repeat(tokenLengthMax)]);
+  const largest = encodeSender({ caller, callers }, [remove, ...Array(commandsPerRequestMax - 1).fill(call)], 6);
+  expect(largest.length).toBeLessThan(prepareBodyBytesMax - requestBodyBytesMax - 1_024);
 });

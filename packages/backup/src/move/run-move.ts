@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { isInForce } from '@kimberlite/base';
 import {
   abortMove,
   isOutgoing,
@@ -158,8 +157,8 @@ async function drive(
   plan: MovePlan,
 ): Promise<MoveReport> {
   const { action, isTargetLost } = options;
-  const hidesSubjects = isInForce('tenant-revocations', Math.min(source.version, target?.version ?? 0));
-  const parts = new TenantParts(source.endpoints, source.id, plan.tenantId, hidesSubjects);
+  const version = Math.min(source.version, target?.version ?? 0);
+  const parts = new TenantParts(source.endpoints, source.id, plan.tenantId, version);
   const { usedBytes = 0, historyBytes = 0 } = (await tenantSize(source, plan.tenantId)) ?? {};
   const driver = new MoveDriver({
     ...options,

@@ -1,3 +1,4 @@
+import { isInForce } from '@kimberlite/base';
 import type { PartRead } from '@kimberlite/kernel';
 import { backupProtocol } from '@kimberlite/node';
 import { type Endpoints, fail } from '@kimberlite/tooling';
@@ -7,15 +8,15 @@ import { Sources } from '../network/sources.ts';
 /** Reads a leaving tenant's parts from the source's nodes. Consecutive parts share a stream, in which the node reads ahead. */
 export class TenantParts {
   private readonly tenantId: number;
-  private readonly hidesSubjects: boolean;
+  private readonly version: number;
   private readonly sources: Sources;
   private open: { readonly parts: AsyncGenerator<PartRead>; readonly node: SourceNode; cursor: string | null } | null =
     null;
   private knowsNodes = false;
 
-  /** `hidesSubjects` asks for revoked subjects as hashes. */
-  constructor(endpoints: Endpoints, cluster: string, tenantId: number, hidesSubjects = false) {
-    this.hidesSubjects = hidesSubjects;
+  /** `version` is the newest protocol version that is in force in both clusters. */
+  constructor(endpoints: Endpoints, cluster: string, tenantId: number, version = 0) {
+    this.version = version;
     this.tenantId = tenantId;
     // The mover retries by itself, after it has checked that the move is still under way.
     const onStuck = (reasons: string): never => {
@@ -69,7 +70,8 @@ export class TenantParts {
       tenant: this.tenantId,
       cursor: cursor ?? undefined,
       primary: Number(needsPrimary),
-      hashed: this.hidesSubjects ? 1 : undefined,
+      hashed: isInForce('tenant-revocations', this.version) ? 1 : undefined,
+      shares: isInForce('key-shares', this.version) ? 1 : undefined,
     };
     let head: backupProtocol.PartHead | undefined;
     for await (const frames of requestFrames(node, backupProtocol.paths.tenant, parameters, signal)) {

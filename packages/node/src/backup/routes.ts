@@ -131,13 +131,14 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
     route(
       parts,
       paths.tenant,
-      ['tenant', 'primary', 'hashed'],
-      async (response, { tenant = 0, primary, hashed }, query) => {
+      ['tenant', 'primary', 'hashed', 'shares'],
+      async (response, { tenant = 0, primary, hashed, shares }, query) => {
         const request = {
           tenantId: tenant,
           cursor: query.get('cursor'),
           needsPrimary: primary === 1,
           hidesSubjects: hashed === 1,
+          keepsShares: shares === 1,
         };
         return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
       },

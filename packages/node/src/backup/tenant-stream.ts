@@ -11,15 +11,23 @@ export interface PartsRequest {
   readonly cursor: string | null;
   readonly needsPrimary: boolean;
   readonly hidesSubjects: boolean;
+  readonly keepsShares: boolean;
 }
 
 function nextPart(host: Host<unknown>, request: PartsRequest): Result<PartRead, Refusal> {
-  const { tenantId, cursor, needsPrimary, hidesSubjects } = request;
+  const { tenantId, cursor, needsPrimary, hidesSubjects, keepsShares } = request;
   const source = currentSource(host);
   if (!source.ok) return source;
   if (needsPrimary && host.status()?.role !== 'primary') return err(refuse('Unavailable', 'it is not the primary'));
   try {
-    const read = readPart(source.value.replica.state as KernelState, tenantId, cursor, undefined, hidesSubjects);
+    const read = readPart(
+      source.value.replica.state as KernelState,
+      tenantId,
+      cursor,
+      undefined,
+      hidesSubjects,
+      keepsShares,
+    );
     if (read.ok) return ok(read.value);
     return err(refuse(read.error.retryable ? 'Unavailable' : 'InvalidRequest', read.error.message));
   } catch (error) {

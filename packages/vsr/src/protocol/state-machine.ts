@@ -225,7 +225,7 @@ export interface StateMachine<State> {
   /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
   readonly isServedElsewhere?: (state: State, body: Uint8Array) => boolean;
   /** What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It needs `weigh`. */
-  readonly describeSender?: (request: ProposedRequest) => Uint8Array | undefined;
+  readonly describeSender?: (request: ProposedRequest, versionInForce?: number) => Uint8Array | undefined;
   /**
    * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the first
    * requests, at least one and each within the limit of a request. The others stay queued. It need not be deterministic, and its

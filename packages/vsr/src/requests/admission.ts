@@ -46,7 +46,7 @@ export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedReques
   const load = request.number === 0 ? undefined : r.machine.weigh?.(r.state, request);
   if (load === undefined) return request;
   const { client, session, number, floor, checksum, body, caller, callers } = request;
-  const sender = r.machine.describeSender?.(request);
+  const sender = r.machine.describeSender?.(request, r.versions.inForce);
   assert((sender?.length ?? 0) <= senderBytesMax, 'a request fits into a prepare with its sender');
   return { client, session, number, floor, checksum, body, caller, callers, sender, load };
 }

@@ -1,7 +1,8 @@
-import { type Caller, encodeUtf8, sha256Hasher } from '@kimberlite/base';
+import { type Caller, encodeUtf8, isInForce, sha256Hasher } from '@kimberlite/base';
 import {
   type ClientCommand,
   hasFingerprint,
+  isShare,
   isTokenOwner,
   type KernelError,
   type LoggedCommand,
@@ -9,18 +10,23 @@ import {
   tableNotListed,
   type TokenOwner,
 } from '@kimberlite/kernel';
+import type { ProposedRequest } from '@kimberlite/vsr';
 import { unpack } from '../encoding/msgpack.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { isInvoke, tenantOf } from '../state-machine/request-load.ts';
+import { shareOf } from './key-share.ts';
 import { type Schema, unlistedInCommand } from './related-tables.ts';
 
 // Admission cannot know the references and remembered outcomes that a command will meet when it commits. The primary therefore
 // logs the sender's rights with a request that depends on them, as the MessagePack list [[subject, tables], calls].
+// From protocol version 6, a request with idempotency keys adds the list of its callers' shares.
 
 export interface Sender {
   readonly token: TokenOwner;
   /** The indexes of the request's calls. The log has transactions in their place, which may reach every table. */
   readonly calls: ReadonlySet<unknown>;
+  /** The share of each command's caller in the idempotency window, or one for all commands. */
+  readonly shares: readonly (string | undefined)[];
 }
 
 const unrestricted: TokenOwner = [null, null];
@@ -39,24 +45,52 @@ function tokenOf(caller: Caller | undefined): TokenOwner {
   return token;
 }
 
+type Callers = Pick<ProposedRequest, 'caller' | 'callers'>;
+
+const hasKey = (command: ClientCommand): boolean => 'idempotencyId' in command && command.idempotencyId !== undefined;
+
+/** Undefined if no command has both a key and a caller with a share. */
+function sharesOf({ caller, callers }: Callers, commands: readonly ClientCommand[]): (string | null)[] | undefined {
+  if ((caller === undefined && callers === undefined) || !commands.some(hasKey)) return undefined;
+  const shares =
+    callers === undefined
+      ? [shareOf(caller)]
+      : commands.map((command, index) => (hasKey(command) ? shareOf(callers.get(index) ?? caller) : null));
+  return shares.some((share) => share !== null) ? shares : undefined;
+}
+
 /** Undefined if no outcome of the commands depends on their sender. */
-export function encodeSender(caller: Caller | undefined, commands: readonly ClientCommand[]): Uint8Array | undefined {
+export function encodeSender(
+  request: Callers,
+  commands: readonly ClientCommand[],
+  version: number,
+): Uint8Array | undefined {
+  const { caller } = request;
+  const shares = isInForce('key-shares', version) ? sharesOf(request, commands) : undefined;
   const isListed = caller !== undefined && caller.tables !== null;
   const needsSender = (command: ClientCommand): boolean =>
     isInvoke(command) ? command.idempotencyId !== undefined : isListed || hasFingerprint(command);
-  if (!commands.some(needsSender)) return undefined;
+  if (shares === undefined && !commands.some(needsSender)) return undefined;
   const calls = commands.flatMap((command, index) => (isInvoke(command) ? index : []));
-  return packStable([calls.length === commands.length ? noRights : tokenOf(caller), calls]);
+  const token = calls.length === commands.length ? noRights : tokenOf(caller);
+  return packStable(shares === undefined ? [token, calls] : [token, calls, shares]);
 }
 
 /** Never throws. Malformed bytes give no rights. */
 export function decodeSender(bytes: Uint8Array): Sender {
   const decoded = unpack(bytes);
-  const [token, calls]: readonly unknown[] = decoded.ok && Array.isArray(decoded.value) ? decoded.value : [];
-  return { token: isTokenOwner(token) ? token : noRights, calls: new Set(Array.isArray(calls) ? calls : []) };
+  const [token, calls, shares]: readonly unknown[] = decoded.ok && Array.isArray(decoded.value) ? decoded.value : [];
+  return {
+    token: isTokenOwner(token) ? token : noRights,
+    calls: new Set(Array.isArray(calls) ? calls : []),
+    shares: Array.isArray(shares) ? shares.map((share) => (isShare(share) ? share : undefined)) : [],
+  };
 }
 
 export const ownerAt = ({ token, calls }: Sender, index: number): OutcomeOwner => (calls.has(index) ? 'call' : token);
+
+export const shareAt = ({ shares }: Sender, index: number): string | undefined =>
+  shares[shares.length === 1 ? 0 : index];
 
 /** Rejects a command that can reach an unlisted table through a reference that was added after its admission. */
 export function lateDenial(owner: OutcomeOwner, logged: LoggedCommand, schema: Schema): KernelError | undefined {

@@ -53,7 +53,7 @@ import {
   systemClient,
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
-import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
+import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender, shareAt } from '../access/logged-sender.ts';
 import { type ActionQueue, kernelActionQueue } from './action-queue.ts';
 import { AdmittedCommands, type Sent } from './admitted-commands.ts';
 import { answerQuery, startQuery } from './answer-query.ts';
@@ -162,7 +162,9 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     run.meter?.beforeCommand(tenantOf(command as ParsedCommand));
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
-    const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner, rowsMax };
+    const share = sender && shareAt(sender, run.outcomes.length);
+    const position = batch.position + 1;
+    const entry = { position, op, timestamp, session, command, version, isChained, owner, share, rowsMax };
     const costBefore = costs === undefined ? 0 : rewritten.bytes + batch.changedBytes;
     const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
     if (costs !== undefined) costs[run.outcomes.length] = rewritten.bytes + batch.changedBytes - costBefore;
@@ -415,7 +417,8 @@ export function createKernelStateMachine({
     fencedUntilUs,
     isServedElsewhere,
     needsPrimary: mayReadHeldTable,
-    describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),
+    describeSender: (request, version = firstVersion) =>
+      encodeSender(request, admitted.bodyOf(request).commands, version),
     restoreReply,
     isHaltedReply,
     eraseReply,
