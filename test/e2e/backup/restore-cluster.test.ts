@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import {
   appendFileSync,
   existsSync,
@@ -190,6 +191,36 @@ it('--reuse keeps the ports, data directories and zones, and says what other hos
   ]);
 });
 
+it("--reuse keeps the public certificate, and each node's own settings and files", async () => {
+  const space = await withBackup();
+  await space.cli('init', '--hosts', 'x,y,z', '--out', 'old');
+  const peers = 'tlsPeerCert: peer.pem\ntlsPeerKey: peer-key.pem\ntlsPeerName: spiffe://example/db\n';
+  for (const n of [0, 1, 2]) {
+    const file = space.path(`old/node-${n}.yaml`);
+    const text = readFileSync(file, 'utf8').replace('auth-keys.pem', '/etc/keys.pem');
+    writeFileSync(file, `${text}${peers}clientsMax: 7${n}\nfailureTimeoutMs: 50${n}\n`);
+  }
+  const { err } = await space.cli(
+    'restore',
+    'backup',
+    '--reuse',
+    'old',
+    '--hosts',
+    'y,w,x',
+    '--out',
+    'new',
+    '--failure-timeout-ms',
+    '900',
+  );
+  expect(err).toMatch(/on w, authKeys is auth-keys.pem[^]*public certificate node-2.pem/);
+  const configs = [0, 1, 2].map((n) => configOf(space, 'new', n));
+  expect(configs).toMatchObject([71, 72, 70].map((clientsMax) => ({ clientsMax, failureTimeoutMs: 900 })));
+  const [{ tlsCert, tlsKey, tlsPeerCert, tlsPeerName, authKeys }] = configs;
+  expect([authKeys, statSync(tlsKey).mode & 0o077]).toEqual(['/etc/keys.pem', 0]);
+  expect(readFileSync(tlsCert)).toEqual(readFileSync(space.path('old/node-1.pem')));
+  expect(new X509Certificate(readFileSync(tlsPeerCert)).subjectAltName).toContain(tlsPeerName);
+});
+
 /** Runs the built command, and kills it as it first touches a matching path in one of these ways. */
 async function killedAt(space: Workspace, pattern: string, argv: readonly string[]): Promise<void> {
   const hook = `
@@ -278,7 +309,7 @@ it('a restore to an earlier position keeps the revocations that came after it', 
   expect([damaged.code, damaged.err]).toEqual([0, expect.stringContaining('valid again')]);
 });
 
-it('a restore to before protocol 5 leaves out later sign-outs, and warns', async () => {
+it('a restore to before protocol 5 keeps later sign-outs, unless the version is held', async () => {
   const space = workspace();
   const node = await singleNode(space, { protocolVersionMax: '4' });
   await untilVersion(node, 4);
@@ -286,7 +317,7 @@ it('a restore to before protocol 5 leaves out later sign-outs, and warns', async
   await node.running.stop();
   const stateHash = async () =>
     (await space.json('restore', node.config.dataDir, ...at, '--config', target.file)).stateHash;
-  const [target] = await planNodes(space.path(), 1);
+  const [target] = await planNodes(space.path(), 1, { protocolVersionMax: '4' });
   const before = await stateHash();
   expect(before).toMatch(/^[0-9a-f]+$/);
   rmSync(target.config.dataDir, { recursive: true });
@@ -296,6 +327,21 @@ it('a restore to before protocol 5 leaves out later sign-outs, and warns', async
   await (await clientOf([node])).exec({ type: 'SignOut', tenantId: 1, sessions: ['ended'] });
   await upgraded.stop();
   expect(await stateHash()).toBe(before);
-  const { code, err } = await space.cli('restore', node.config.dataDir, ...at, ...hosts, '--out', 'out');
+  const { code, err } = await space.cli(
+    'restore',
+    node.config.dataDir,
+    ...at,
+    ...hosts,
+    '--out',
+    'out',
+    '--protocol-version-max',
+    '4',
+  );
   expect([code, err]).toEqual([0, expect.stringContaining('protocol 4 cannot store 1 later sign-out.')]);
+
+  const restored = await restoreOne(space, node.config.dataDir, ...at);
+  await serve(restored.node);
+  await untilVersion(restored.node, 6);
+  const { rows } = await (await clientOf([restored.node])).query({ tenantId: 1, table: '$signOuts' });
+  expect(rows).toMatchObject([{ name: 'ended' }]);
 });

@@ -8,6 +8,7 @@ import {
   certificateFiles,
   issueNodeCertificate,
   loopbackHosts,
+  namesOfConfig,
   newAuthorityName,
   type NewFile,
   securityKeys,
@@ -31,6 +32,10 @@ export interface ClusterPlan {
   readonly settings?: ConfigValues;
   /** By replica: values in place of those that `basePort` and `dataDir` give. */
   readonly nodes?: readonly ConfigValues[];
+  /** By replica: keys that take precedence over all others. */
+  readonly ownSettings?: readonly ConfigValues[];
+  /** The operator's files that those name. */
+  readonly copies?: readonly NewFile[];
 }
 
 /** The keys of an earlier cluster that a new one keeps. */
@@ -52,6 +57,10 @@ export const clientEndpoints = (plan: ClusterPlan): readonly string[] =>
 export const dataDirOf = ({ nodes, dataDir }: ClusterPlan, replica: number): string =>
   String(nodes?.[replica]?.['dataDir'] ?? posix.join(dataDir, `node-${replica}`));
 
+/** The name of the certificate that a node is issued, for `certificateFiles`. */
+export const issuedPair = ({ ownSettings }: ClusterPlan, replica: number): string =>
+  posix.basename(String(ownSettings?.[replica]?.['tlsPeerCert'] ?? `node-${replica}`), '.pem');
+
 function configValues(plan: ClusterPlan, replica: number): ConfigValues {
   const [host = '', zone] = [plan.hosts[replica], plan.zones?.[replica]];
   const { clusterId, extraHosts, allowedOrigins } = plan;
@@ -71,6 +80,7 @@ function configValues(plan: ClusterPlan, replica: number): ConfigValues {
     ...(allowedOrigins && { allowedOrigins: [...new Set([...allowedOrigins, ...dashboards])] }),
     ...securityKeys(replica),
     ...plan.settings,
+    ...plan.ownSettings?.[replica],
   };
 }
 
@@ -93,9 +103,10 @@ export async function clusterFiles(plan: ClusterPlan, kept?: ClusterKeys): Promi
   const { authority, trusted, signingKey } = kept ?? (await newKeys());
   const days = Math.min(certificateDaysDefault, (authority.expiresAtMs - Date.now()) / dayMs);
   const certificates = await Promise.all(
-    plan.hosts.map(async (host) => {
-      const hosts = [host, ...extraHosts, ...loopbackHosts];
-      const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, days });
+    plan.hosts.map(async (host, replica) => {
+      const { hosts: configured, uris } = namesOfConfig(nodeConfig(plan, replica));
+      const hosts = [...new Set([host, ...extraHosts, ...loopbackHosts, ...(plan.ownSettings ? configured : [])])];
+      const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, uris, days });
       return { cert: cert + authority.intermediates, key };
     }),
   );
@@ -103,7 +114,8 @@ export async function clusterFiles(plan: ClusterPlan, kept?: ClusterKeys): Promi
     ...certificateFiles('ca', { cert: trusted, key: authority.key }),
     ...signingKeyFiles(signingKey),
     await adminTokenFile(signingKey.privateKey, cluster),
-    ...certificates.flatMap((pair, replica) => certificateFiles(`node-${replica}`, pair)),
+    ...certificates.flatMap((pair, replica) => certificateFiles(issuedPair(plan, replica), pair)),
+    ...(plan.copies ?? []),
     ...configs,
   ];
 }

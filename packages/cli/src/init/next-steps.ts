@@ -1,16 +1,22 @@
 import { join } from 'node:path';
 import { certificateDaysDefault } from '@kimberlite/auth/certificates';
 import { isLoopback } from '@kimberlite/node';
-import { adminTokenDays, exportLines, fileNames, securityKeys, shellWord } from '@kimberlite/operations';
-import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';
+import { adminTokenDays, exportLines, fileNames, shellWord } from '@kimberlite/operations';
+import { clientEndpoints, type ClusterPlan, issuedPair } from './cluster-files.ts';
 
 const signsOnNodes = ({ settings }: ClusterPlan): boolean => settings?.['authSigningKey'] === fileNames.signingKey;
 
 /** The files that one node's host needs. */
 export const filesOfNode = (plan: ClusterPlan, replica: number): readonly string[] => [
   `node-${replica}.yaml`,
-  ...Object.values(securityKeys(replica)),
+  `${issuedPair(plan, replica)}.pem`,
+  `${issuedPair(plan, replica)}-key.pem`,
+  fileNames.ca,
+  fileNames.authKeys,
   ...(signsOnNodes(plan) ? [fileNames.signingKey] : []),
+  ...(plan.copies ?? [])
+    .map(({ name }) => name)
+    .filter((name) => Object.values(plan.ownSettings?.[replica] ?? {}).includes(name)),
 ];
 
 function startLines({ hosts }: ClusterPlan, directory: string, isRestored: boolean): readonly string[] {
@@ -42,6 +48,7 @@ export type ClusterData =
 export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterData): readonly string[] {
   const { hosts, clusterId } = plan;
   const width = Math.max(...hosts.map((host) => host.length));
+  const isPublic = plan.ownSettings?.some((values) => 'tlsPeerCert' in values) === true;
   const signingKey = shellWord(join(directory, fileNames.signingKey));
   return [
     `Wrote the files for cluster ${clusterId} to ${directory}.`,
@@ -58,13 +65,13 @@ export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterDat
     ...(data.type === 'may-exist' ? migrationLines : startLines(plan, directory, data.type === 'restored')),
     '',
     'Connect:',
-    ...exportLines(directory, clientEndpoints(plan)),
+    ...exportLines(directory, clientEndpoints(plan), isPublic),
     '  kimberlite status',
     '',
     ...(plan.settings?.['deploys'] === 'allow'
       ? ["Deploy from the application's directory:", `  kimberlite deploy --cluster ${shellWord(directory)}`, '']
       : []),
-    `Give each application ${fileNames.ca} and its own token:`,
+    `Give each application ${isPublic ? '' : `${fileNames.ca} and `}its own token:`,
     `  kimberlite token create --key ${signingKey} --role write --tenant 1 --subject app --ttl 30d`,
   ];
 }

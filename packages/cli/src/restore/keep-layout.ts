@@ -16,7 +16,8 @@ interface LayoutFlags {
 type Layout = Pick<ClusterPlan, 'basePort' | 'dataDir' | 'zones' | 'nodes'>;
 type Warn = (text: string) => void;
 
-const peerOf = ({ config }: OldNode) => config.replicas[config.replica] ?? config.peer;
+export const peerOf = ({ config }: OldNode): OldNode['config']['peer'] =>
+  config.replicas[config.replica] ?? config.peer;
 
 /** The old node on each host, or null unless every host had one. */
 function nodesOn(hosts: readonly string[], old: readonly OldNode[]): readonly OldNode[] | null {

@@ -7,7 +7,7 @@ import { fail } from '@kimberlite/tooling';
 import type { ClusterKeys } from '../init/cluster-files.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 
-/** Keys that `init` derives for each node. The other keys are the same on all nodes. */
+/** Keys that `init` derives for each node. */
 export const isNodeKey = (key: string): boolean =>
   /^(clusterId|replicas?|dataDir|zone|client|peer|admin|advertised\w+|tls(?!Mode)\w+|authKeys)$/.test(key);
 
@@ -19,8 +19,9 @@ export interface OldNode {
 
 /** What a restored cluster keeps from the directory that `init` wrote for the old one. */
 export interface OldCluster {
+  readonly directory: string;
   readonly keys: ClusterKeys;
-  /** As written, so that relative paths stay relative. */
+  /** The first node's, as written, so that relative paths stay relative. */
   readonly settings: ConfigValues;
   /** In the order of their replicas. */
   readonly nodes: readonly OldNode[];
@@ -52,5 +53,5 @@ export function readOldCluster(directory: string): OldCluster {
   const names = readdirSync(directory).filter((each) => /^node-\d\.yaml$/.test(each));
   const nodes = names.sort().map((name) => readNode(join(directory, name)));
   const shared = Object.entries(nodes[0]?.values ?? {}).filter(([key]) => !isNodeKey(key));
-  return { keys, settings: Object.fromEntries(shared), nodes };
+  return { directory, keys, settings: Object.fromEntries(shared), nodes };
 }

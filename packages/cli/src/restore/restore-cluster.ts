@@ -13,6 +13,7 @@ import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 import { layoutOf } from './keep-layout.ts';
+import { ownFilesIn, withOwnSettings } from './keep-settings.ts';
 import { isNodeKey, type OldCluster, readOldCluster } from './old-cluster.ts';
 import { restoreSummary } from './restore-summary.ts';
 import { writeCluster } from './write-cluster.ts';
@@ -60,7 +61,7 @@ function planOf(context: Context, flags: ClusterFlags & NodeFlags, old: OldClust
     ...given,
   };
   const extraHosts = [...new Set([flags.extraHosts ?? [], allowedHosts ?? []].flat())];
-  return {
+  const plan = {
     clusterId: typeof clusterId === 'string' ? parseClusterId(clusterId) : newClusterId(),
     hosts,
     settings,
@@ -68,6 +69,7 @@ function planOf(context: Context, flags: ClusterFlags & NodeFlags, old: OldClust
     ...(extraHosts.length > 0 && { extraHosts }),
     ...(allowedOrigins !== undefined && { allowedOrigins: [allowedOrigins].flat() }),
   };
+  return old === undefined ? plan : withOwnSettings(plan, old, given, warn);
 }
 
 /** Where a node's data is written, relative to `--out`. It is also the default `dataDir`. */
@@ -125,6 +127,12 @@ function dataLines(plan: ClusterPlan): readonly string[] {
   return [
     ...(isInPlace ? [] : [heading, ...copies]),
     ...moduleKeys.flatMap((key) => (key in settings ? `Each node needs its ${key} module at ${settings[key]}.` : [])),
+    ...('site' in settings ? [`Each node needs its site at ${settings['site']}.`] : []),
+    ...new Set(
+      plan.ownSettings
+        ?.flatMap(ownFilesIn)
+        .map(([key, path]) => `${key} stays your own file, ${path}. Check that the host has its current version.`),
+    ),
   ];
 }
 

@@ -5,9 +5,13 @@ import { fileNames } from './credential-files.ts';
 export const shellWord = (text: string): string =>
   /^[\w./:,@+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 
-/** The indented commands that point the CLI at a secure cluster whose files are in `directory`. */
-export const exportLines = (directory: string, endpoints: readonly string[]): readonly string[] => [
+/** The indented commands that point the CLI at a secure cluster whose files are in `directory`. Its CA did not issue a public certificate. */
+export const exportLines = (
+  directory: string,
+  endpoints: readonly string[],
+  hasPublicCertificate = false,
+): readonly string[] => [
   `  export KIMBERLITE_ENDPOINTS=${shellWord(endpoints.join(','))}`,
-  `  export KIMBERLITE_CA=${shellWord(join(directory, fileNames.ca))}`,
+  ...(hasPublicCertificate ? [] : [`  export KIMBERLITE_CA=${shellWord(join(directory, fileNames.ca))}`]),
   `  export KIMBERLITE_TOKEN_FILE=${shellWord(join(directory, fileNames.adminToken))}`,
 ];
