@@ -1,4 +1,5 @@
 import { formatAddress, type NodeConfig } from '@kimberlite/node';
+import { withPublicAuthorities } from '@kimberlite/operations';
 import type { Endpoints } from '@kimberlite/tooling';
 import type { Context } from './context.ts';
 import { devClusterIdIn, type EndpointFlags, hasGivenEndpoints, resolveEndpoints } from './endpoints.ts';
@@ -25,7 +26,12 @@ export function peerEndpoints(config: NodeConfig): readonly string[] {
 export function endpointsFor({ env, directory }: Context, flags: EndpointFlags, config: NodeConfig): Endpoints {
   const urls = peerEndpoints(config);
   if (hasGivenEndpoints(flags, env) || urls.length === 0 || devClusterIdIn(directory) === config.clusterId)
-    return resolveEndpoints(flags, env, directory);
+    return withPublicAuthorities(resolveEndpoints(flags, env, directory), config);
   const ca = flags.ca ?? (env['KIMBERLITE_CA']?.trim() || config.tlsCa);
-  return resolveEndpoints({ ...flags, endpoints: urls.join(), ...(ca !== undefined && { ca }) }, env, directory);
+  const endpoints = resolveEndpoints(
+    { ...flags, endpoints: urls.join(), ...(ca !== undefined && { ca }) },
+    env,
+    directory,
+  );
+  return withPublicAuthorities(endpoints, config);
 }

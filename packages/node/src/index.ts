@@ -41,6 +41,7 @@ export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
 export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './security/loaded-credentials.ts';
 export { checkSecurityFiles } from './security/node-security.ts';
+export { andPublicAuthorities } from './security/public-authorities.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
 export { aliasCandidates, candidatesOf, isFile, isPath, resolveImport } from './modules/resolve-import.ts';

@@ -19,6 +19,7 @@ export { DirectoryLogin, type LoginOptions, readable } from './directory/directo
 export { type NewFile, refuseExisting, writeNewFiles } from './directory/new-files.ts';
 export { type Authority, readAuthority, readCredential, readSigningKey } from './directory/read-keys.ts';
 export { replaceWithBackup } from './directory/replace-files.ts';
+export { reissuedFiles, withPublicAuthorities } from './directory/public-certificate.ts';
 export { exportLines, shellWord } from './directory/shell-lines.ts';
 export type { Messages } from './messages.ts';
 export { askPrimary, newestOf, pause, relayAction } from './operate.ts';

@@ -92,7 +92,8 @@ async function createCertificate(context: Context, flags: CreateFlags): Promise<
   if (flags.json === true) return printJson(context, { ok: true, files, clusterId: cluster, hosts, expiresAt });
   line(out, `Wrote ${files.join(' and ')}.`);
   line(out, `The certificate is valid for ${hosts.join(', ')} until ${expiresAt}.`);
-  line(out, "Copy the files to the node's tlsKey and tlsCert. A running node reloads them.");
+  const keys = config?.tlsPeerCert === undefined ? 'tlsKey and tlsCert' : 'tlsPeerKey and tlsPeerCert';
+  line(out, `Copy the files to the node's ${keys}. A running node reloads them.`);
 }
 
 async function createCa(context: Context, flags: OutputFlags): Promise<void> {

@@ -2,7 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
 import { advertisedUrls, loadConfig, type NodeConfig } from '@kimberlite/node';
-import { writeNewFiles } from '@kimberlite/operations';
+import { withPublicAuthorities, writeNewFiles } from '@kimberlite/operations';
 import { collectDump, readLog, type Sources } from '@kimberlite/operations/sysdump';
 import { type Endpoints, readAuthorities, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
@@ -75,7 +75,8 @@ async function readSources(context: Context, options: SysdumpOptions): Promise<S
 function endpointsOfNode(context: Context, options: SysdumpOptions, config: NodeConfig): Endpoints {
   const endpoints = new URL(advertisedUrls(config, config).endpoint).origin;
   const ca = endpoints.startsWith('wss:') && !context.env['KIMBERLITE_CA'] ? usableCa(config) : undefined;
-  return endpointsOf(context, { endpoints, ...(ca && { ca }), ...options });
+  const resolved = endpointsOf(context, { endpoints, ...(ca && { ca }), ...options });
+  return ca && options.ca === undefined ? withPublicAuthorities(resolved, config) : resolved;
 }
 
 /** A bad CA file must not prevent the dump, because it may be the problem to report. */

@@ -80,12 +80,26 @@ export function memberConfig(directory: ClusterDirectory, roster: Roster, plan: 
     own === undefined ? sharedValues(directory, models, replica) : { values: valuesOf(directory, own), warnings: [] };
   const model = own ?? models[0] ?? directory.configs[0];
   const basePort = plan.basePort ?? model.client.port - model.replica;
-  const addresses = addressValues(host, basePort, replica);
+  const usual = addressValues(host, basePort, replica);
+  // A public certificate covers the names that a member advertises, which need not be its host's.
+  const keepsNames =
+    own?.tlsPeerCert !== undefined && own.replicas[replica]?.host === host && plan.basePort === undefined;
+  const advertised = (key: keyof typeof usual): string => String((keepsNames && base.values[key]) || usual[key]);
+  const addresses = {
+    ...usual,
+    advertisedClient: advertised('advertisedClient'),
+    advertisedAdmin: advertised('advertisedAdmin'),
+  };
   const replicas = roster.replicasFor(replica, formatAddress({ host, port: portsOf(basePort, replica).peer }));
   const zone = plan.zone ?? own?.zone;
   const origins = models.flatMap(({ allowedOrigins }) => allowedOrigins ?? []);
   const dashboard = new URL(addresses.advertisedAdmin).origin;
   const warnings = [...base.warnings];
+  if (model.tlsPeerCert !== undefined && !keepsNames) {
+    warnings.push(
+      `the public certificate must cover ${host}. Otherwise change advertisedClient and advertisedAdmin in ${configName(replica)}.`,
+    );
+  }
   if (zone === undefined && models.some((config) => config.zone !== undefined)) {
     warnings.push(`other nodes have a zone, but this one has none. Add \`zone\` to ${configName(replica)}.`);
   }

@@ -2,7 +2,6 @@ import { certificateDaysDefault, dayMs } from '@kimberlite/auth/certificates';
 import type { NodeConfig } from '@kimberlite/node';
 import {
   adminTokenFile,
-  certificateFiles,
   type ClusterDirectory,
   fileNames,
   issueNodeCertificate,
@@ -13,6 +12,7 @@ import {
   readable,
   readAuthority,
   readSigningKey,
+  reissuedFiles,
 } from '@kimberlite/operations';
 import { fail } from '@kimberlite/tooling';
 
@@ -36,7 +36,7 @@ export async function memberCertificate(directory: ClusterDirectory, config: Nod
     days,
   });
   const name = pairName(config.replica, config.tlsPeerCert === undefined ? 'node' : 'peer');
-  return certificateFiles(name, { cert: cert + authority.intermediates, key });
+  return reissuedFiles([config], name, { cert: cert + authority.intermediates, key });
 }
 
 /** An admin token for `member add` or `recover` on the node's host. Null without the signing key. */

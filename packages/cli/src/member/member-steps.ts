@@ -43,7 +43,8 @@ export function memberSteps(member: PreparedMember): readonly string[] {
   const { replica } = config;
   const file = `--config ${configName(replica)}`;
   const token = tokenName ?? fileNames.adminToken;
-  const login = `--endpoints ${shellWord(endpoints.join(','))} --ca ${shellWord(String(values['tlsCa']))} --token-file ${token}`;
+  const ca = ` --ca ${shellWord(String(values['tlsCa']))}`;
+  const login = `--endpoints ${shellWord(endpoints.join(','))}${ca} --token-file ${token}`;
   const start = `  kimberlite start ${file}`;
   const others = [
     'functions',
@@ -57,7 +58,8 @@ export function memberSteps(member: PreparedMember): readonly string[] {
     start,
     '',
     'To make it a voter:',
-    `  kimberlite member promote ${replica} ${login}`,
+    // Without --config, the command would trust only that CA, which did not issue a public certificate.
+    `  kimberlite member promote ${replica} ${config.tlsPeerCert === undefined ? login : login.replace(ca, '')}`,
     '',
   ];
   const moving = [

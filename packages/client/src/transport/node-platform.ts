@@ -12,6 +12,9 @@ import { paceTlsDials } from './paced-dials.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
+/** Clients share it, because a node that follows a moved tenant has many, and each would parse all public CAs. */
+let lastTrusted: { readonly ca: string; readonly context: SecureContext } | undefined;
+
 const refusalLengthMax = 500;
 
 /** A node that refuses a client gives the reason on the first line of its response. */
@@ -41,9 +44,10 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
   const resolver = createResolver();
   const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
   // Parsing the CA for every dial would be a large part of a handshake's cost.
-  let trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
+  let trusted = lastTrusted;
   const contextOf = (ca: string): SecureContext => {
-    if (trusted?.ca !== ca) trusted = { ca, context: createSecureContext({ ca }) };
+    if (trusted?.ca !== ca)
+      trusted = lastTrusted = lastTrusted?.ca === ca ? lastTrusted : { ca, context: createSecureContext({ ca }) };
     return trusted.context;
   };
   const lostTrust = new LostTrustWarning();

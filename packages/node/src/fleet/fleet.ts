@@ -6,6 +6,7 @@ import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
 import type { ErrorReport } from '../callers/answers.ts';
 import { type Certificates, coversUrl, hasName } from '../security/certificates.ts';
+import { andPublicAuthorities } from '../security/public-authorities.ts';
 import { createProof, type NodeClaims, type NodeProof, readProof } from './node-proof.ts';
 
 export interface FleetOptions {
@@ -67,7 +68,11 @@ export class Fleet {
   access(isEncrypted: boolean, relayKey?: string): MovedAccess {
     const { config, identity } = this.options;
     return {
-      ca: () => identity()?.ca,
+      ca: () => {
+        const own = identity()?.ca;
+        // A tenant whose clients get a public certificate here also gets one at the other cluster's client port.
+        return own === undefined || config.tlsPeerCert === undefined ? own : andPublicAuthorities(own);
+      },
       requiresTls: isEncrypted || (config.tlsCert !== undefined && config.tlsMode !== 'allow'),
       headers: () => (relayKey === undefined ? {} : { [proofHeader]: this.sign({ relayKey }) }),
     };

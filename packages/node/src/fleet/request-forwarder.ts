@@ -1,5 +1,6 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '@kimberlite/base';
@@ -73,6 +74,7 @@ function failureReport(moved: ErrorReport, { why, mayHaveRun }: Failure): ErrorR
 
 /** Passes requests on to their tenant's cluster with the caller's own credentials, which a redirect would lose. */
 export class RequestForwarder {
+  private trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
   private readonly options: RequestForwarderOptions;
   private readonly agents = { plain: new http.Agent(agentOptions), secure: new https.Agent(agentOptions) };
   private readonly avoided = new Set<string>();
@@ -161,6 +163,12 @@ export class RequestForwarder {
     };
   }
 
+  /** Parsing the public CAs for each connection would stall the node. */
+  private contextOf(ca: string): SecureContext {
+    if (this.trusted?.ca !== ca) this.trusted = { ca, context: createSecureContext({ ca }) };
+    return this.trusted.context;
+  }
+
   private send(given: MovedRequest, endpoint: string): Promise<Result<IncomingMessage, Failure>> {
     const { request, body, signal, timeoutMs } = given;
     const { ca, requiresTls } = this.options.fleet.access(isEncrypted(request.socket));
@@ -169,12 +177,14 @@ export class RequestForwarder {
       const base = new URL(endpoint.replace(/^ws/, 'http'));
       const isSecure = base.protocol === 'https:';
       if (requiresTls && !isSecure) throw new Error(`${endpoint} does not use TLS`);
+      const trusted = ca();
       const outgoing = (isSecure ? https : http).request(base, {
         method: request.method,
         path: base.pathname.replace(/\/$/, '') + pathOf(given),
         headers: this.headersOf(given),
         agent: this.agents[isSecure ? 'secure' : 'plain'],
-        ca: ca(),
+        ca: trusted,
+        ...(trusted !== undefined && { secureContext: this.contextOf(trusted) }),
         rejectUnauthorized: true,
       });
       const limit = (ms: number, what: string): NodeJS.Timeout =>

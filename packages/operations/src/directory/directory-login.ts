@@ -1,9 +1,8 @@
 import { resolve } from 'node:path';
-import { rootCertificates } from 'node:tls';
 import { createToken } from '@kimberlite/auth';
 import { type Role, withTls } from '@kimberlite/base';
 import { type ClusterStatus, clusterStatus } from '@kimberlite/client';
-import { advertisedUrls } from '@kimberlite/node';
+import { advertisedUrls, andPublicAuthorities } from '@kimberlite/node';
 import { checkToken, type Endpoints, fail, parseEndpoints, readAuthorities, tokenReader } from '@kimberlite/tooling';
 import { relayAction, type RelayTarget } from '../operate.ts';
 import { askDocument, type Asked } from '../sysdump/ask-node.ts';
@@ -72,12 +71,12 @@ function authoritiesOf(context: LoginContext, directory: ClusterDirectory, optio
   const read = (source: string) => (path: string) =>
     readAuthorities({ source, path: resolve(context.directory, path) });
   const hasPublicCertificate = directory.configs.some(({ tlsPeerCert }) => tlsPeerCert !== undefined);
-  return [
+  const own = [
     read('the CA file')(directory.file(fileNames.ca)),
     ...readable([directory.file(newPublic), directory.file(oldPublic), context.env['KIMBERLITE_CA'] ?? ''], read('')),
     ...(options.ca === undefined ? [] : [read('--ca')(options.ca)]),
-    ...(hasPublicCertificate ? rootCertificates : []),
   ].join('\n');
+  return hasPublicCertificate ? andPublicAuthorities(own) : own;
 }
 
 const refusalStatuses: Readonly<Record<string, number>> = {

@@ -4,15 +4,10 @@ import type { LoadedCertificate } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { namesOfCertificates } from '../directory/certificate-names.ts';
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
-import {
-  certificateFiles,
-  fileNames,
-  issueNodeCertificate,
-  newAuthorityName,
-  pairName,
-} from '../directory/credential-files.ts';
+import { fileNames, issueNodeCertificate, newAuthorityName, pairName } from '../directory/credential-files.ts';
 import { readable } from '../directory/directory-login.ts';
 import type { NewFile } from '../directory/new-files.ts';
+import { reissuedFiles } from '../directory/public-certificate.ts';
 import { readAuthority } from '../directory/read-keys.ts';
 import { certificateFingerprint } from './bundle.ts';
 import type { Member } from './members.ts';
@@ -64,7 +59,7 @@ async function reissue(rotation: Rotation, members: readonly Member[]): Promise<
   const authority = readAuthority(directory.file(names.newPublic), directory.file(names.newKey));
   const files = [...toReissue(rotation, members)].map(async ([pair, earlier]) => {
     const options = { authority, cluster: directory.clusterId, ...namesOfCertificates(earlier) };
-    return certificateFiles(pair, await issueNodeCertificate(options));
+    return reissuedFiles(directory.configs, pair, await issueNodeCertificate(options));
   });
   return (await Promise.all(files)).flat();
 }
