@@ -20,8 +20,8 @@ export {
   type LogIdentity,
 } from './format/layout.ts';
 export type { Log, PackSpace } from './log.ts';
-export type { LogHold } from './held/trimmed-files.ts';
-export type { TrimmedRead } from './held/read-trimmed.ts';
+export type { LogHold } from './trimmed-files.ts';
+export type { TrimmedRead } from './read-trimmed.ts';
 export type { LogError } from './log-error.ts';
 export { type OpenedLog, type OpenOptions, openLog } from './recovery/open.ts';
 export { parseScrubPosition, type ScrubPosition } from './integrity/scrub-position.ts';

@@ -19,8 +19,8 @@ import { inTurn, together } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
 import { GroupCommit } from './write/group-commit.ts';
 import { fileName, isAfter, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
-import { TrimmedFiles, type LogHold } from './held/trimmed-files.ts';
-import { readTrimmed, type TrimmedRead } from './held/read-trimmed.ts';
+import { TrimmedFiles, type LogHold } from './trimmed-files.ts';
+import { readTrimmed, type TrimmedRead } from './read-trimmed.ts';
 import type { LocationIndex } from './location-index.ts';
 import type { PackFiles } from './packs/pack-files.ts';
 import type { SegmentStore } from './packs/segment-store.ts';
@@ -174,7 +174,7 @@ export interface OpenLogOptions extends MarkPort {
   readonly packFiles: PackFiles;
   readonly hold?: LogHold | undefined;
   /** Trimmed files that an earlier process held. */
-  readonly held: readonly string[];
+  readonly heldFiles: readonly string[];
   /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
   readonly onFatal: (error: Error) => void;
@@ -266,7 +266,7 @@ export class OpenLog implements Log {
       release: () => void (this.state === 'open' && held.release()),
       read: (wanted, done) => held.jobs.run(readTrimmed(shared, wanted), done, () => done([])),
     };
-    held.take(options.held, superblock.trim.op);
+    held.take(options.heldFiles, superblock.trim.op);
     this.trimming = new Trimming({
       ...shared,
       receiver,

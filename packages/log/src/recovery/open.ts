@@ -5,7 +5,7 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk } from '../disk.ts';
 import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
 import { withDisk } from '../format-log.ts';
-import type { LogHold } from '../held/trimmed-files.ts';
+import type { LogHold } from '../trimmed-files.ts';
 import { SlotScan, type HeaderRepair } from './slot-scan.ts';
 import {
   blockBytes,
@@ -452,7 +452,7 @@ function openedLog({ options, files, held, superblock, found, mended, checkpoint
       headers: { lowest: lowestHeaders, highest: headers.at(-1) ?? lowestHeaders - 1 },
     },
     checkpoints,
-    held,
+    heldFiles: held,
     packFiles,
     ...options,
   });

@@ -1,8 +1,8 @@
-import type { Disk, DiskError } from '../disk.ts';
-import { fileSizeBytes } from '../format/file-header.ts';
-import { blockBytes, type FileKind, fileName, type Geometry, type LogIdentity, sequencesOf } from '../format/layout.ts';
-import { decodeFrame } from '../format/record.ts';
-import { attempt, call, type Job, Jobs, removeFile } from '../packs/jobs.ts';
+import type { Disk, DiskError } from './disk.ts';
+import { fileSizeBytes } from './format/file-header.ts';
+import { blockBytes, type FileKind, fileName, type Geometry, type LogIdentity, sequencesOf } from './format/layout.ts';
+import { decodeFrame } from './format/record.ts';
+import { attempt, call, type Job, Jobs, removeFile } from './packs/jobs.ts';
 
 /** The caller's request to keep trimmed ops readable. The log reads it anew for each decision. */
 export interface LogHold {

@@ -1,9 +1,9 @@
 import { ok, pipelineMax, type Prepare, type PrepareHeader } from '@kimberlite/base';
-import { together } from '../completion.ts';
-import { decodeHeaderRecord, type HeaderRecord } from '../format/header-record.ts';
-import { fileName, headerPlace, headerRecordBytes, recordBytes } from '../format/layout.ts';
-import { decodeRecord } from '../format/record.ts';
-import { attempt, type Job, waitFor } from '../packs/jobs.ts';
+import { together } from './completion.ts';
+import { decodeHeaderRecord, type HeaderRecord } from './format/header-record.ts';
+import { fileName, headerPlace, headerRecordBytes, recordBytes } from './format/layout.ts';
+import { decodeRecord } from './format/record.ts';
+import { attempt, type Job, waitFor } from './packs/jobs.ts';
 import type { TrimmedFilesOptions } from './trimmed-files.ts';
 
 export interface TrimmedRead {
