@@ -98,6 +98,7 @@ const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   checkpointInterval: whole,
   cachesBytes: optional(listOf(whole, cachesMax)),
   diskBytes: optional(whole),
+  hasArchiver: optional(flag),
   scrubSeconds: optional(number),
   patienceSeconds: number,
   weak: listOf(whole, replicasMax),
