@@ -34,7 +34,7 @@ export class DistantCluster {
   /** The op that each replica has applied. A write raises that of the primary only. */
   readonly applied = [1, 1, 1];
   /** Added to each round trip. */
-  noiseMs = (): number => 0;
+  noiseMs = (_replica: number): number => 0;
   /** If set, every replica advertises `front`, where this picks the replica for each connection. */
   balancer: (() => number) | null = null;
   token = { reveal: () => ({}), identityChanges: 0 };
@@ -229,7 +229,7 @@ export class DistantCluster {
   private post(connection: number, input: SocketInput, roundTrips = 1): void {
     const link = this.links.get(connection);
     if (link === undefined || this.conditions[link.replica] === 'frozen') return;
-    const delayMs = roundTrips * (this.roundTripsMs[link.replica] ?? 0) + this.noiseMs();
+    const delayMs = roundTrips * (this.roundTripsMs[link.replica] ?? 0) + this.noiseMs(link.replica);
     link.lastMs = Math.max(link.lastMs, this.nowMs + delayMs);
     this.events = [...this.events, { atMs: link.lastMs, input }].sort((a, b) => a.atMs - b.atMs);
   }

@@ -4,16 +4,18 @@ import type { Link } from './connections.ts';
 import { backupReadsVersion } from './feature-versions.ts';
 import { isMeasured, isNearer, type LinkInput, sideClient } from './nearest.ts';
 import { restartSending, type SessionState } from './session-state.ts';
+import { SlowBackups } from './slow-backups.ts';
 
 /** A link lasts once to twice this long. Its client then tries the primary again, so readers spread over all replicas that are up. */
 const lifeMs = 30_000;
 /** The pause between dials doubles while no backup answers a read. */
 const redialMs = { first: 250, max: 120_000 } as const;
 
-/** A second connection, to a random backup that is not clearly farther than the primary. */
+/** A second connection, to a random backup that is neither slow nor clearly farther than the primary. */
 export class BackupLink {
   /** Null unless it can take reads. */
   ready: Link | null = null;
+  readonly slow = new SlowBackups();
   #link: Link | null = null;
   #endsMs = 0;
   #nextDialMs = 0;
@@ -64,6 +66,7 @@ export class BackupLink {
     else if (message.type === 'welcome') {
       const { protocolVersion } = message;
       if (protocolVersion < backupReadsVersion || !speaks(options.codec.versions, protocolVersion)) return this.close();
+      if (this.slow.isAvoided(message.replica, nowMs)) return this.close();
       link.onWelcome(message, nowMs);
       link.send(link.askStatus(nowMs));
     } else if (message.type === 'status') {
@@ -84,7 +87,7 @@ export class BackupLink {
     const { options, links, timing } = this.#state;
     const isOutdated = link.welcome !== null && link.credential !== options.credentials?.current();
     const isLate = nowMs > (this.ready === null ? link.receivedMs + timing.deadLinkMs : this.#endsMs);
-    if (isOutdated || isLate || link.replica === links.known?.primary) this.close();
+    if (isOutdated || isLate || link === this.slow.slowLink || link.replica === links.known?.primary) this.close();
   }
 
   close(): void {

@@ -36,6 +36,8 @@ export class BackupReads {
   #countedMs: number | undefined;
   #readsOften = false;
   #stayUntilMs = 0;
+  /** The time of the latest input that can settle a read. */
+  #inputMs = 0;
 
   constructor(state: SessionState, readsMin = readsMinDefault) {
     this.#state = state;
@@ -51,6 +53,7 @@ export class BackupReads {
   /** Sees each input but calls. Returns whether it belonged to the backup's link. */
   take(input: SessionInput, nowMs: number): boolean {
     const used = this.#used;
+    this.#inputMs = nowMs;
     if (input.type === 'tick' && used !== null && this.#isSilent(used, nowMs)) this.#backup.close();
     const messages = 'connection' in input ? this.#backup.take(input, nowMs) : null;
     for (const message of messages ?? []) {
@@ -69,6 +72,7 @@ export class BackupReads {
 
   /** Ends a step, and sends its reads. */
   flush(): void {
+    this.#backup.slow.stepped(this.#inputMs);
     // Such a session may get no more ticks.
     if (this.#state.links.active === null && this.#state.calls.size === 0) this.close();
     if (this.#outbox.length > 0) this.#used?.send(this.#outbox.splice(0));
@@ -88,7 +92,7 @@ export class BackupReads {
     if (isRead && flight.requests.size > 0) this.#stayUntilMs = nowMs + periodMs;
     if (isRead && nowMs >= this.#stayUntilMs) {
       const link = this.#backup.ready;
-      if (link === null) this.#countRead(primary, nowMs);
+      if (link === null) this.#countRead(primary, call, nowMs);
       else if (this.#used === link || this.#ordered().length === 0) return this.#send(link, call, nowMs);
       else if (nowMs - (this.#ordered()[0]?.sentMs ?? 0) < flight.adaptedMs(drainMs, nowMs)) return 'wait';
       else this.#stayUntilMs = nowMs + periodMs;
@@ -103,12 +107,14 @@ export class BackupReads {
     calls.place(call, query);
     query.near = this.#used = link;
     query.sentMs = nowMs;
+    this.#backup.slow.sent(call, link, nowMs);
     this.#outbox.push(queryMessage(noSession, query));
     return 'sent';
   }
 
   /** Only a client that reads often asks whether the primary is busy. */
-  #countRead(primary: Link, nowMs: number): void {
+  #countRead(primary: Link, call: Call, nowMs: number): void {
+    this.#backup.slow.sent(call, null, nowMs);
     if (this.#backup.isOpen || primary.version < backupReadsVersion) return;
     if (primary.isBusy && nowMs - primary.askedMs < countMs) {
       primary.isBusy = false;

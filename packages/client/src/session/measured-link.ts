@@ -9,6 +9,13 @@ export type EmitLinkOutput = (output: Extract<SessionOutput, { type: 'connect' |
 
 /** Round trips kept. Noise only ever adds time, so the shortest of them is the distance. */
 const samplesMax = 8;
+/** Round trips after which a link's distance counts as known. */
+export const samplesMin = 4;
+/** Smaller differences between round trips may be noise. */
+export const marginMs = 2;
+/** A replica is slow if its round trips exceed the usual ones by this factor and this time. Ordinary load stays below that. */
+const slowFactor = 4;
+const slowMarginMs = 25;
 
 /** A connection from its dial to its end, with the distance and health of its replica. */
 export class MeasuredLink {
@@ -33,6 +40,12 @@ export class MeasuredLink {
   samplesMs: readonly number[] = [];
   /** The shortest of them. */
   roundTripMs = Infinity;
+  /** The lowest median that the round trips have had. */
+  usualMs = Infinity;
+  /** Their median while that is far above the usual one, and otherwise 0. The shortest would not show a CPU limit. */
+  slowMs = 0;
+  /** One of the last three round trips was slow, and further ones must decide. */
+  mayBeSlow = false;
   /** Signs of bad health since the last healthy status. */
   strikes = 0;
   readonly #options: LinkOptions;
@@ -106,5 +119,13 @@ export class MeasuredLink {
   #sample(nowMs: number): void {
     this.samplesMs = [...this.samplesMs, nowMs - this.askedMs].slice(-samplesMax);
     this.roundTripMs = Math.min(...this.samplesMs);
+    const { length } = this.samplesMs;
+    const medianMs = [...this.samplesMs].sort((a, b) => a - b)[length >> 1] as number;
+    // On a busy cluster, the first round trip may be quick by chance.
+    const isEarly = length <= samplesMin && this.roundTripMs > marginMs;
+    this.usualMs = isEarly ? medianMs : Math.min(this.usualMs, medianMs);
+    const limitMs = slowFactor * this.usualMs + slowMarginMs;
+    this.slowMs = length === samplesMax && medianMs > limitMs ? medianMs : 0;
+    this.mayBeSlow = !this.slowMs && Math.max(...this.samplesMs.slice(-3)) > limitMs;
   }
 }

@@ -136,7 +136,12 @@ export class NearReads {
     }
     const current = this.#link ?? active;
     if (current === null || quietMs >= searchMs) return nearest.stop();
-    if (active !== null) check(active, idleMs, nowMs);
+    if (active !== null) {
+      // The client's own calls delay this link's round trips, so they do not show a slow replica.
+      active.usualMs = Infinity;
+      active.slowMs = 0;
+      check(active, idleMs, nowMs);
+    }
     const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
     if (!better?.welcome) return;
     // A node that was rolled back would reject compact queries.

@@ -1,15 +1,12 @@
 import { backoffMs, type ClientId, clientId, type ClusterId, randomFloat, randomInt, speaks } from '@kimberlite/base';
-import type { MeasuredLink } from './measured-link.ts';
+import { marginMs, type MeasuredLink, samplesMin } from './measured-link.ts';
 import type { ReconnectPolicy } from './reconnect-policy.ts';
 import type { SessionInput, SessionOptions } from './session-types.ts';
 
-/** A replica is nearer only by more than this time and this factor. Smaller differences may be noise. */
-const marginMs = 2;
+/** A replica is nearer only by more than `marginMs` and this factor. */
 const marginFactor = 1.25;
 /** Round trips of one link that differ by more than this factor are due to load. */
 const busyFactor = 1.5;
-/** Round trips after which a link's distance counts as known. */
-const samplesMin = 4;
 /** Consecutive signs of bad health after which any healthy replica is better. One may be a passing view change. */
 export const strikesMax = 2;
 /** The pause before a doubted replica is asked again, and the first pause between two probes of an endpoint. */
@@ -22,6 +19,8 @@ const restMs = 600_000;
 const confirmMs = 30_000;
 /** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
 const scanMs = 250;
+/** The pause between round trips that measure slowness. Without it, all could fall between two stalls of the replica. */
+const spacingMs = 400;
 
 export const isNearer = (candidateMs: number, currentMs: number): boolean =>
   candidateMs * marginFactor + marginMs < currentMs;
@@ -39,9 +38,10 @@ function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
   return slow > 1 ? 0 : roundTripMs;
 }
 
-/** Requests a status every `checkMs`, and sooner while the link's health or distance is in doubt. */
+/** Requests a status every `checkMs`, and sooner while the link's health, speed or distance is in doubt. */
 export function check(link: MeasuredLink, checkMs: number, nowMs: number): void {
-  const pauseMs = link.strikes > 0 ? retryMs : link.roundTripMs > marginMs && !isMeasured(link) ? 0 : checkMs;
+  const healthyMs = link.mayBeSlow ? spacingMs : checkMs;
+  const pauseMs = link.strikes > 0 ? retryMs : link.roundTripMs > marginMs && !isMeasured(link) ? 0 : healthyMs;
   if (nowMs - link.askedMs >= pauseMs) link.send(link.askStatus(nowMs));
 }
 
@@ -74,8 +74,8 @@ type Open<Link> = (endpoint: string, nowMs: number) => Link | null;
 export type LinkInput = Extract<SessionInput, { type: 'connected' | 'disconnected' | 'frame' }>;
 
 /**
- * Looks for a healthy replica that is clearly nearer than that of a session's current link. It probes one endpoint at a
- * time, in random order, so clients spread over equally near replicas.
+ * Looks for a healthy replica that is clearly nearer than that of a session's current link, or much faster if that has
+ * become slow. It probes one endpoint at a time, in random order, so clients spread over equally near replicas.
  *
  * The probe's own connection is handed over, because behind a balancer the next one could reach another replica.
  */
@@ -83,6 +83,9 @@ export class Nearest<Link extends MeasuredLink> {
   probe: Link | null = null;
   readonly #histories = new Map<string, History>();
   #nextScanMs = 0;
+  /** How often the session has left a slow replica, and until when it stays with its successor unless that is slow too. */
+  #escapes = 0;
+  #stayUntilMs = 0;
   readonly #options: SearchOptions;
   readonly #policy: ReconnectPolicy;
   readonly #timeoutMs: number;
@@ -127,12 +130,14 @@ export class Nearest<Link extends MeasuredLink> {
     const { probe } = this;
     check(current, checkMs, nowMs);
     const isUnhealthy = current.strikes >= strikesMax;
-    const currentMs = isUnhealthy ? Infinity : distanceMs(current);
+    const slowMs = isUnhealthy || this.#policy.known().length < 2 ? 0 : current.slowMs;
+    const currentMs = isUnhealthy ? Infinity : slowMs || (nowMs < this.#stayUntilMs ? 0 : distanceMs(current));
     // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
     if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
     // A balancer's address may lead to a healthy replica next time.
-    else if (probe === null) this.#start(isUnhealthy ? [] : [current.endpoint, except], currentMs, nowMs);
-    else if (probe.welcome !== null && !probe.isAsked) return this.#judge(probe, currentMs, nowMs);
+    else if (probe === null) this.#start(isUnhealthy || slowMs ? [] : [current.endpoint, except], currentMs, nowMs);
+    else if (probe.welcome !== null && !probe.isAsked)
+      return slowMs ? this.#judgeSpeed(probe, current, nowMs) : this.#judge(probe, currentMs, nowMs);
     else if (nowMs - probe.receivedMs > this.#timeoutMs) this.stop();
     return null;
   }
@@ -140,6 +145,25 @@ export class Nearest<Link extends MeasuredLink> {
   stop(): void {
     this.probe?.close();
     this.probe = null;
+  }
+
+  /** A move runs all live queries again, so each of the probe's round trips must take less than half as long. */
+  #judgeSpeed(probe: Link, current: MeasuredLink, nowMs: number): Link | null {
+    // The first round trip includes the login.
+    const isFaster = 2 * Math.max(...probe.samplesMs.slice(1)) < current.slowMs;
+    if (probe.replica === current.replica || probe.strikes > 0) this.stop();
+    else if (!isFaster) {
+      // The whole cluster or the client may be busy. Further probes would add to that, so these times become the usual ones.
+      current.usualMs += current.slowMs / 4;
+      current.slowMs = 0;
+      this.stop();
+    } else if (probe.samplesMs.length > samplesMin) {
+      // The slow replica may still seem the nearest.
+      this.#stayUntilMs = nowMs + backoffMs(confirmMs, this.#escapes++, { maxMs: restMs });
+      this.probe = null;
+      return probe;
+    } else if (nowMs - probe.askedMs >= spacingMs) probe.send(probe.askStatus(nowMs));
+    return null;
   }
 
   #judge(probe: Link, currentMs: number, nowMs: number): Link | null {

@@ -33,9 +33,9 @@ class Link extends MeasuredLink {
 }
 
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
-const checkMs = 10_000;
+const checkMs = 4_000;
 /** Live queries stay on a healthy replica for this long. Many clients connect together, and all replicas then seem far away. */
-const settleMs = 3 * checkMs;
+const settleMs = 30_000;
 /** How often the handshake timeout doubles. */
 const unwelcomedMax = 3;
 /** How often the silence timeout doubles. By default, a dead connection is then detected within 16 seconds. */
@@ -268,8 +268,10 @@ export class Watches {
   }
 
   #moveNearer(link: Link, nowMs: number): void {
-    if (this.#live.size > 0 && link.strikes === 0 && nowMs - link.dialledMs < settleMs)
+    if (this.#live.size > 0 && link.strikes === 0 && !link.slowMs && nowMs - link.dialledMs < settleMs) {
+      this.#nearest.stop();
       return check(link, checkMs, nowMs);
+    }
     const better = this.#nearest.seek(link, checkMs, nowMs);
     if (better === null) return;
     // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.
