@@ -40,15 +40,18 @@ function blocksOf(path: string, page: string): (readonly [string, string])[] {
   });
 }
 
-/** The text of a release's `examples.txt`, from its commit. */
-export function recordExamples({ commit }: Release): string {
+/** The text of a release's `examples.txt`, from its commit. From 0.5.0, the blocks of code are in `manual.txt` instead. */
+export function recordExamples({ commit, protocol }: Release): string {
   const git = (...args: string[]): string => execFileSync('git', args, { cwd: repository, encoding: 'utf8' });
   const paths = git('ls-tree', '-r', '--name-only', commit).split('\n');
   const entries = paths.flatMap((path) => {
     if (userPage.test(path)) return blocksOf(path, git('show', `${commit}:${path}`));
     return /^docs\/examples\/.*\.(tsx?|json)$/.test(path) ? [[path, git('show', `${commit}:${path}`)] as const] : [];
   });
-  return entries.map(([name, text]) => `=== ${name.replace(/^(docs|packages)\//, '')}\n${text}`).join('');
+  return entries
+    .filter(([name]) => protocol < 5 || !name.includes('#code'))
+    .map(([name, text]) => `=== ${name.replace(/^(docs|packages)\//, '')}\n${text}`)
+    .join('');
 }
 
 export const examplesOf = (release: Release): Examples => sectionsOf(new Fixtures(release).text('examples.txt'));

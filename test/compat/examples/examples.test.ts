@@ -5,7 +5,9 @@ import { clientOf } from '../../support/nodes.ts';
 import { releases } from '../release/releases.ts';
 import { applicationScenarios } from './application-scenarios.ts';
 import { examplesOf } from './documented.ts';
+import { pages, programOf, recordedPrograms } from './manual.ts';
 import { moduleScenarios } from './module-scenarios.ts';
+import { expectProgramsCompile, runProgram } from './page-programs.ts';
 import { createProject, expectCompiles, plainNode, runScenario } from './run-scenario.ts';
 import { tableScenarios } from './table-scenarios.ts';
 
@@ -29,8 +31,8 @@ const incomplete: Readonly<Record<number, readonly string[]>> = {
 const admit = `import { defineFunctions, mutation, z } from 'kimberlite/functions';
   export default defineFunctions({ admit: mutation(z.object({ name: z.string() }), () => {}) });`;
 
-/** A program that several releases document runs once. */
-const programs = new Set<string>();
+/** A program that several releases document runs once. `manual.test.ts` runs those of the current manual. */
+const programs = new Set(pages.map((page) => JSON.stringify(programOf(page))));
 
 describe.each(releases)('the examples of release $name', (release) => {
   const examples = examplesOf(release);
@@ -55,11 +57,19 @@ describe.each(releases)('the examples of release $name', (release) => {
     programs.add(JSON.stringify(files));
   }
 
-  test('every complete one has a scenario', () => expect([...unused]).toEqual(incomplete[release.protocol]));
+  // From 0.5.0, a manual has its own frames in place of scenarios.
+  if (release.protocol >= 5) {
+    test('every block compiles', () => expectProgramsCompile(recordedPrograms(release)));
+    for (const program of recordedPrograms(release).filter(({ sections }) => 'prints' in sections)) {
+      if (!programs.has(JSON.stringify(program))) test(program.page, () => runProgram(program));
+      programs.add(JSON.stringify(program));
+    }
+  } else test('every complete one has a scenario', () => expect([...unused]).toEqual(incomplete[release.protocol]));
 
   test('the command reference', async () => {
     const directory = createProject({ 'app.js': admit });
-    const db = await clientOf([{ endpoint: await plainNode(directory, { functions: join(directory, 'app.js') }) }]);
+    const settings = { functions: join(directory, 'app.js'), ...(release.protocol >= 5 && { deploys: 'allow' }) };
+    const db = await clientOf([{ endpoint: await plainNode(directory, settings) }]);
     for (const line of textOf('json').trim().split('\n')) {
       const example = JSON.parse(line);
       await expect('type' in example ? db.exec(example) : db.query(example), line).resolves.toHaveProperty('position');

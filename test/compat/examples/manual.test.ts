@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { repository } from '../../support/files.ts';
 import { blocksIn, frameOf, framePathOf, frames, isCode, pages, programOf } from './manual.ts';
-import { expectCompiles, runScenario } from './run-scenario.ts';
+import { expectProgramsCompile, parseJson, runProgram } from './page-programs.ts';
 
 const yaml = createRequire(join(repository, 'packages/node/package.json'))('yaml');
 
@@ -23,31 +23,7 @@ const otherLanguages = [
   'text',
 ];
 
-const compilerOptions = {
-  strict: true,
-  noEmit: true,
-  checkJs: true,
-  skipLibCheck: true,
-  target: 'ESNext',
-  module: 'Preserve',
-  moduleDetection: 'force',
-  jsx: 'react-jsx',
-  types: ['node'],
-};
-
-/** JavaScript has no way to annotate a parameter or to assert that a value is present. */
-const needsAnnotation = /^\S+\.m?jsx?\(\d+,\d+\): error TS((7006|7031|18046|18047|18048):|2538: Type 'null')/;
-
-/** One value, or several that each start a line. */
-const parseJson = (text: string): unknown[] => text.split(/^(?=[{[])/m).map((value) => JSON.parse(value));
-
-test('every block of code in the manual compiles', async () => {
-  const files = pages.flatMap((page) =>
-    Object.entries(programOf(page)).map(([name, text]) => [`${page}/${name}`, text]),
-  );
-  const settings = { compilerOptions, files: ['vite.d.ts', ...files.map(([name]) => name)] };
-  await expectCompiles({ 'tsconfig.json': JSON.stringify(settings), ...Object.fromEntries(files) }, needsAnnotation);
-});
+test('every block of code in the manual compiles', () => expectProgramsCompile(pages.map((page) => programOf(page))));
 
 test('every block has a known language, and JSON and YAML parse', () => {
   for (const page of pages)
@@ -63,7 +39,6 @@ test('every frame has its page', () => {
   expect(frames.filter((frame) => !pages.map(framePathOf).includes(frame))).toEqual([]);
 });
 
-test.each(pages.filter((page) => frameOf(page).has('prints')))('the examples of %s run', (page) => {
-  const { prints = '', node = '{}' } = Object.fromEntries(frameOf(page));
-  return runScenario({ prints: prints.trim() === '' ? [] : parseJson(prints), ...JSON.parse(node) }, programOf(page));
-});
+test.each(pages.filter((page) => frameOf(page).has('prints')))('the examples of %s run', (page) =>
+  runProgram(programOf(page)),
+);

@@ -36,9 +36,7 @@ export interface SparseFile {
   readonly pieces: readonly { readonly offset: number; readonly bytes: Uint8Array }[];
 }
 
-const pieceBytes = 512;
-
-export function sparseFile(file: string, bytes: Uint8Array): SparseFile {
+export function sparseFile(file: string, bytes: Uint8Array, pieceBytes = 512): SparseFile {
   const pieces: SparseFile['pieces'][number][] = [];
   for (let offset = 0; offset < bytes.length; offset += pieceBytes) {
     const piece = bytes.subarray(offset, offset + pieceBytes);

@@ -39,6 +39,7 @@ const released: Readonly<Record<number, { commands: number; codes: number }>> = 
   2: { commands: 29, codes: 24 },
   3: { commands: 31, codes: 32 },
   4: { commands: 36, codes: 36 },
+  5: { commands: 38, codes: 36 },
 };
 
 /** From version 2 a rejection is stored without its wording. */
@@ -93,9 +94,13 @@ describe.each(releases)('release $name', (release) => {
     const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
     const { restoreReply } = createKernelStateMachine();
     for (const { op, body } of outcomesIn(received)) {
-      const stored = replies.get(op) ?? new Uint8Array();
-      if (protocol === 1) expect(text(stored), `op ${op}`).toBe(text(body));
-      else expect(withoutWording(restoreReply?.(stored) ?? stored), `op ${op}`).toEqual(withoutWording(body));
+      const stored = replies.get(op) ?? [];
+      if (protocol === 1) expect(stored.map(text), `op ${op}`).toContain(text(body));
+      else
+        expect(
+          stored.map((each) => withoutWording(restoreReply?.(each) ?? each)),
+          `op ${op}`,
+        ).toContainEqual(withoutWording(body));
     }
     expect(hashes).toEqual(fixtures.lines('replay.txt'));
   });

@@ -1,6 +1,17 @@
-import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  closeSync,
+  ftruncateSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { brotliDecompressSync } from 'node:zlib';
 import { readFiles, sparseFile, writeFiles } from '../golden/golden-text.ts';
 import type { Release } from './releases.ts';
 
@@ -33,7 +44,8 @@ export class Fixtures {
   }
 
   text(name: string): string {
-    return readFileSync(this.path(name), 'utf8');
+    const stored = readFileSync(this.path(name));
+    return (name.endsWith('.br') ? brotliDecompressSync(stored) : stored).toString();
   }
 
   lines(name: string): string[] {
@@ -53,9 +65,11 @@ export function sectionsOf(text: string): ReadonlyMap<string, string> {
   return new Map(parts.map((part) => [part.slice(0, part.indexOf('\n')), part.slice(part.indexOf('\n') + 1)]));
 }
 
-export function packDirectory(path: string): string {
-  const names = readdirSync(path).sort();
-  return writeFiles(names.map((name) => sparseFile(name, new Uint8Array(readFileSync(join(path, name))))));
+export function packDirectory(path: string, pieceBytes?: number): string {
+  const names = readdirSync(path, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(path, name)).isFile())
+    .sort();
+  return writeFiles(names.map((name) => sparseFile(name, new Uint8Array(readFileSync(join(path, name))), pieceBytes)));
 }
 
 /** Replaces the directory at `path` with the packed one. */
@@ -63,6 +77,7 @@ export function unpackDirectory(packed: string, path: string): void {
   rmSync(path, { recursive: true, force: true });
   mkdirSync(path, { mode: 0o700 });
   for (const { file, sizeBytes, pieces } of readFiles(packed)) {
+    mkdirSync(dirname(join(path, file)), { recursive: true });
     const descriptor = openSync(join(path, file), 'w');
     ftruncateSync(descriptor, sizeBytes);
     for (const { offset, bytes } of pieces) writeSync(descriptor, bytes, 0, bytes.length, offset);

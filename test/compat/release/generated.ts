@@ -4,6 +4,7 @@ import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
 import { type Entry, show } from '../golden/golden-text.ts';
 import type { Build } from './build.ts';
 import { unwrap } from './frames.ts';
+import { indexBuild, indexed, indexProgress } from './index-build.ts';
 import { rootOf } from './segments.ts';
 
 // Cases whose input is too large to store, needs exact timestamps, or never passes the SDK's validation. They run
@@ -269,6 +270,57 @@ const casesFromVersion4: typeof cases = {
   'deletes from many leaves': [withText, documents(6000), { type: 'DeleteWhere', ...at, where: { n: { lt: 4 } } }],
 };
 
+const slices = (count: number) => many(count, () => ({ issued: { type: 'ContinueWork' } }));
+const signOut = (members: object) => ({ type: 'SignOut', tenantId: 1, ...members });
+const chunk = (digit: string): string => digit.repeat(32);
+const storeRelease = (ifHead: number, put: readonly string[], remove: readonly string[] = []) => ({
+  type: 'StoreRelease',
+  ifHead,
+  put: put.map((name) => ({ name, data: Uint8Array.of(ifHead) })),
+  remove,
+});
+const retried = { type: 'Transaction', tenantId: 1, commands: [part(0)], idempotencyId: 'key', retryRejected: true };
+
+const casesFromVersion5: typeof cases = {
+  'writes while sorted runs merge': [
+    ...indexBuild.flatMap((command) => [command, wait(1)]),
+    ...slices(18),
+    { type: 'DeleteWhere', ...indexed, where: { id: { gte: 9000, lt: 9100 } } },
+    { type: 'UpdateWhere', ...indexed, where: { id: { gte: 15_900 } }, add: { rank: 100_000 } },
+    { type: 'Query', query: indexProgress },
+  ],
+  'builds of two tenants': [
+    ...other,
+    ...[1, 2].flatMap((tenantId) => [
+      { ...rows(5000), tenantId },
+      wait(1),
+      { type: 'CreateIndex', ...at, tenantId, index: 'i', columns: ['n'] },
+    ]),
+    ...slices(3),
+    { type: 'Query', query: indexProgress },
+  ],
+  'sign-outs that expire': [
+    signOut({ subject: 'ada' }),
+    signOut({ sessions: ['a', 'b'], ttlMs: 1000 }),
+    signOut({ sessions: ['b'] }),
+    ...waits(2, 8 * 86_400_000),
+    insert(0),
+  ],
+  'sign-out over a quota': [quota({ quotaBytes: 1 }), signOut({ subject: 'ada' })],
+  'overtaken deploy': [
+    storeRelease(0, ['head', chunk('a'), chunk('b')]),
+    storeRelease(3, ['head'], [chunk('a')]),
+    storeRelease(3, [chunk('c')]),
+  ],
+  'retry of a rejection': [insert(0), retried, deleteFirst, retried, retried],
+  'backoff with jitter': [
+    action(0),
+    advance([0, 3, lease]),
+    advance([0, 4, { type: 'failed', message: 'once', jitterPermille: 250 }]),
+    { type: 'Query', query: { tenantId: 1, table: '$actions', select: ['state', 'dueAt'] } },
+  ],
+};
+
 const commandsPerRequest = 512;
 
 function runCase(build: Build, version: number, steps: readonly object[]): Omit<Entry, 'name'> {
@@ -321,7 +373,7 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
 }
 
 export const runGeneratedCases = (build: Build, version: number): Entry[] =>
-  [cases, casesFromVersion2, casesFromVersion3, casesFromVersion4]
+  [cases, casesFromVersion2, casesFromVersion3, casesFromVersion4, casesFromVersion5]
     .slice(0, version)
     .flatMap((added) => Object.entries(added))
     .map(([name, steps]) => ({ name, ...runCase(build, version, steps) }));

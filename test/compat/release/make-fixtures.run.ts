@@ -1,15 +1,18 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished, test } from 'vitest';
-import { temporaryDirectory } from '../../support/files.ts';
+import { describe, test } from 'vitest';
+import { directoryForTest } from '../../support/files.ts';
 import { writeEntries } from '../golden/golden-text.ts';
 import { recordTypes } from '../types/generate.ts';
 import { programsBefore } from '../types/programs.ts';
 import { buildRelease } from './build.ts';
 import { recordExamples } from '../examples/documented.ts';
+import { recordManual } from '../examples/manual.ts';
 import { listExports } from './exports.ts';
 import { Fixtures } from './fixtures.ts';
 import { runGeneratedCases } from './generated.ts';
+import { recordClub } from './record-club.ts';
+import { recordIndexBuild } from './record-index-build.ts';
 import { recordMachine } from './record-machine.ts';
 import { recordMoves } from './record-moves.ts';
 import { recordTables } from './record-tables.ts';
@@ -17,25 +20,35 @@ import { Recorder } from './recorder.ts';
 import { releases } from './releases.ts';
 import { listNames } from './surface.ts';
 
-test.for(releases)('record the fixtures with a build of release $name', async (release, { skip }) => {
-  const folder = new Fixtures(release).path('');
-  skip(existsSync(folder), 'a release is recorded only once');
-  const scratch = temporaryDirectory();
-  onTestFinished(scratch.remove);
-  const build = buildRelease(release);
-  const recorder = new Recorder(release, build);
-  mkdirSync(folder);
+async function recordSurface(recorder: Recorder): Promise<void> {
+  const { build, release } = recorder;
   recorder.writeLines('exports.txt', await listExports(build));
   recorder.write('examples.txt', recordExamples(release));
+  if (release.protocol >= 5) recorder.write('manual.txt', recordManual(build));
   recorder.writeLines('names.txt', await listNames(build));
-  recorder.write('generated.txt', writeEntries(runGeneratedCases(build, release.protocol)));
-  await recordTables(recorder, join(scratch.path, 'tables'));
-  if (release.protocol >= 2) await recordMachine(recorder, join(scratch.path, 'machine'));
-  if (release.protocol >= 4) await recordMoves(recorder, join(scratch.path, 'moves'));
-});
+  recorder.write('types.txt', await recordTypes(build, (entry) => programsBefore(release, entry)));
+}
 
-test.for(releases)('record programs with the types of release $name', async (release, { skip }) => {
-  skip(existsSync(new Fixtures(release).path('types.txt')), 'a release is recorded only once');
-  const recorder = new Recorder(release, buildRelease(release));
-  recorder.write('types.txt', await recordTypes(recorder.build, (entry) => programsBefore(release, entry)));
+const recordGenerated = (recorder: Recorder): void =>
+  recorder.write('generated.txt', writeEntries(runGeneratedCases(recorder.build, recorder.release.protocol)));
+
+/** Each part has the protocol version that it needs, and a file which shows that it has been recorded. */
+const parts = [
+  { since: 1, file: 'types.txt', record: recordSurface },
+  { since: 1, file: 'generated.txt', record: recordGenerated },
+  { since: 1, file: 'backup-verify.txt', record: recordTables },
+  { since: 2, file: 'machine-directory-verify.txt', record: recordMachine },
+  { since: 4, file: 'move-target-verify.txt', record: recordMoves },
+  { since: 5, file: 'club-archive-verify.txt', record: recordClub },
+  { since: 5, file: 'index-build-verify.txt', record: recordIndexBuild },
+];
+
+describe.each(releases)('with a build of release $name', (release) => {
+  const fixtures = new Fixtures(release);
+  for (const { file, record } of parts.filter(({ since }) => since <= release.protocol))
+    test(record.name, async ({ skip }) => {
+      skip(existsSync(fixtures.path(file)), 'a release is recorded only once');
+      mkdirSync(fixtures.path(''), { recursive: true });
+      await record(new Recorder(release, buildRelease(release)), join(directoryForTest(), 'recorded'));
+    });
 });

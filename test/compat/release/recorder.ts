@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { brotliCompressSync, constants } from 'node:zlib';
 import type { ProcessCluster } from '@kimberlite/drill';
 import { until } from '../../support/wait.ts';
 import type { Build } from './build.ts';
@@ -19,7 +20,8 @@ export class Recorder {
   }
 
   write(name: string, text: string): void {
-    writeFileSync(this.fixtures.path(name), text);
+    const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
+    writeFileSync(this.fixtures.path(name), name.endsWith('.br') ? brotliCompressSync(text, { params }) : text);
   }
 
   writeLines(name: string, lines: readonly string[]): void {

@@ -10,11 +10,20 @@ export function openedAtUs(fixtures: Fixtures): number {
   return Math.max(...timestamps.map(Number)) + 3_600_000_000;
 }
 
+/** An environment whose clock shows `nowMs` at this moment. Libraries check tokens and sessions against `new Date()`. */
+export function clockFrom(nowMs: number): Record<string, string> {
+  const clock = `const { now } = Date;
+    const shifted = (Date.now = () => now() + ${nowMs - Date.now()});
+    globalThis.Date = Date.prototype.constructor = new Proxy(Date, {
+      construct: (real, given, target) => Reflect.construct(real, given.length > 0 ? given : [shifted()], target),
+    });`;
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(clock)}` };
+}
+
 /** An environment whose clock starts at `openedAtUs`, so that a test does not depend on the age of the fixtures. */
 export function recordedClock(fixtures: Fixtures): () => Record<string, string> {
-  const shiftMs = Math.ceil(openedAtUs(fixtures) / 1000) - Date.now();
-  const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
-  return () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` });
+  const environment = clockFrom(Math.ceil(openedAtUs(fixtures) / 1000));
+  return () => environment;
 }
 
 /** A stopped node of the current build on a released data directory, with the `recordedClock`. */

@@ -6,8 +6,8 @@ import type { Build } from './build.ts';
 export interface Trace {
   /** One line per op with its state hash and checkpoint checksum, and one per report that peers would compare. */
   readonly hashes: readonly string[];
-  /** Stored replies by op. The recorded client had one request in flight at a time. */
-  readonly replies: ReadonlyMap<number, Uint8Array>;
+  /** Stored replies by op. The node's own requests can share an op with the recorded client's. */
+  readonly replies: ReadonlyMap<number, readonly Uint8Array[]>;
   /** The state after the last op. */
   readonly state: KernelState;
 }
@@ -32,7 +32,7 @@ export function traceReplay(build: Build, path: string): Promise<Trace> {
       recovered: { slots: [], head: toOp(0), headCertain: true },
     });
     const hashes: string[] = [];
-    const replies = new Map<number, Uint8Array>();
+    const replies = new Map<number, Uint8Array[]>();
     for (let op = 1; op <= head; op++) {
       const prepare = await new Promise<Prepare | null>((resolve) => reader.read(op, resolve));
       expect(prepare && replay.apply(prepare), `op ${op}`).toMatchObject({ ok: true });
@@ -41,7 +41,8 @@ export function traceReplay(build: Build, path: string): Promise<Trace> {
       if (replica.report?.op === op) hashes.push(`${op} sessions ${replica.report.sessions}`);
       for (const { outcomes } of replica.sessions.values()) {
         // Erasure may change a stored reply later.
-        for (const outcome of outcomes.values()) if (outcome.op === op) replies.set(op, outcome.body);
+        for (const outcome of outcomes.values())
+          if (outcome.op === op) replies.set(op, [...(replies.get(op) ?? []), outcome.body]);
       }
     }
     return { hashes, replies, state: replay.state() as KernelState };

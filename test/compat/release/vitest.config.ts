@@ -5,10 +5,14 @@ import { defineConfig } from 'vitest/config';
 // `npm test` therefore leaves them out.
 export default defineConfig({
   root: fileURLToPath(new URL('../../..', import.meta.url)),
+  // The tests load the build, and a second copy of the kernel from source would define its rejections twice.
+  resolve: { alias: [{ find: /^(\..*)\/src\/(.*)\.ts$/, replacement: '$1/dist/$2.js' }] },
   test: {
     globalSetup: ['test/compat/release/builds-directory.ts'],
     // The files share the builds.
     fileParallelism: false,
+    // Each concurrent test may run a cluster.
+    maxConcurrency: 2,
     include: ['test/**/*.run.ts'],
     // Node loads built code faster than Vitest does.
     server: { deps: { external: [/\/dist\/.*\.js$/] } },

@@ -115,6 +115,27 @@ const acceptedFromVersion2: readonly CommandInput[] = [
   { type: 'RevokeTokens', subject: 'ada' },
 ];
 
+const retried = (id: number) => ({
+  type: 'Transaction',
+  tenantId,
+  commands: [{ type: 'Update', table: 'jobs', key: { id }, set: { tries: 3 } }],
+  idempotencyId: `retried-${id}`,
+  retryRejected: true,
+});
+
+/** What protocol version 5 added. The SDK's types lack these commands. `club.ts` has real releases and sign-outs. */
+async function runVersion5(db: Database): Promise<void> {
+  const commands = [
+    retried(99),
+    retried(1),
+    { type: 'RevokeTokens', subject: 'grace', forTenant: tenantId },
+    { type: 'SignOut', tenantId, subject: 'alan' },
+    { type: 'SignOut', tenantId, sessions: ['first', 'second'] },
+  ];
+  const outcomes = await db.exec(commands as CommandInput[]);
+  expect(outcomes.filter(({ ok }) => !ok)).toMatchObject([{ error: { code: 'RowNotFound' } }]);
+}
+
 /** The last command in the data directory. The node is killed before the timer is due. */
 export const overdue: CommandInput = {
   type: 'Schedule',
@@ -159,7 +180,9 @@ async function provokeRejections(db: Database, version: number): Promise<void> {
     if (commands.length > provokingCommandsMax || show(toJson(commands)).length > provokingCharactersMax) continue;
     // The SDK of 0.3.0 needs `commands` in every transaction.
     const sent = commands.map((each) => ('failure' in each ? { commands: [], ...each } : each));
-    expect((await db.exec(sent)).at(-1)).toMatchObject({ error: { code } });
+    // This node takes no deploys.
+    const expected = commands.at(-1)?.type === 'StoreRelease' ? 'PermissionDenied' : code;
+    expect((await db.exec(sent)).at(-1)).toMatchObject({ error: { code: expected } });
     if (code === 'QuotaExceeded') await db.exec(resetBudget);
     else if (commands.length > 1) await db.exec([{ type: 'DeleteTenant', tenantId: 1 }, ...before]);
   }
@@ -174,13 +197,12 @@ export async function runWorkload(db: Database, version: number): Promise<void> 
   if (version === 1) for (const command of [...accepted, { type: 'Compact' } as const]) await db.exec(command);
   // From version 2 a Compact would erase the start of the log, which the backup needs. The checkpoint comes last, so that
   // it holds every kind of state.
-  else
-    for (const command of [
-      ...accepted.filter((each) => !isCheckpoint(each)),
-      ...acceptedFromVersion2,
-      { type: 'Checkpoint' } as const,
-    ])
+  else {
+    for (const command of [...accepted.filter((each) => !isCheckpoint(each)), ...acceptedFromVersion2])
       await db.exec(command);
+    if (version >= 5) await runVersion5(db);
+    await db.exec({ type: 'Checkpoint' });
+  }
   const table = db.tenant(tenantId).table(at.table);
   await expect(table.delete({ id: 3 }, { idempotencyKey: 'request-1' })).rejects.toMatchObject({
     code: 'DuplicateIdempotencyId',
@@ -219,9 +241,25 @@ const queriesFromVersion3: readonly QueryInput[] = [
   inBank('$timers', { where: { state: 'pending' } }),
 ];
 
+const queriesFromVersion5: readonly QueryInput[] = [
+  {
+    tenantId: libraryTenantId,
+    table: 'articles',
+    search: { index: 'words', text: 'keyed coffee', match: 'any' },
+    select: ['id'],
+    limit: 5,
+  },
+];
+
 /** The rows that the workload leaves, read by key, by index, grouped and through the projection. */
 export async function readRows(db: Database, version: number): Promise<string[]> {
-  const byVersion = [queries, queriesFromVersion2, queriesFromVersion3, libraryQueries(libraryTenantId)];
+  const byVersion = [
+    queries,
+    queriesFromVersion2,
+    queriesFromVersion3,
+    libraryQueries(libraryTenantId),
+    queriesFromVersion5,
+  ];
   const answers = await Promise.all(
     byVersion.slice(0, version).flatMap((added) => added.map((query) => db.query(query))),
   );

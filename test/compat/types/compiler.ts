@@ -7,6 +7,7 @@ import type { Build } from '../release/build.ts';
 /** The workspace package and export behind each entry point of the `kimberlite` package. */
 const sources: Readonly<Record<string, readonly [folder: string, path: string]>> = {
   auth: ['auth', '.'],
+  'better-auth': ['better-auth', '.'],
   client: ['client', '.'],
   functions: ['functions', '.'],
   'functions-client': ['client', './functions'],

@@ -45,7 +45,9 @@ export const untilInForce = (cluster: ProcessCluster, version: number) =>
 
 /** A diverged node rebuilds its state by itself, so equal hashes at the end would not prove that none diverged. */
 export async function expectNeverDiverged(cluster: ProcessCluster, replica: number): Promise<void> {
-  const response = await fetch(`http://127.0.0.1:${cluster.member(replica).admin}/metrics`);
+  const { token } = cluster.access;
+  const headers = token && { authorization: `Bearer ${token()}` };
+  const response = await fetch(`${cluster.adminUrl(replica)}/metrics`, { ...(headers && { headers }) });
   expect(
     /^kimberlite_divergences_total (\d+)$/m.exec(await response.text())?.[1],
     `divergences of node ${replica}`,

@@ -133,6 +133,40 @@ function someRequestOfVersion4(draw: Draw): object[] {
   return [{ ...command, tenantId }, ...(draw.chance(0.1) ? ofCluster : [])];
 }
 
+/** What protocol version 5 added. */
+function someRequestOfVersion5(draw: Draw): object[] {
+  const tenantId = draw.oneOf(tenants);
+  const name = () => String(draw.below(4)).repeat(32);
+  const search = { index: 'words', text: 'tea x', match: 'any' };
+  return [
+    draw.weighted<object>([
+      [2, () => ({ type: 'SignOut', tenantId, subject: name() })],
+      [2, () => ({ type: 'SignOut', tenantId, sessions: [name(), 'other'], ttlMs: 1000 })],
+      [1, () => ({ type: 'RevokeTokens', subject: name(), forTenant: tenantId })],
+      [
+        2,
+        () => ({
+          type: 'StoreRelease',
+          ifHead: draw.below(2),
+          put: [{ name: name(), data: Uint8Array.of(1) }],
+          remove: [name()],
+        }),
+      ],
+      [
+        4,
+        () => ({
+          type: 'Transaction',
+          tenantId,
+          commands: [someWrite(draw)],
+          idempotencyId: name(),
+          retryRejected: true,
+        }),
+      ],
+      [1, () => ({ type: 'Query', tenantId, table, search, limit: 5 })],
+    ]),
+  ];
+}
+
 function compare(release: Build, version: number, seed: number, seen: Set<string>): void {
   const draw = new Draw(seed);
   const [ours, theirs] = [new Side(currentBuild), new Side(release)];
@@ -145,7 +179,8 @@ function compare(release: Build, version: number, seed: number, seen: Set<string
     const primary = draw.oneOf([ours, theirs]);
     const due = primary.machine.due?.(primary.state);
     const isDue = due != null && due.atUs <= timestamp && draw.chance(0.4);
-    const some = version >= 4 && draw.chance(0.35) ? someRequestOfVersion4 : someRequest;
+    const newer = version >= 5 && draw.chance(0.4) ? someRequestOfVersion5 : someRequestOfVersion4;
+    const some = version >= 4 && draw.chance(0.35) ? newer : someRequest;
     const commands = op === 1 ? tenants.flatMap(setUp) : some(draw, ours.state.position);
     const body = isDue ? due.body : encodeCommands(commands as Command[]);
     const client = isDue ? systemClient : 'c'.repeat(32);
@@ -178,6 +213,7 @@ test.each(releases.filter(({ protocol }) => protocol >= 2))(
     for (let seed = 1; seed <= histories; seed++) compare(build, release.protocol, seed, seen);
     const expected = ['ok', 'due', 'QuotaExceeded', 'PositionUnavailable', 'RowNotFound', 'DuplicateIdempotencyId'];
     if (release.protocol >= 4) expected.push('TenantFrozen', 'MoveConflict', 'IndexNotFound');
+    if (release.protocol >= 5) expected.push('PreconditionFailed');
     expect([...seen]).toEqual(expect.arrayContaining(expected));
   },
 );
