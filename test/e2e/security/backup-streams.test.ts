@@ -25,6 +25,21 @@ async function removeSecondKey() {
   await cluster.nodes[0].reload();
 }
 
+test('status warns of the expiry of the token with which an archiver reports', async () => {
+  const report = async (ttlMs: number, archive = '0123456789abcdef') => {
+    const headers = { 'x-kimberlite-action': cluster.id, authorization: `Bearer ${await cluster.token({ ttlMs })}` };
+    const url = `https://127.0.0.1:${cluster.basePort + 20}/backup/report?op=1&location=archive&id=${archive}`;
+    const response = await new Promise((resolve, reject) =>
+      https.request(url, { method: 'POST', headers, ca: cluster.ca, agent: false }, resolve).on('error', reject).end(),
+    );
+    await buffer(response);
+    return [response.statusCode, ...(await cluster.status()).replicas[0].warnings.map(({ code }) => code)];
+  };
+  expect(await report(86_400_000, 'no-id')).toEqual([400]);
+  expect(await report(86_400_000)).toEqual([200, 'archiver-token-expiring']);
+  expect(await report(30 * 86_400_000)).toEqual([200]);
+});
+
 test.each([
   ['is revoked', { subject: 'leaver' }, () => admin.exec({ type: 'RevokeTokens', subject: 'leaver' })],
   ['has lost its key', { key: second.privateKey }, removeSecondKey],
