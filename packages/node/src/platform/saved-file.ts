@@ -44,6 +44,11 @@ export class SavedFile {
   }
 
   /** Resolves when the pending save has ended. */
+  async saved(): Promise<void> {
+    await this.writing;
+  }
+
+  /** Like `saved`, but a failed save is not retried. */
   async close(): Promise<void> {
     await this.writing;
     clearTimeout(this.retry);

@@ -123,7 +123,7 @@ export class BackupRecords implements LogHold {
 
   /** Resolves when the pending save has ended. */
   saved(): Promise<void> {
-    return this.file.close();
+    return this.file.saved();
   }
 
   close(): Promise<void> {
