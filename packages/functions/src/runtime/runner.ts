@@ -30,8 +30,11 @@ export interface FunctionRunnerOptions {
   readonly hasher: Hasher;
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
-  /** Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. */
-  readonly beforeRun?: (name: string) => string | null;
+  /**
+   * Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. The call of a
+   * function that is held runs later.
+   */
+  readonly beforeRun?: (name: string) => string | { readonly isHeld: true } | null;
   /** Called before a further attempt, which may block the process for this long. */
   readonly mayBlock?: (timeoutMs: number) => void;
   /** Returns the host's reads. It is needed if the sandbox can terminate a handler that reads segments. */
@@ -109,6 +112,9 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
 }
 
 const waitedTooLong = `it waited for the disk for more than ${diskWaitMsMax} ms; read less in one call, or raise cacheBytes`;
+
+/** Leaves a batch, which runs again when none of its queries is held. */
+const heldPart = new Error('a query of the batch is held');
 
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
 
@@ -290,6 +296,7 @@ export class FunctionRunner {
     coldReads.chargeTo(call);
     const refusal = this.beforeRun?.(name) ?? (coldReads.isSpent ? waitedTooLong : null);
     if (refusal !== null) {
+      if (typeof refusal !== 'string') return this.postpone();
       coldReads.noteEnded();
       return { isTerminated: true, ...this.failed(call, { message: refusal, site: definition.site }, 0) };
     }
@@ -323,6 +330,12 @@ export class FunctionRunner {
     if (ending !== notRun) coldReads.noteEnded();
     this.running = null;
     return ending;
+  }
+
+  /** The caller rests as after a slow handler, so that its attempts do not keep the node busy. */
+  private postpone(): Ending {
+    this.lastRunMs = slowHandlerMs;
+    return notRun;
   }
 
   /** A busy host makes any run slow now and then. A function that is slow every time without computing blocks the process itself. */
@@ -368,7 +381,7 @@ export class FunctionRunner {
     if (definition?.kind !== 'query') return this.missing(call);
     if (this.running !== null) (this.running.work.parts ??= new Set()).add(call.name);
     const refusal = this.beforeRun?.(call.name) ?? null;
-    if (refusal !== null) throw new Error(refusal);
+    if (refusal !== null) throw typeof refusal === 'string' ? new Error(refusal) : heldPart;
     try {
       return this.attempt(definition, call, session, timestamp);
     } catch (error) {
@@ -388,6 +401,7 @@ export class FunctionRunner {
 
   private endWith({ error, rejected }: Problem, call: Call, { site }: Running, tookMs: number): Ending {
     if (error === leaving) return notRun;
+    if (error === heldPart) return this.postpone();
     if (rejected !== undefined && isCrowdedOut(rejected.error)) return notRun;
     const described = describeError(error, site);
     if (call.name === '_schedule' && rejected?.isWrite !== true)
