@@ -330,6 +330,7 @@ export class Cluster {
           nonce,
           // A run must be able to fill the table.
           sessionLimits: smallSessionTable,
+          allowsDeploys: true,
           ports: {
             ...ports,
             ...(this.setup.guardsSpace === true && { heap: endlessHeap }),
