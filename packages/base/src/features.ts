@@ -142,6 +142,12 @@ export const features = {
   'key-shares': 6,
   /** A node's watchdog reports to its peers which function endangers the process. */
   'crash-notices': 6,
+  /** A failed timer keeps its work, is counted, and can be retried. */
+  'failed-timers': 6,
+  /** An action that a timer or another action starts gets the same `runId` whenever that work runs. */
+  'stable-run-ids': 6,
+  /** An operator can hold a tenant's timers and started actions. */
+  'held-work': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

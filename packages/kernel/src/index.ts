@@ -120,7 +120,9 @@ export { withLaterRevocations } from './checkpoint/restore/later-revocations.ts'
 export { type CopiedSignOut, signOutsOf, withLaterSignOuts } from './checkpoint/restore/later-sign-outs.ts';
 export { beginRestore, finishRestore } from './checkpoint/restore/restore.ts';
 export { withLeavingFrozen, withoutMoves } from './checkpoint/restore/restored-moves.ts';
+export { countWork, withWorkHeld, type WorkCount } from './checkpoint/restore/restored-work.ts';
 export * from './commands/due/action-queue.ts';
+export { derivedRunId, dueTimeId, leasedRunIds } from './commands/due/run-ids.ts';
 export { findAction, type StartedAction } from './commands/due/action-rows.ts';
 export { HeldTimers, holdTimersQuery } from './commands/due/held-timers.ts';
 export { heldTables } from './rows/internal-tables.ts';
@@ -166,7 +168,7 @@ export { clusterTableBytes } from './schema/cluster-tables.ts';
 export { leavingTenants } from './schema/move-tables.ts';
 export { findReleaseRows, readReleaseRow } from './schema/release-rows.ts';
 export { cascadeTables, connectedTables } from './schema/relations.ts';
-export { heldUntil, isAway, movedProblem } from './state/gates.ts';
+export { heldUntil, isAway, isWorkHeld, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { isShare, isTokenOwner, shareLength, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
 export { hashOfSubject, isRevoked, type RecentSignOuts } from './state/revocations.ts';

@@ -170,6 +170,7 @@ const immediate = fc.oneof(
     of('StartAction', { tenantId, name: label, input: label, runId: label, afterMs: fc.constantFrom(0, 1) }),
     of('RetryAction', { tenantId, runId: label }),
     of('CancelAction', { tenantId, runId: label }),
+    of('RetryTimer', { tenantId, timer: label }),
     of('SignOut', { tenantId, subject: label }),
   ),
 );
@@ -405,6 +406,8 @@ const moving = { type: 'MoveTenant', tenantId: 2, move: '1'.repeat(32) };
 /** They stop most other commands of their tenants, so `rawCommand` leaves them out. */
 export const holdingCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
   ...[true, false].map((frozen) => ({ type: 'FreezeTenant', tenantId: 1, frozen })),
+  ...[true, false].map((held) => ({ type: 'HoldWork', tenantId: 1, held })),
+  { type: 'SkipTimer', tenantId: 1, timer: 'a', dueAt: 1 },
   ...[[], ['a'.repeat(32)]].map((remove) => ({
     type: 'StoreRelease',
     ifHead: 0,

@@ -263,6 +263,9 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
   CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },
   CarryOver: { TenantNotFound: [{ type: 'CarryOver', tenantId: 9 }] },
+  RetryTimer: { TenantNotFound: [{ type: 'RetryTimer', tenantId: 9, timer: 'a' }] },
+  SkipTimer: { TenantNotFound: [{ type: 'SkipTimer', tenantId: 9, timer: 'a', dueAt: 1 }] },
+  HoldWork: { TenantNotFound: [{ type: 'HoldWork', tenantId: 9, held: true }] },
   SignOut: { TenantNotFound: [{ type: 'SignOut', tenantId: 9, subject: 'a' }] },
   Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
   Transaction: {

@@ -2,6 +2,7 @@
 export type * from './commands/action-commands.ts';
 export type * from './commands/change-types.ts';
 export type * from './commands/command.ts';
+export type * from './commands/due-commands.ts';
 export type * from './commands/effect.ts';
 export type * from './commands/error.ts';
 export type * from './commands/move-types.ts';

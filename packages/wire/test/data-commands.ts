@@ -90,6 +90,7 @@ const write = fc.oneof(
       ),
       of('RetryAction', fc.record({ runId: label })),
       of('CancelAction', fc.record({ runId: label })),
+      of('RetryTimer', fc.record({ timer: label })),
       of('SignOut', fc.record({ sessions: fc.array(label, { maxLength: 2 }) })),
     ),
   },

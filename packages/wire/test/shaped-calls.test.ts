@@ -74,7 +74,7 @@ describe('shaped calls', () => {
       expect(compactItemBytesMax(call)).toBeGreaterThanOrEqual(body.length - 2);
       types.add(valid.type);
     }
-    expect(types.size).toBe(17);
+    expect(types.size).toBe(18);
   });
 
   it('give the same outcomes and state as MessagePack, admitted here or not', () => {

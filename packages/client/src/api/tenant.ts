@@ -383,6 +383,11 @@ export class Tenant {
     return this.run({ type: 'Cancel', timer }, options);
   }
 
+  /** Runs a timer's failed due time again, or ends its wait for a retry. `retried` says whether it did either. Needs the `admin` role. */
+  retryTimer(timer: string, options?: WriteOptions): Promise<WriteResult & { readonly retried: boolean }> {
+    return this.run({ type: 'RetryTimer', timer }, options);
+  }
+
   private functionCalls(): FunctionCalls {
     return functionCalls((internals.get(this.database) as Internals).driver, this.tenantId);
   }

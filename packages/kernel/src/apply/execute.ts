@@ -3,6 +3,8 @@ import type { ClaimKey, Expecting, KernelError, Parsed, QueryCommand, Transactio
 import { bulkRowsMax } from '@kimberlite/language';
 import { isTransactionPart } from '@kimberlite/language/commands';
 import { applyAdvanceActions } from '../commands/due/apply-actions.ts';
+import { applySkipTimer } from '../commands/due/failed-timers.ts';
+import { applyHoldWork } from '../commands/due/hold-work.ts';
 import { applyAlterTable } from '../commands/schema/alter-table.ts';
 import { applyCreateIndex, applyDropIndex } from '../commands/schema/apply-index.ts';
 import { applyCreateProjection, applyDropProjection } from '../commands/schema/apply-projection.ts';
@@ -84,6 +86,8 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   StoreRelease: applyStoreRelease,
   CarryOver: applyCarryOver,
   FreezeTenant: applyFreezeTenant,
+  SkipTimer: applySkipTimer,
+  HoldWork: applyHoldWork,
   // The primary replaces the calls that it runs, so this one was left out.
   Invoke: () => callNotRun(),
   TimerFired: fireTimers,

@@ -30,6 +30,7 @@ function readTimerRun(value: unknown, version: number): TimerRun | null {
     nextAt,
     ...(value['run'] instanceof Uint8Array && { run: value['run'] }),
     ...(isNatural(missed) && { missed }),
+    ...(value['retriesFailure'] === true && rulesIn(version).keepsFailedTimers && { retriesFailure: true as const }),
   };
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }

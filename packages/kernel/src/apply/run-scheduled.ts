@@ -6,7 +6,6 @@ import {
   type KernelError,
   type Row,
   timerBackoffUsMax,
-  type TimerCall,
   timerRetries,
   type TimerRun,
   timerWork,
@@ -19,9 +18,12 @@ import { invalidInLog } from '@kimberlite/language/rejections';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { checkTransaction } from '@kimberlite/language/validation';
 import { isRecord } from '@kimberlite/language/values';
+import { countFailure, failureOf, finalFailure, nextTryAt, updateTimer } from '../commands/due/failed-timers.ts';
+import { withRunIds } from '../commands/due/run-ids.ts';
+import { notesOf, type TimerFailure, withNotes } from '../rows/timer-notes.ts';
 import { findRetry, joinQueue, leaveQueue, retriedUntil, type RetryCause } from '../commands/due/timer-retries.ts';
-import { callOf, readTimer, type TimerRow } from '../commands/due/timer-row.ts';
-import { postponeExpiry, setColumns } from '../commands/rows/write-row.ts';
+import { callOf, readTimer, type StoredCall, type TimerRow } from '../commands/due/timer-row.ts';
+import { postponeExpiry } from '../commands/rows/write-row.ts';
 import { pauseTimers } from '../commands/tenants/pause.ts';
 import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
 import { countCommand, rateWaitUs, timerWaitUs } from '../commands/tenants/rate-quota.ts';
@@ -49,7 +51,7 @@ export interface DueCall {
   readonly timer: string;
   readonly scheduledAt: number;
   readonly dueAt: number;
-  readonly call: TimerCall;
+  readonly call: StoredCall;
 }
 
 /** Gives the run of a due call. Without one, the timer stays due. */
@@ -109,13 +111,23 @@ function afterRun(
   return [{ dueAt: next, missed: timer.missed + missed, ...outcome }, next];
 }
 
-function update(draft: Draft, tenantId: number, key: string, set: Row, expiresAt: number): void {
-  const table = draft.table(tenantId, timersTable);
-  assert(table !== undefined, 'the table of timers lasts as long as its tenant');
-  const old = table.rows.get(key);
-  // The transaction may have cancelled its own timer.
-  const failure = old && setColumns(draft, table, { key, old }, set, expiresAt);
-  assert(failure === undefined, 'an internal row fits its table');
+/** Stores a run's columns, and its failure in place of the timer's earlier one. A timer with a failure keeps its work. */
+function recordRun(
+  draft: Draft,
+  tenantId: number,
+  key: string,
+  timer: TimerRow,
+  [set, expiresAt]: [Row, number],
+  failure: TimerFailure | undefined,
+): void {
+  const before = failureOf(timer);
+  const { transaction: packed } = timer;
+  const changesNotes = failure !== undefined || (before !== undefined && set['state'] !== 'done');
+  const noted =
+    changesNotes && packed !== null && draft.rules.keepsFailedTimers
+      ? { ...set, transaction: withNotes(packed, { origin: notesOf(packed).origin, failure }) }
+      : set;
+  if (updateTimer(draft, tenantId, key, noted, expiresAt)) countFailure(draft, tenantId, before, failure);
 }
 
 /** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */
@@ -126,7 +138,8 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
   if (waitUs === 0) return false;
   if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
   // Version 2 moves each timer. The delay doubles, or a long backlog would be rewritten every second.
-  else update(draft, tenantId, key, {}, timestamp + Math.max(waitUs, Math.min(timestamp - dueAt, timerBackoffUsMax)));
+  else
+    updateTimer(draft, tenantId, key, {}, timestamp + Math.max(waitUs, Math.min(timestamp - dueAt, timerBackoffUsMax)));
   return true;
 }
 
@@ -138,7 +151,7 @@ function waitForSpace(draft: Draft, tenantId: number, key: string, { dueAt, sche
   const table = draft.table(tenantId, timersTable);
   // Only the first try adds to the history.
   if (lastError === 'DiskFull' && table !== undefined) postponeExpiry(draft, table, key, retryAt);
-  else update(draft, tenantId, key, { lastError: 'DiskFull', lastErrorPart: null }, retryAt);
+  else updateTimer(draft, tenantId, key, { lastError: 'DiskFull', lastErrorPart: null }, retryAt);
 }
 
 /**
@@ -154,20 +167,34 @@ export function runScheduled(
   const timer = readTimer(draft.table(tenantId, timersTable), key);
   assert(timer !== undefined, 'a due timer exists');
   const { dueAt, scheduledAt, transaction: packed } = timer;
-  if (dueAt === null || packed === null) return 'finished';
+  if (dueAt === null || packed === null) {
+    countFailure(draft, tenantId, failureOf(timer), undefined);
+    return 'finished';
+  }
   spend(draft, timerWork.timer + Math.ceil(packed.length * timerWork.byte));
   if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
   const call = callOf(packed);
-  if (call !== undefined) {
-    draft.context.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
-    const ended = runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
-    draft.context.runningTimer = undefined;
-    return ended;
-  }
+  draft.context.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call?.cron !== undefined };
+  const ended =
+    call === undefined
+      ? runStored(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, packed }, mayGrow)
+      : runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
+  draft.context.runningTimer = undefined;
+  return ended;
+}
+
+/** A timer with fixed writes, at one due time. */
+type DueTransaction = Omit<DueCall, 'call'> & { readonly packed: Uint8Array };
+
+function runStored(draft: Draft, key: string, timer: TimerRow, due: DueTransaction, mayGrow: boolean): 'handled' {
+  const { tenantId, dueAt, packed } = due;
   alertOfWork(draft, tenantId, () => {
-    const error = run(draft, transactionOf(draft, tenantId, packed), mayGrow);
+    const stored = transactionOf(draft, tenantId, packed);
+    const named = stored && draft.rules.hasStableRunIds ? withRunIds(stored, due, notesOf(packed).origin) : stored;
+    const error = run(draft, named, mayGrow);
     if (error?.code === 'DiskFull') return waitForSpace(draft, tenantId, key, timer);
-    update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, null));
+    const failure = error && finalFailure(dueAt, error.code, error.at);
+    recordRun(draft, tenantId, key, timer, afterRun(draft, timer, dueAt, error, null), failure);
   });
   return 'handled';
 }
@@ -217,14 +244,30 @@ function recordCall(
   const retry = findRetry(draft, tenantId, timer);
   const cause = retryCause(draft, called, error);
   const until = retriedUntil(draft, retry);
-  if (cause !== undefined && until !== undefined) {
-    update(draft, tenantId, key, outcomeOf(draft, timer, error), until);
+  const before = failureOf(timer);
+  const mayBackOff = called.retriesFailure === true && error !== undefined && error.code !== 'FunctionRejected';
+  const isBackingOff = before?.status === 'retrying';
+  // A timer waits either in its mutation's queue or with a backoff of its own, so that it is counted once.
+  if (cause !== undefined && until !== undefined && !(mayBackOff && isBackingOff)) {
+    recordRun(draft, tenantId, key, timer, [outcomeOf(draft, timer, error), until], isBackingOff ? undefined : before);
     joinQueue(draft, { tenantId, timer: timer.timer, dueAt, name: call.name, cause }, retry);
     return;
   }
   const [set, expiresAt] = afterRun(draft, timer, dueAt, error, called.nextAt);
-  const missed = draft.rules.countsMissedDueTimes ? (called.missed ?? 0) : 0;
-  update(draft, tenantId, key, missed === 0 ? set : { missed: timer.missed + missed, ...set }, expiresAt);
+  const since = before?.since ?? retry?.since ?? draft.timestamp;
+  const tryAt = mayBackOff ? nextTryAt(draft, since) : undefined;
+  // Retries end before a repeating timer's next due time, so that it keeps its schedule.
+  if (tryAt !== undefined && tryAt < expiresAt) {
+    recordRun(draft, tenantId, key, timer, [outcomeOf(draft, timer, error), tryAt], {
+      dueAt,
+      status: 'retrying',
+      since,
+    });
+  } else {
+    const missed = draft.rules.countsMissedDueTimes ? (called.missed ?? 0) : 0;
+    const counted = missed === 0 ? set : { missed: timer.missed + missed, ...set };
+    recordRun(draft, tenantId, key, timer, [counted, expiresAt], error && finalFailure(dueAt, error.code, error.at));
+  }
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }
 
@@ -232,5 +275,5 @@ function recordCall(
 function noteConflict(draft: Draft, key: string, { lastError }: TimerRow, { tenantId, dueAt }: DueCall): void {
   const { timestamp } = draft;
   const retryAt = lastError === 'Conflict' ? timestamp + 1 + Math.min(timestamp - dueAt, timerBackoffUsMax) : dueAt;
-  update(draft, tenantId, key, { lastError: 'Conflict' }, retryAt);
+  updateTimer(draft, tenantId, key, { lastError: 'Conflict' }, retryAt);
 }

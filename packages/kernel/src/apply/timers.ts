@@ -21,6 +21,7 @@ import { dueTenants, firstTable, nextExpiry, overdueTables } from '../draft/expi
 import { rowsWork, spend } from '../draft/write-limits.ts';
 import { tracing } from '../query/tracing.ts';
 import { actionsTable, timersTable } from '../rows/internal-tables.ts';
+import { isWorkHeld } from '../state/gates.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { type Firing, type RunOf, runScheduled } from './run-scheduled.ts';
 
@@ -35,7 +36,8 @@ function dueTable(draft: Draft, key: string): TableState | undefined {
   const table = draft.tables.get(key);
   const first = table?.expiries.ascend().key;
   if (table === undefined || first === undefined || intOfKey(first) > draft.timestamp) return undefined;
-  return table.name === timersTable && areTimersPaused(draft, table.tenantId) ? undefined : table;
+  if (table.name !== timersTable) return table;
+  return areTimersPaused(draft, table.tenantId) || isWorkHeld(draft.tenant(table.tenantId)) ? undefined : table;
 }
 
 /** The table with the tenant's longest overdue row. */

@@ -14,6 +14,7 @@ import { type LoggedMutation, restoreRejection, runOf, within } from '@kimberlit
 import type { PackedFields } from '@kimberlite/language/packed';
 import { applyCancelAction, applyRetryAction, applyStartAction } from '../commands/due/apply-actions.ts';
 import { applyCancel, applySchedule } from '../commands/due/apply-schedule.ts';
+import { applyRetryTimer } from '../commands/due/failed-timers.ts';
 import { applyBulkCommand } from '../commands/rows/apply-bulk.ts';
 import { applyMessage } from '../commands/rows/apply-message.ts';
 import { applyRowCommand, checkedKey } from '../commands/rows/apply-row.ts';
@@ -76,6 +77,7 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Pa
   StartAction: { apply: applyStartAction, needsSavepoint: true },
   RetryAction: { apply: applyRetryAction, needsSavepoint: false },
   CancelAction: { apply: applyCancelAction, needsSavepoint: false },
+  RetryTimer: { apply: applyRetryTimer, needsSavepoint: false },
   SignOut: { apply: applySignOut, needsSavepoint: true },
 };
 

@@ -1,7 +1,7 @@
 import type { Expiring } from '@kimberlite/language';
 import { intKey, intOfKey, namedKey, tenantKey } from '@kimberlite/language/packed';
 import { timersTable } from '../rows/internal-tables.ts';
-import { heldUntil } from '../state/gates.ts';
+import { heldUntil, isWorkHeld } from '../state/gates.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import { addEntry } from '../storage/pages/entry-map.ts';
@@ -39,14 +39,15 @@ export interface DueTable {
   readonly dueAt: number;
 }
 
-/** The table that a tenant's turn handles next. While its timers are paused, other tables go first. */
+/** The table that a tenant's turn handles next. While its timers are paused or held, other tables go first. */
 export function firstTable(state: Tables, tenantId: number): DueTable | undefined {
   const prefix = tenantKey(tenantId);
   const at = state.timers.ascend(prefix);
   const current = (): DueTable | undefined =>
     at.key?.startsWith(prefix) === true ? { key: at.value, dueAt: intOfKey(at.key.slice(intBytes)) } : undefined;
   const first = current();
-  const timersUntil = findTenant(state, tenantId)?.pause?.timersUntil ?? 0;
+  const tenant = findTenant(state, tenantId);
+  const timersUntil = isWorkHeld(tenant) ? Number.POSITIVE_INFINITY : (tenant?.pause?.timersUntil ?? 0);
   if (first === undefined || first.dueAt >= timersUntil || first.key !== namedKey(tenantId, timersTable)) return first;
   at.next();
   const second = current();

@@ -167,6 +167,8 @@ class ItemStore {
     const into = { ...newPartialState(), position: draft.position };
     if (!readEntity(into, parts.tenant, tenantKey(tenantId), value)) return false;
     const read = into.tenants.ascend().value;
+    const needsVersion6 = read.heldAt !== null || read.failedTimers + read.retryingTimers > 0;
+    if (needsVersion6 && !draft.rules.keepsFailedTimers) return false;
     const { edit, move, pause, tables, rows, usedBytes } = draft.ownTenant(tenantId);
     changeTenant(draft, tenantId, { ...read, edit, move, pause, tables, rows, usedBytes });
     return read.created <= draft.position;

@@ -51,7 +51,8 @@ const timerStep = (rehearsal: Rehearsal, tableKey: string, key: string): Step =>
   kind: 'lookup',
   run: (state) => {
     const table = state.tables.get(tableKey);
-    const packed = readTimer(table, key)?.transaction;
+    const timer = readTimer(table, key);
+    const packed = timer?.state === 'pending' ? timer.transaction : null;
     if (table === undefined || packed == null) return noSteps;
     rehearsal.work += timerWork.timer + Math.ceil(packed.length * timerWork.byte);
     const stored = isCall(packed) ? undefined : transactionOf(rehearsal, table.tenantId, packed);

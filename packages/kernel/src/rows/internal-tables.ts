@@ -22,7 +22,7 @@ export const timerColumns: readonly Column[] = [
   column('lastPosition', 'int', true),
   column('lastError', 'text', true),
   column('lastErrorPart', 'text', true),
-  // Packed, and null once the timer has finished. Only a query that selects it by name sees it.
+  // Packed, and null once the timer has succeeded. Only a query that selects it by name sees it.
   column('transaction', 'bytes', true),
 ];
 

@@ -36,6 +36,9 @@ export const tenantPlain = (tenant: TenantState): Plain => ({
   ...(tenant.quotaTables !== null && { quotaTables: tenant.quotaTables }),
   ...(tenant.idempotencyWindow !== null && { idempotencyWindow: tenant.idempotencyWindow }),
   ...(tenant.isFrozen && { frozen: true }),
+  ...(tenant.heldAt !== null && { heldAt: tenant.heldAt }),
+  ...(tenant.failedTimers > 0 && { failedTimers: tenant.failedTimers }),
+  ...(tenant.retryingTimers > 0 && { retryingTimers: tenant.retryingTimers }),
   ...(tenant.rate && { rate: ratePlain(tenant.rate) }),
   ...(tenant.pause && { pause: [tenant.pause.allUntil, tenant.pause.timersUntil] }),
 });

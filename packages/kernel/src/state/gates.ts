@@ -21,6 +21,9 @@ export function heldUntil(tenant: TenantState | undefined): number {
   return tenant.isFrozen || isAway(tenant) ? Number.POSITIVE_INFINITY : (tenant.move?.fencedUntil ?? 0);
 }
 
+/** Whether an operator holds the tenant's timers and started actions. Its rows still expire, so that locks keep working. */
+export const isWorkHeld = (tenant: TenantState | undefined): boolean => tenant !== undefined && tenant.heldAt !== null;
+
 /** Whether the tenant's history and outcomes must stay as they are, because two clusters compare them. */
 export const isCompared = (tenant: Pick<TenantState, 'move'> | undefined, timestamp: number): boolean =>
   tenant?.move != null && (isAway(tenant) || (tenant.move.fencedUntil ?? 0) > timestamp);

@@ -70,6 +70,11 @@ export interface TenantState {
   /** Null unless it has moved here from another cluster. */
   lineage: Lineage | null;
   isFrozen: boolean;
+  /** Null unless an operator holds its timers and started actions. Work that was added after this log time is new. */
+  heldAt: number | null;
+  /** Its timers whose failure has the status `failed`, and `retrying`. They are stored, so that a report reads no row. */
+  failedTimers: number;
+  retryingTimers: number;
   /** Derived: its record in `moves`, while it is leaving, released or arriving. */
   move: MoveRecord | null;
   /** Derived: number of its tables. */
@@ -323,7 +328,10 @@ export function initialState(): KernelState {
 export const findTenant = (state: { readonly tenants: OrderedMap<TenantState> }, tenantId: number) =>
   state.tenants.get(tenantKey(tenantId));
 
-type TenantParts = Omit<TenantState, 'edit' | 'isFrozen' | 'move' | 'tables' | 'rows' | 'usedBytes'>;
+type TenantParts = Omit<
+  TenantState,
+  'edit' | 'isFrozen' | 'heldAt' | 'failedTimers' | 'retryingTimers' | 'move' | 'tables' | 'rows' | 'usedBytes'
+>;
 
 /** A tenant without tables. */
 export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
@@ -339,6 +347,9 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
   created: parts.created,
   lineage: parts.lineage,
   isFrozen: false,
+  heldAt: null,
+  failedTimers: 0,
+  retryingTimers: 0,
   move: null,
   tables: 0,
   rows: 0,

@@ -40,6 +40,9 @@ function rulesOf(version: number) {
     hasWiderSearch: since('wider-search'),
     keepsIssuedIds: since('issued-ids'),
     hasKeyShares: since('key-shares'),
+    // Protocol 6
+    keepsFailedTimers: since('failed-timers'),
+    hasStableRunIds: since('stable-run-ids'),
   });
 }
 

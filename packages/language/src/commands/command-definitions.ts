@@ -212,7 +212,11 @@ export const commandDefinitions = {
   Send: { ...delivery, members: { 2: [...ofTenant, 'inbox', 'message'] }, addsData: true },
   Schedule: {
     ...delivery,
-    members: { 2: [...ofTenant, 'timer', 'at', 'afterMs', 'everyMs', 'if', 'commands', 'ifNotExists'], 3: ['call'] },
+    members: {
+      2: [...ofTenant, 'timer', 'at', 'afterMs', 'everyMs', 'if', 'commands', 'ifNotExists'],
+      3: ['call'],
+      6: ['origin', 'scheduledAt', 'failed'],
+    },
     access: 'custom',
     addsData: true,
   },
@@ -274,6 +278,14 @@ export const commandDefinitions = {
     access: 'custom',
     addsData: true,
   },
+  RetryTimer: { ...ofAction, members: { 6: [...ofTenant, 'timer'] }, addsData: false, isRateLimited: false },
+  SkipTimer: {
+    ...tenantAdmin,
+    members: { 6: [...ofTenant, 'timer', 'dueAt', 'nextAt'] },
+    addsData: false,
+    isRateLimited: false,
+  },
+  HoldWork: { ...clusterAdmin, members: { 6: [...ofTenant, 'held'] }, addsData: false },
   TimerFired: internal,
   AdvanceActions: internal,
   ContinueWork: internal,

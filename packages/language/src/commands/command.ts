@@ -6,6 +6,7 @@ import type { PackedWhere } from '../queries/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import type { CarryOver } from './carry-over-types.ts';
+import type { FailedRun, HoldWork, RetryTimer, SkipTimer } from './due-commands.ts';
 import type { FreezeTenant, MoveTenant } from './move-types.ts';
 import type { StoreRelease } from './release-types.ts';
 
@@ -355,6 +356,12 @@ export interface Schedule<F = Row> extends Creating {
   readonly commands: readonly TransactionPart<F>[];
   /** Calls a mutation, in place of `if` and `commands`. Needs protocol version 3. */
   readonly call?: TimerCall;
+  /** Identifies the work that sets the timer. The ids of the timer's actions follow from it. Needs protocol version 6. */
+  readonly origin?: string;
+  /** When an imported timer was first set. Without `origin`, those ids follow from it. Needs protocol version 6. */
+  readonly scheduledAt?: number;
+  /** Stores the timer with a failed run, as an import does. Needs protocol version 6. */
+  readonly failed?: FailedRun;
 }
 
 /** The mutation that a timer calls. */
@@ -382,6 +389,7 @@ export type TransactionPart<F = Row> =
   | Schedule<F>
   | Cancel
   | ActionCommand
+  | RetryTimer
   | SignOut;
 
 /** Conditions on one row. All must hold before the transaction runs. */
@@ -573,6 +581,8 @@ export type Command<F = Row> =
   | Invoke
   | MoveTenant
   | StoreRelease
+  | SkipTimer
+  | HoldWork
   | CarryOver
   | FreezeTenant;
 
@@ -602,6 +612,8 @@ export interface TimerRun {
   readonly missed?: number;
   /** The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol version 4. */
   readonly isTerminated?: true;
+  /** The module's edition retries the timer if this run fails without rejecting. Ignored before protocol version 6. */
+  readonly retriesFailure?: true;
 }
 
 /** Advances background builds by a larger step than other commands do, while clients are idle. */
@@ -661,7 +673,7 @@ interface ScheduleInput extends Omit<Schedule, 'at' | 'if' | 'commands'>, PartsI
 }
 
 /** Commands that the public unions leave out, because a new member breaks the programs that handle every member. */
-type Unlisted = SignOut | StoreRelease | CarryOver;
+type Unlisted = SignOut | StoreRelease | RetryTimer | SkipTimer | HoldWork | CarryOver;
 
 export type TransactionPartInput =
   | InTransaction<Exclude<TransactionPart, Schedule | Unlisted>>

@@ -28,6 +28,7 @@ const partCodes: Readonly<Record<TransactionPart['type'], number>> = {
   RetryAction: 13,
   CancelAction: 14,
   SignOut: 15,
+  RetryTimer: 16,
 };
 const listParts = (): MutationChanges['parts'] =>
   Object.keys(partCodes).map((type) => ({ type })) as MutationChanges['parts'];

@@ -11,6 +11,7 @@ import { withReturning, writeCheck } from './validate-write.ts';
 import { checkRunCommand, checkStartAction } from './validate-action.ts';
 import { checkRun, checkTimerCall } from './validate-call.ts';
 import { checkDelivery, checkTiming } from './validate-delivery.ts';
+import { checkRetryTimer, checkTimerPast } from './validate-due.ts';
 import { checkSignOut } from './validate-revocation.ts';
 import {
   addGiven,
@@ -50,6 +51,7 @@ export const partChecks: Readonly<Record<TransactionPart['type'], Check<Transact
   RetryAction: (value, given) => checkRunCommand('RetryAction', value, given),
   CancelAction: (value, given) => checkRunCommand('CancelAction', value, given),
   SignOut: checkSignOut,
+  RetryTimer: checkRetryTimer,
 };
 
 /** Checks one command of a transaction. */
@@ -162,7 +164,9 @@ function checkSchedule(value: Unknowns, given: Given, version: number): Result<S
   if (!timing.ok) return timing;
   const transaction = checkTransaction(value, given, version, true);
   if (!transaction.ok) return transaction;
-  const schedule: Schedule = { ...transaction.value, type: 'Schedule', ...timing.value };
+  const past = checkTimerPast(value);
+  if (!past.ok) return past;
+  const schedule: Schedule = { ...transaction.value, type: 'Schedule', ...timing.value, ...past.value };
   if (value['call'] === undefined) return ok(schedule);
   if (schedule.if.length + schedule.commands.length > 0) return invalid('call', ['rule', 'excludes if and commands']);
   const call = checkTimerCall(value);

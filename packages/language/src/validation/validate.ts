@@ -25,6 +25,7 @@ import {
   type Unknowns,
 } from './validate-value.ts';
 import { checkWithTypes } from './validate-types.ts';
+import { checkHoldWork, checkSkipTimer } from './validate-due.ts';
 import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
 import { checkCarryOver } from './validate-carry-over.ts';
 import { checkStoreRelease } from './validate-release.ts';
@@ -216,6 +217,8 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, common: CommonMembe
   StoreRelease: checkStoreRelease,
   CarryOver: checkCarryOver,
   FreezeTenant: checkFreezeTenant,
+  SkipTimer: checkSkipTimer,
+  HoldWork: checkHoldWork,
 };
 
 function checkCommon({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<CommonMembers, KernelError> {

@@ -71,7 +71,7 @@ const systemTimestamps: ReadonlyMap<string, readonly string[]> = new Map([
   ['$actions', ['startedAt', 'dueAt']],
   ['$revocations', ['revokedAt', 'expiresAt']],
   ['$sessions', ['lastAt']],
-  ['$timers', ['dueAt', 'scheduledAt', 'lastRunAt']],
+  ['$timers', ['dueAt', 'scheduledAt', 'lastRunAt', 'failedDueAt']],
 ]);
 
 async function catalogueRow(reader: Reader, tenantId: number, kind: string, name: string): Promise<Row | undefined> {

@@ -97,7 +97,11 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
       : callDenial(grant, tenantId, name),
   // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
   // So does one that calls a mutation, because a timer may call any.
-  Schedule: (grant, { type, tenantId, everyMs, call, commands }) =>
+  Schedule: (grant, { type, tenantId, everyMs, call, commands, origin, scheduledAt, failed }) =>
+    // After a revocation, an operator finds the token's timers by `scheduledAt`.
+    ((origin ?? scheduledAt ?? failed) === undefined
+      ? null
+      : need(grant, 'an imported timer', 'admin', tenantId, all)) ??
     (everyMs === undefined && call === undefined
       ? need(grant, type, 'write', tenantId, all)
       : need(
@@ -106,7 +110,8 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
           'admin',
           tenantId,
           all,
-        )) ?? firstDenial(commands, (part) => commandDenial(grant, part)),
+        )) ??
+    firstDenial(commands, (part) => commandDenial(grant, part)),
   CreateTable: (grant, command) =>
     need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table) ??
     parentsDenial(grant, command.references),

@@ -7,6 +7,7 @@ import {
   findAction,
   findTenant,
   heldUntil,
+  isWorkHeld,
   movedProblem,
   type KernelState,
   readyActions,
@@ -57,7 +58,10 @@ export const kernelActionQueue: ActionQueue<KernelState> = {
   wokenBy: (effect) => tenantWokenBy(effect as Effect),
   readyActions,
   readyRuns,
-  heldUntil: (state, tenantId) => heldUntil(findTenant(state, tenantId)),
+  heldUntil: (state, tenantId) => {
+    const tenant = findTenant(state, tenantId);
+    return isWorkHeld(tenant) ? Number.POSITIVE_INFINITY : heldUntil(tenant);
+  },
   find: (state, tenantId, runId) => (movedProblem(state, tenantId) ? undefined : findAction(state, tenantId, runId)),
   count: countActions,
   encode: (byTenant) =>

@@ -152,8 +152,11 @@ export function startQuery(
     const folding = foldingOf(present?.version);
     const folded = folding === 'full' ? source : { folding, ...source };
     const searchVersion = valid.value.search && present?.version;
+    // While an earlier version is held, an export must hold only what that version's release can import.
+    const timersVersion = valid.value.table === '$timers' ? present?.version : undefined;
+    const shown = timersVersion === undefined ? folded : { timersVersion, ...folded };
     return new TableQuery(
-      searchVersion === undefined ? folded : { searchVersion, ...folded },
+      searchVersion === undefined ? shown : { searchVersion, ...shown },
       valid.value,
       present,
       held,

@@ -103,11 +103,13 @@ function readPause(value: Plain | undefined): Pause | undefined {
 const readOptional = (value: Plain | undefined): number | null | undefined =>
   value === undefined ? null : isWhole(value) ? value : undefined;
 
+const dueWorkMembers = ['heldAt', 'failedTimers', 'retryingTimers'] as const;
+
 function readTenant(into: PartialState, key: string, value: Plain): boolean {
   if (!isRecord(value)) return false;
   // These members are encoded only if they are set.
-  const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause', 'lineage'].filter((name) =>
-    Object.hasOwn(value, name),
+  const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause', 'lineage', ...dueWorkMembers].filter(
+    (name) => Object.hasOwn(value, name),
   );
   if (value['frozen'] === true) given.push('frozen');
   const tenant = members(value, ['name', 'quotaBytes', 'created', ...given]);
@@ -130,6 +132,11 @@ function readTenant(into: PartialState, key: string, value: Plain): boolean {
     into.edit,
   );
   read.isFrozen = given.includes('frozen');
+  for (const member of dueWorkMembers) {
+    const stored = readOptional(tenant[member]);
+    if (stored === undefined || (stored === 0 && member !== 'heldAt')) return false;
+    if (stored !== null) read[member] = stored;
+  }
   into.tenants = into.tenants.set(key, read, into.edit);
   admit(into, part.tenant, key, tenantPlain(read), 0);
   return true;

@@ -1,7 +1,7 @@
 import type { Effect } from '@kimberlite/language';
 import { namedKey } from '@kimberlite/language/packed';
 import { actionsTable, failedActionsTable, readyActionsTable } from '../../rows/internal-tables.ts';
-import { isAway } from '../../state/gates.ts';
+import { isAway, isWorkHeld } from '../../state/gates.ts';
 import type { KernelState, TenantState } from '../../state/state.ts';
 import { textKey } from './action-rows.ts';
 
@@ -49,7 +49,7 @@ export function readyActions(state: KernelState, tenantId: number): ReadonlyMap<
 export function tenantsWithReadyActions(state: KernelState): number[] {
   const tenantIds: number[] = [];
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
-    if (at.value.isFrozen || isAway(at.value) || lacksActions(state, at.value)) continue;
+    if (at.value.isFrozen || isWorkHeld(at.value) || isAway(at.value) || lacksActions(state, at.value)) continue;
     if ((rowsOf(state, at.value.tenantId, readyActionsTable)?.size ?? 0) > 0) tenantIds.push(at.value.tenantId);
   }
   return tenantIds;

@@ -1,14 +1,22 @@
-import { type Cancel, type KernelError, type Schedule, scheduledBytesMax } from '@kimberlite/language';
+import {
+  type Cancel,
+  failedTimerKeptMs,
+  type KernelError,
+  type Schedule,
+  scheduledBytesMax,
+} from '@kimberlite/language';
 import { within } from '@kimberlite/language/commands';
 import { pack, type PackedFields, type Plain } from '@kimberlite/language/packed';
 import { parseFields } from '@kimberlite/language/shapes';
 import type { Draft } from '../../draft/draft.ts';
 import { scheduledTooLarge } from '../../rejections/reject-delivery.ts';
 import { tenantNotFound } from '../../rejections/reject-schema.ts';
-import { retriesTable, timerColumns, timersTable } from '../../rows/internal-tables.ts';
+import { timerColumns, timersTable } from '../../rows/internal-tables.ts';
 import { insertRow } from '../rows/apply-row.ts';
-import { removeRow } from '../rows/write-row.ts';
 import { addTable } from '../schema/apply-schema.ts';
+import { countFailure, failureOf, finalFailure, removeTimer } from './failed-timers.ts';
+import { completeOrigin, defaultOrigin } from './run-ids.ts';
+import { notesOf, withNotes } from '../../rows/timer-notes.ts';
 import { findRetry, leaveQueue } from './timer-retries.ts';
 import { readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
@@ -28,16 +36,61 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
   return undefined;
 }
 
+/**
+ * Setting a timer again with the same work and due time, as an application may at each start, does not make it new work. A backup
+ * may hold the earlier one, so both need the same origin.
+ */
+function keptOrigin(draft: Draft, old: TimerRow | undefined, dueAt: number, work: Uint8Array): string | undefined {
+  if (!draft.rules.hasStableRunIds || old?.dueAt !== dueAt || old.transaction === null) return undefined;
+  if (old.timer === draft.context.runningTimer?.name) return undefined;
+  const before = withNotes(old.transaction, {});
+  const isSame = before.length === work.length && before.every((byte, i) => byte === work[i]);
+  return isSame ? (notesOf(old.transaction).origin ?? defaultOrigin(old)) : undefined;
+}
+
+/** The row of a new timer, in place of `old`. */
+function firstRow(
+  draft: Draft,
+  command: Schedule<PackedFields>,
+  dueAt: number,
+  work: Uint8Array,
+  old: TimerRow | undefined,
+): TimerRow {
+  const { timer, everyMs = null, failed } = command;
+  const isCron = command.call?.cron !== undefined;
+  // The due times of a cron schedule do not depend on when it was set.
+  const origin =
+    keptOrigin(draft, old, dueAt, work) ?? (command.origin && completeOrigin(command.origin, isCron ? 0 : dueAt));
+  const failure = failed && finalFailure(failed.dueAt, failed.error, failed.part);
+  const row: TimerRow = {
+    timer,
+    state: 'pending',
+    dueAt,
+    everyMs,
+    scheduledAt: command.scheduledAt ?? draft.timestamp,
+    session: draft.session,
+    runs: 0,
+    failures: 0,
+    missed: 0,
+    transaction: (origin ?? failure) === undefined ? work : withNotes(work, { origin, failure }),
+  };
+  if (failed === undefined) return row;
+  const ran = { ...row, runs: 1, failures: 1, lastError: failed.error, lastErrorPart: failed.part ?? null };
+  const continues = (isCron || everyMs !== null) && dueAt > failed.dueAt;
+  return continues ? ran : { ...ran, state: 'failed', dueAt: null };
+}
+
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
-  const { timestamp, session } = draft;
+  const { timestamp } = draft;
   const { runningTimer } = draft.context;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const found = draft.table(tenantId, timersTable);
+  const old = readTimer(found, timerKey(timer));
   // A timer in its only run is no longer pending, so its mutation can schedule it again.
   const mayKeep = command.ifNotExists === true && (timer !== runningTimer?.name || runningTimer.repeats);
-  const keptDueAt = mayKeep ? readTimer(found, timerKey(timer))?.dueAt : null;
+  const keptDueAt = mayKeep ? old?.dueAt : null;
   if (typeof keptDueAt === 'number') {
     draft.context.result = { dueAt: keptDueAt, skipped: true };
     return undefined;
@@ -53,37 +106,26 @@ export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Fa
   const table = found ?? addTable(draft, { tenantId, name: timersTable, columns: timerColumns, keyPlaces: [0] });
   if ('code' in table) return table;
   const dueAt = at ?? timestamp + (afterMs ?? everyMs ?? 0) * 1000;
-  const row = parseFields(timersTable, {
-    timer,
-    state: 'pending',
-    dueAt,
-    everyMs,
-    scheduledAt: timestamp,
-    session,
-    runs: 0,
-    failures: 0,
-    missed: 0,
-    transaction,
-  } satisfies TimerRow);
+  const first = firstRow(draft, command, dueAt, transaction, old);
+  const row = parseFields(timersTable, first);
   // Timers that keep scheduling each other for the past would otherwise stay ahead of all others.
-  const expiresAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
-  const mayBeQueued = draft.table(tenantId, retriesTable) !== undefined;
-  const replaced = mayBeQueued ? findRetry(draft, tenantId, readTimer(table, timerKey(timer))) : undefined;
-  const failure = insertRow(draft, table, row, { type: 'Upsert', tenantId, table: timersTable, row, expiresAt }, null);
-  if (failure === undefined && replaced !== undefined) leaveQueue(draft, tenantId, replaced);
-  draft.context.result = failure === undefined ? { dueAt, skipped: false } : undefined;
-  return failure;
+  const runsAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
+  const expiresAt = first.state === 'failed' ? timestamp + failedTimerKeptMs * 1000 : runsAt;
+  const replaced = findRetry(draft, tenantId, old);
+  const before = failureOf(old);
+  const problem = insertRow(draft, table, row, { type: 'Upsert', tenantId, table: timersTable, row, expiresAt }, null);
+  draft.context.result = undefined;
+  if (problem !== undefined) return problem;
+  if (replaced !== undefined) leaveQueue(draft, tenantId, replaced);
+  countFailure(draft, tenantId, before, failureOf(first));
+  draft.context.result = { dueAt, skipped: false };
+  return undefined;
 }
 
 export function applyCancel(draft: Draft, { tenantId, timer }: Cancel): Failure {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
-  const table = draft.table(tenantId, timersTable);
-  const key = timerKey(timer);
-  const cancelled = readTimer(table, key);
-  const retry = findRetry(draft, tenantId, cancelled);
+  const cancelled = readTimer(draft.table(tenantId, timersTable), timerKey(timer));
   draft.context.result = { cancelled: cancelled?.state === 'pending' };
-  const row = table?.rows.get(key);
-  if (table !== undefined && row !== undefined) removeRow(draft, table, key, row);
-  if (retry !== undefined) leaveQueue(draft, tenantId, retry);
+  if (cancelled !== undefined) removeTimer(draft, tenantId, cancelled);
   return undefined;
 }

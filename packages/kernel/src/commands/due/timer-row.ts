@@ -3,6 +3,7 @@ import { keyPart, unpack } from '@kimberlite/language/packed';
 import { isRecord, showRow } from '@kimberlite/language/values';
 import { timerColumns } from '../../rows/internal-tables.ts';
 import type { TableState } from '../../state/state.ts';
+import type { TimerNotes } from '../../rows/timer-notes.ts';
 
 /** A row of `$timers`. */
 export type TimerRow = {
@@ -17,6 +18,7 @@ export type TimerRow = {
   readonly missed: number;
   readonly lastRunAt?: number | null;
   readonly lastError?: string | null;
+  readonly lastErrorPart?: string | null;
   readonly transaction: Uint8Array | null;
 };
 
@@ -27,12 +29,14 @@ export function readTimer(table: TableState | undefined, key: string): TimerRow 
   return row && (showRow(timerColumns, row) as TimerRow);
 }
 
-/** Whether a timer's packed `transaction` is a call. That record has one member, and a transaction has two. */
+/** Whether a timer's packed `transaction` is a call. That record has one member, and a transaction has more. */
 export const isCall = (transaction: Uint8Array): boolean => transaction[4] === 1;
 
+export type StoredCall = TimerCall & { readonly notes?: TimerNotes };
+
 /** Undefined if the timer calls no mutation, or if memory is damaged. */
-export function callOf(transaction: Uint8Array | null): TimerCall | undefined {
+export function callOf(transaction: Uint8Array | null): StoredCall | undefined {
   if (transaction === null || !isCall(transaction)) return undefined;
   const stored = unpack(transaction);
-  return stored.ok && isRecord(stored.value) ? (stored.value['call'] as TimerCall | undefined) : undefined;
+  return stored.ok && isRecord(stored.value) ? (stored.value['call'] as StoredCall | undefined) : undefined;
 }

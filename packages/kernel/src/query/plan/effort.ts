@@ -2,6 +2,7 @@ import { SearchDeferred } from '@kimberlite/base';
 import type { FollowedRelation, Query } from '@kimberlite/language';
 import { charactersExaminedMax, queryReplyBytesMax, rowsExaminedMax } from '@kimberlite/language';
 import { GroupRows } from '../../aggregates/group-rows.ts';
+import { ShownTimers } from '../../rows/shown-timers.ts';
 import { RecordMap } from '../../storage/pages/record-map.ts';
 import { segmentReads } from '../../storage/segments/page-cache.ts';
 import type { Route } from './routes.ts';
@@ -129,7 +130,7 @@ export class Effort {
 
   /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
   prepare(rows: object): boolean {
-    const map = rows instanceof GroupRows ? rows.groups : rows;
+    const map = rows instanceof GroupRows ? rows.groups : rows instanceof ShownTimers ? rows.stored : rows;
     // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
     if (this.isInLog || !(map instanceof RecordMap)) return true;
     const { writes } = map.backlog;

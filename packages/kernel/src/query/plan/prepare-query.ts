@@ -21,9 +21,11 @@ import { rulesIn } from '../../versions/rules.ts';
 import { movesTable } from '../system/move-status.ts';
 import {
   revocationsTable,
+  selectsTenantWork,
   sessionsTable,
   systemTable,
   tablesWithSelected,
+  tenantsWithWork,
   visibleTimers,
 } from '../system/system-tables.ts';
 import { cursorClusterOf, decodeCursor, isFirstPage, type Place } from './cursor.ts';
@@ -56,6 +58,8 @@ export interface QueryState
   readonly folding?: Folding;
   /** Replaces `version` for the rules of a text search. */
   readonly searchVersion?: number;
+  /** Replaces `version` for the columns of `$timers`. */
+  readonly timersVersion?: number;
   /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
   /** Receives the amount of text that `query` compared and sorted, for work accounting. */
@@ -92,6 +96,8 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
   if (system === '$tables' && query.select !== undefined && rulesIn(state.version).remembersDefinitions)
     return ok(tablesWithSelected(state, tenantId, query.select));
+  if (system === '$tenants' && selectsTenantWork(query.select) && rulesIn(state.version).keepsFailedTimers)
+    return ok(tenantsWithWork(state, tenantId));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
   const table = state.tables.get(key);

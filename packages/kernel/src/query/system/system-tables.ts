@@ -19,6 +19,7 @@ import {
   timerColumns,
   timersTable,
 } from '../../rows/internal-tables.ts';
+import { ShownTimers } from '../../rows/shown-timers.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
 import { showReplaced } from '../../schema/replaced-settings.ts';
 import type { Derived, ProjectionState } from '../../state/derived.ts';
@@ -326,8 +327,37 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 }
 
 /** The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. */
-export function visibleTimers(state: Catalogue, tenantId: number, withWork = false): QueryTable {
-  return storedTable(state, tenantId, timersTable, withWork ? timerColumns : timerColumns.slice(0, -1));
+export function visibleTimers(
+  state: Catalogue & { readonly timersVersion?: number },
+  tenantId: number,
+  withWork = false,
+): QueryTable {
+  const table = storedTable(state, tenantId, timersTable, withWork ? timerColumns : timerColumns.slice(0, -1));
+  if (!rulesIn(state.timersVersion ?? state.version).keepsFailedTimers) return table;
+  const rows = new ShownTimers(table.rows, withWork);
+  return makeTable(
+    { tenantId, name: timersTable, columns: rows.columns, keyPlaces: [0], created: table.created },
+    rows,
+  );
+}
+
+const workColumns = [
+  column('heldAt', 'timestamp', true),
+  column('failedTimers', 'int'),
+  column('retryingTimers', 'int'),
+];
+
+/** Whether a query of `$tenants` selects a column about due work. Only such a query sees them. */
+export const selectsTenantWork = (select: readonly string[] = []): boolean =>
+  workColumns.some(({ name }) => select.includes(name));
+
+export function tenantsWithWork(state: Catalogue, tenantId: number): QueryTable {
+  const columns = [...schemas.$tenants, ...coverageColumns, column('frozen', 'bool'), ...workColumns];
+  const rows = [...rowsOf(state, '$tenants', tenantId)].map(([key, version, make]): RowToBe => {
+    const { heldAt, failedTimers, retryingTimers } = state.tenants.get(tenantKey(key[0] as number)) as TenantState;
+    return [key, version, () => [...make(), heldAt, failedTimers, retryingTimers]];
+  });
+  return fill({ tenantId, name: '$tenants', columns, keyPlaces: [0], created: 0 }, rows);
 }
 
 /** An internal table, which is empty until the tenant first uses it. */

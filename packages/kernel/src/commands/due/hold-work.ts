@@ -1,0 +1,12 @@
+import type { HoldWork, KernelError } from '@kimberlite/language';
+import { changeTenant } from '../../draft/change-tenant.ts';
+import type { Draft } from '../../draft/draft.ts';
+import { tenantNotFound } from '../../rejections/reject-schema.ts';
+
+export function applyHoldWork(draft: Draft, { tenantId, held }: HoldWork): KernelError | undefined {
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  changeTenant(draft, tenantId, { heldAt: held ? draft.timestamp : null });
+  // The dispatcher does not look at a held tenant again until it is woken.
+  draft.emit({ type: 'BroadcastMessage', topic: `actions/${tenantId}`, position: draft.position });
+  return undefined;
+}

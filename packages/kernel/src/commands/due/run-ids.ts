@@ -1,0 +1,69 @@
+import { actionLeaseMs, type Transaction } from '@kimberlite/language';
+import { Digest, intKey, namedKey, PackedWriter, zeroDigest } from '@kimberlite/language/packed';
+import { actionsTable } from '../../rows/internal-tables.ts';
+import type { KernelState } from '../../state/state.ts';
+import { textKey } from './action-rows.ts';
+
+// A restored cluster runs a timer again at another time and position. So that a provider recognises the repeated action, its id
+// follows only from what the backup holds: the timer's origin and its due time.
+//
+// An origin is `ID@BASE`, and due times count from BASE. A timer that a client has set needs to store none: its name and
+// `scheduledAt` identify it. One that other due work has set gets new times when that work runs again. Its ID therefore comes from
+// that work, and its BASE is its first due time.
+
+const input = new PackedWriter(256);
+const hash = new Digest();
+
+function hashOf(...parts: readonly (string | number)[]): string {
+  input.reset().plain(parts);
+  input.hash(hash, zeroDigest);
+  return hash.hex();
+}
+
+interface DueTime {
+  readonly tenantId: number;
+  readonly timer: string;
+  readonly scheduledAt: number;
+  readonly dueAt: number;
+}
+
+export const defaultOrigin = ({ timer, scheduledAt }: Pick<DueTime, 'timer' | 'scheduledAt'>): string =>
+  `${hashOf(timer, scheduledAt)}@0`;
+
+/** Adds the base to a Schedule's `origin`, unless an export has written it. */
+export const completeOrigin = (origin: string, base: number): string =>
+  origin.includes('@') ? origin : `${origin}@${base}`;
+
+/** 32 hex digits that identify one due time of one timer, in every cluster that runs it. */
+export function dueTimeId(due: DueTime, origin = defaultOrigin(due)): string {
+  const [id = '', base] = origin.split('@');
+  return hashOf(due.tenantId, id, String(due.dueAt - (Number(base) || 0)));
+}
+
+/** A uuid of version 8 from a hash in hex. It ends with `count`, below 256, so that the ids of one hash sort in their order. */
+export function derivedRunId(hex: string, count: number): string {
+  const tail = hex.slice(18, 28) + count.toString(16).padStart(2, '0');
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${tail}`;
+}
+
+/** A timer's stored transaction, with an id for each action that has none. */
+export function withRunIds(stored: Transaction, due: DueTime, origin: string | undefined): Transaction {
+  if (!stored.commands.some(({ type }) => type === 'StartAction')) return stored;
+  const id = dueTimeId(due, origin);
+  const commands = stored.commands.map((part, i) =>
+    part.type === 'StartAction' ? { runId: derivedRunId(id, i), ...part } : part,
+  );
+  return { ...stored, commands };
+}
+
+/** Several times the attempts that a primary runs at once. */
+const leasedRunsMax = 2_048;
+
+/** The ids of the tenant's running actions, and of some that wait. It reads only their keys, so an id that is not ASCII is garbled. */
+export function leasedRunIds({ tables }: KernelState, tenantId: number, nowUs: number): string[] {
+  const runIds: string[] = [];
+  const endLength = textKey('').length;
+  const at = tables.get(namedKey(tenantId, actionsTable))?.expiries.descend(intKey(nowUs + actionLeaseMs * 1000 + 1));
+  for (; at?.key !== undefined && runIds.length < leasedRunsMax; at.next()) runIds.push(at.value.slice(0, -endLength));
+  return runIds;
+}

@@ -1,0 +1,91 @@
+import type { Cell, Column, StoredRow, TimerCall } from '@kimberlite/language';
+import { unpack } from '@kimberlite/language/packed';
+import { isRecord, toJson } from '@kimberlite/language/values';
+import type { Cursor, SortedMap } from '../storage/collections/sorted-map.ts';
+import { timerColumns } from './internal-tables.ts';
+import { notesOf, withNotes } from './timer-notes.ts';
+
+// `$timers` as queries see it from protocol version 6: the stored columns, and others that are taken from a timer's notes.
+
+const placeOf = (name: string): number => timerColumns.findIndex((column) => column.name === name);
+const [statePlace, failuresPlace, workPlace] = [placeOf('state'), placeOf('failures'), placeOf('transaction')];
+const optional = (name: string, type: Column['type']): Column => ({ name, type, nullable: true });
+
+const listedColumns = [
+  ...timerColumns.slice(0, workPlace),
+  optional('failedDueAt', 'timestamp'),
+  optional('mutation', 'text'),
+  optional('input', 'text'),
+];
+
+/** For exports. Earlier releases take any `transaction` for pending work, so that of a failed timer has its own column. */
+const allColumns = [
+  ...listedColumns,
+  optional('transaction', 'bytes'),
+  optional('failedTransaction', 'bytes'),
+  optional('origin', 'text'),
+];
+
+/** The mutation and its input as JSON. Fixed writes have no mutation, and are their own input. */
+function describe(work: Uint8Array): readonly [Cell, Cell] {
+  const stored = unpack(work);
+  if (!stored.ok || !isRecord(stored.value)) return [null, null];
+  const call = stored.value['call'] as TimerCall | undefined;
+  return call === undefined ? [null, JSON.stringify(toJson(stored.value))] : [call.name, call.input];
+}
+
+export class ShownTimers implements SortedMap<StoredRow> {
+  readonly stored: SortedMap<StoredRow>;
+  private readonly withWork: boolean;
+
+  constructor(stored: SortedMap<StoredRow>, withWork: boolean) {
+    this.stored = stored;
+    this.withWork = withWork;
+  }
+
+  get columns(): readonly Column[] {
+    return this.withWork ? allColumns : listedColumns;
+  }
+
+  get size(): number {
+    return this.stored.size;
+  }
+
+  get(key: string): StoredRow | undefined {
+    const row = this.stored.get(key);
+    return row && this.show(row);
+  }
+
+  ascend(from?: string, until?: string): Cursor<StoredRow> {
+    return this.follow(this.stored.ascend(from, until));
+  }
+
+  descend(before?: string, until?: string): Cursor<StoredRow> {
+    return this.follow(this.stored.descend(before, until));
+  }
+
+  private follow(at: Cursor<StoredRow>): Cursor<StoredRow> {
+    const current = (): StoredRow => this.show(at.value);
+    return {
+      get key() {
+        return at.key;
+      },
+      get value() {
+        return current();
+      },
+      next: () => at.next(),
+    };
+  }
+
+  private show({ version, expiresAt, cells: stored }: StoredRow): StoredRow {
+    const packed = this.withWork || stored[failuresPlace] !== 0 ? (stored[workPlace] as Uint8Array | null) : null;
+    const { origin, failure } = notesOf(packed);
+    const work = packed !== null && (origin ?? failure) !== undefined ? withNotes(packed, {}) : packed;
+    const cells = stored.slice(0, workPlace);
+    if (failure === undefined || work === null) cells.push(null, null, null);
+    else cells.push(failure.dueAt, ...describe(work));
+    const hasFailed = stored[statePlace] === 'failed';
+    if (this.withWork) cells.push(hasFailed ? null : work, hasFailed ? work : null, origin ?? null);
+    return { version, expiresAt, cells };
+  }
+}
