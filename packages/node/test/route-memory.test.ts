@@ -147,3 +147,35 @@ it("one large export neither locks its address out nor narrows its route's windo
   pass(memory, 200_000);
   expect(beginAll(memory, 'visitors')).toHaveLength(24);
 });
+
+it.each([
+  [undefined, 24],
+  [false, 1000],
+])('in the edition, a route with paced: %s begins %i runs after many small responses', (paced, count) => {
+  const memory = Object.assign(usedMemory(), { pacesByDefault: true });
+  const begin = () => beginAll(memory, 1, 1, 1000, { kind: 'route', paced });
+  for (let round = 0; round < 12; round++) respond(memory, begin());
+  expect(begin()).toHaveLength(count);
+});
+
+it.each([false, true])(
+  'long polls begin at once, until one turns out to be a download; edition: %s',
+  (pacesByDefault) => {
+    const memory = Object.assign(usedMemory(), { pacesByDefault });
+    const at = (path, paced) => ({
+      ...runOf('visitors', 1, { kind: 'route', paced }),
+      job: { name: 'page', input: { streamedBytes: 0, params: { '*': path } } },
+    });
+    const polls = Array.from({ length: 24 }, (_, i) => at(`rooms/${i}/poll`));
+    for (const run of polls) memory.begin(run);
+    const admitted = () =>
+      [at('rooms/99/poll'), at('rooms/99/poll', true), at('rooms/99/file')].map((run) => memory.admits(run));
+    memory.noteIdle(polls[0]);
+    expect(admitted()).toEqual([false, false, false]);
+    for (const run of polls) memory.noteIdle(run);
+    expect(admitted()).toEqual([true, false, false]);
+    memory.hold(polls[0], 0, true, 10e6);
+    for (const run of polls) memory.noteIdle(run);
+    expect(admitted()).toEqual([false, false, false]);
+  },
+);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Functions } from '@kimberlite/functions';
 import type { HandlerOutput } from '../logging/handler-output.ts';
 import { Executor } from './child/executor.ts';
+import { Spool, type SpoolOptions } from './child/spool.ts';
 import { Channel } from './protocol/channel.ts';
 import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
 import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './protocol/messages.ts';
@@ -28,8 +29,8 @@ export interface ProcessEvents {
 }
 
 /** Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks apply. */
-export function runInThisProcess(functions: Functions, events: ProcessEvents): ActionProcess {
-  const executor = new Executor(functions, (message) => void setImmediate(events.message, message));
+export function runInThisProcess(functions: Functions, events: ProcessEvents, spool: SpoolOptions): ActionProcess {
+  const executor = new Executor(functions, (message) => void setImmediate(events.message, message), new Spool(spool));
   return { isReady: true, send: (message) => executor.receive(message), kill: () => {} };
 }
 

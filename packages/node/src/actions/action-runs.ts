@@ -84,7 +84,10 @@ interface Run extends RunRequest {
 
 export const tooManyRuns = 'this node has too many waiting actions and routes; try again shortly';
 
-const tooManyUnread = 'the handler has run, but this node holds too many unread responses; try again shortly';
+const tooManyUnread = (): Answer => {
+  const message = 'the handler has run, but this node holds too many unread responses; try again shortly';
+  return errorAnswer({ code: 'Overloaded', message, outcome: 'unknown', retryable: false }, 503);
+};
 
 const tokenExpired = 'the token has expired; get a new one';
 
@@ -137,8 +140,8 @@ export class ActionRuns {
   readonly supervisor: Supervisor;
   readonly slots: Share;
   readonly bytes = new Share(heldBytesMax);
+  readonly memory: RouteMemory;
   private readonly options: ActionRunsOptions;
-  private readonly memory: RouteMemory;
   private readonly runs = new Map<number, Run>();
   private readonly queue: WaitingRuns<Run>;
   private readonly tokenChecks = setInterval(() => {
@@ -255,6 +258,9 @@ export class ActionRuns {
     const run = this.runs.get(message.run);
     if (run === undefined) return;
     if (message.type === 'ended') return this.end(run.id, message.end);
+    if (message.type === 'idle') return this.memory.noteIdle(run);
+    if (message.type === 'spooled') return run.hasBody ? this.memory.noteSpooled(run) : undefined;
+    if (message.type === 'dropped') return run.route?.refuse(tooManyUnread());
     if (!this.keepsAccess(run, message.type === 'part' && mayHaveSignedOut(run))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
@@ -278,10 +284,8 @@ export class ActionRuns {
     const isFirst = !run.hasBody && (part.isLast || part.payload.length > 0);
     run.hasHead = true;
     run.hasBody ||= isFirst;
-    if (run.hasBody && !this.memory.hold(run, part.heldBytes, isFirst))
-      return run.route?.refuse(
-        errorAnswer({ code: 'Overloaded', message: tooManyUnread, outcome: 'unknown', retryable: false }, 503),
-      );
+    if (run.hasBody && !this.memory.hold(run, part.heldBytes, isFirst, part.spooledBytes))
+      return run.route?.refuse(tooManyUnread());
     run.route?.respond(part);
     if (part.end !== undefined) this.end(run.id, part.end);
     else if (isFirst) this.schedule();

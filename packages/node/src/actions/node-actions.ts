@@ -20,6 +20,8 @@ export interface NodeActionsOptions {
   readonly calls: RunCalls;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
+  /** Where unread responses wait. Absent if the node has no disk. */
+  readonly spoolDirectory?: string | undefined;
   /** Backoffs are then exact, so that a test can skip to a retry. */
   readonly hasTestClock?: boolean;
 }
@@ -116,10 +118,19 @@ export class NodeActions {
   private launchOf(source: FunctionSource): Launch | null {
     if (definitionsOf(source).length === 0) return null;
     const { output } = this.options.functions;
+    const { spoolDirectory } = this.options;
     return (events) =>
       'path' in source
-        ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.processBytes, events, output)
-        : runInThisProcess(source.functions ?? {}, events);
+        ? new ActionChild(
+            { type: 'load', path: source.path, texts: source.texts, spoolDirectory },
+            this.processBytes,
+            events,
+            output,
+          )
+        : runInThisProcess(source.functions ?? {}, events, {
+            directory: spoolDirectory,
+            memoryBytes: this.processBytes,
+          });
   }
 
   private async prepare(source: FunctionSource): Promise<void> {
@@ -138,6 +149,7 @@ export class NodeActions {
       { hasDrives: process.platform === 'win32' },
     );
     const launch = this.launchOf(source);
+    this.runs.memory.pacesByDefault = editionHas(functions, 'paced-routes');
     this.runs.supervisor.replace(launch);
     const actions = own.filter((entry): entry is [string, Action] => entry[1].kind === 'action');
     this.port.use(new Map(actions), launch, this.sharedWith(functions));

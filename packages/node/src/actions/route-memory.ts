@@ -1,7 +1,8 @@
 import { type Account, Share } from '@kimberlite/base/internal';
 import type { Action, Route as RouteDefinition, RouteHttpOptions } from '@kimberlite/functions';
 import { bodyBytesMax } from '../callers/http-limits.ts';
-import { chunkBytesMax } from './protocol/limits.ts';
+import { LongPolls } from './long-polls.ts';
+import { chunkBytesMax, downloadBytesMin } from './protocol/limits.ts';
 import type { Job } from './protocol/messages.ts';
 import { RoutePace } from './route-pace.ts';
 
@@ -18,17 +19,23 @@ interface Run {
 
 interface Route {
   readonly pace: RoutePace<Run>;
+  readonly polls: LongPolls;
   /** The size of its recent responses. */
   bytes: number;
   /** The callers that have just had a large response. Other callers' small ones must not lower their estimate. */
   readonly downloaders: Map<unknown, { readonly account: Account; readonly bytes: number; age: number }>;
 }
 
+const pacedOptionOf = ({ definition }: Run): boolean | undefined =>
+  definition.kind === 'route' ? definition.paced : undefined;
+
 /**
  * Charges callers for what routes hold in the child: unread responses, and bodies above the usual limit. The size of a response
  * is known only once it takes memory, so a run begins with an estimate from its route's recent responses.
  */
 export class RouteMemory {
+  /** Whether a route without the option `paced` is paced, apart from its long polls. The module's edition decides. */
+  pacesByDefault = false;
   private readonly held: Share;
   private readonly charges = new Map<Run, number>();
   /** By name, so that they outlast a reload. */
@@ -43,27 +50,31 @@ export class RouteMemory {
   }
 
   admits(run: Run): boolean {
-    const isFixed = run.definition.kind === 'route' && run.definition.paced === true;
+    if (this.isLongPoll(run)) return true;
+    const isFixed = pacedOptionOf(run) ?? this.pacesByDefault;
     return this.fits(run) && (this.routes.get(run.job.name)?.pace.admits(run, performance.now(), isFixed) ?? true);
   }
 
-  /** `admits` gives one answer for a caller's runs of the same kind. */
+  /** A caller's runs of the same kind begin in order, so `admits` is asked only about the first. */
   readonly kindOf = (run: Run): string => (this.uploadOf(run) > 0 ? `upload ${run.job.name}` : run.job.name);
 
   begin(run: Run): void {
-    if (typeof run.job.input === 'string') return;
+    if (typeof run.job.input === 'string' || this.isLongPoll(run)) return;
     this.chargeEstimate(run, this.estimateOf(run));
     this.routeOf(run).pace.enter(run, performance.now());
   }
 
-  /** Sets the bytes of a run's response. Returns false if the response must be dropped to save the process. */
-  hold(run: Run, bytes: number, isFirst: boolean): boolean {
+  /** Sets the memory that a run's response holds. Returns false if the response must be dropped to save the process. */
+  hold(run: Run, bytes: number, isFirst: boolean, spooledBytes = 0): boolean {
     const { held } = this;
     const { account } = run;
     const route = this.routeOf(run);
-    const grows = bytes > (isFirst ? 0 : (this.charges.get(run) ?? 0));
-    if (isFirst || grows) route.bytes = Math.max(bytes, route.bytes / 2);
-    route.pace.responded(run, bytes);
+    // The end of a response comes back from disk as one small chunk, which is no growth.
+    const grows = bytes > Math.max(chunkBytesMax, isFirst ? 0 : (this.charges.get(run) ?? 0));
+    const size = bytes + spooledBytes;
+    if (isFirst || grows) route.bytes = Math.max(size, route.bytes / 2);
+    if ((isFirst || grows) && size >= downloadBytesMin) route.polls.noteDownload(run);
+    route.pace.responded(run, size);
     this.charge(run, bytes + this.uploadOf(run));
     if (!grows) return true;
     const before = route.downloaders.get(account.caller)?.bytes ?? 0;
@@ -74,6 +85,16 @@ export class RouteMemory {
     const bytesMax = held.capacity * overflow[this.holdsMuch(account, bytes) ? 'much' : 'little'];
     const isFull = held.used - this.estimates.used > bytesMax;
     return !(isFull && held.ofTenant(account.tenant) - bytes > held.capacity / 2);
+  }
+
+  /** The rest of the run's response has moved to disk. */
+  noteSpooled(run: Run): void {
+    this.charge(run, this.uploadOf(run));
+  }
+
+  /** The run's handler is waiting for an event. */
+  noteIdle(run: Run): void {
+    this.routeOf(run).polls.noteIdle(run);
   }
 
   /** Drops old estimates, so that long polls do not hold up their route. */
@@ -96,8 +117,17 @@ export class RouteMemory {
   }
 
   end(run: Run): void {
-    this.routes.get(run.job.name)?.pace.leave(run);
+    const route = this.routes.get(run.job.name);
+    route?.pace.leave(run);
+    route?.polls.end(run);
     this.charge(run, 0);
+  }
+
+  /** A long poll begins at once, or it could miss its event. */
+  private isLongPoll(run: Run): boolean {
+    return (
+      this.routes.get(run.job.name)?.polls.has(run) === true && pacedOptionOf(run) !== true && this.uploadOf(run) === 0
+    );
   }
 
   /**
@@ -118,8 +148,10 @@ export class RouteMemory {
 
   private routeOf({ job: { name } }: Run): Route {
     let route = this.routes.get(name);
-    if (route === undefined)
-      this.routes.set(name, (route = { pace: new RoutePace(this.held.capacity), bytes: 0, downloaders: new Map() }));
+    if (route === undefined) {
+      route = { pace: new RoutePace(this.held.capacity), polls: new LongPolls(), bytes: 0, downloaders: new Map() };
+      this.routes.set(name, route);
+    }
     return route;
   }
 

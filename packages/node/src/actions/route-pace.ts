@@ -1,5 +1,5 @@
 import { type Account, Share } from '@kimberlite/base/internal';
-import { assumedResponseBytes, paceMs } from './protocol/limits.ts';
+import { assumedResponseBytes, downloadBytesMin, paceMs } from './protocol/limits.ts';
 
 /** The narrowest window. With `paceMs.min`, it lets a visitor begin 120 slow runs a second. */
 const runsMin = 8;
@@ -67,11 +67,11 @@ export class RoutePace<Run extends { readonly account: Account }> {
     this.counts.add(run.account, 1);
   }
 
-  /** `bytes` is the memory that the run's response holds. */
+  /** `bytes` is the size of the run's response, or zero for a small one. */
   responded(run: Run, bytes: number): void {
     this.largestBytes = Math.max(this.largestBytes, bytes);
     this.firstPeriods = burstPeriods.later;
-    this.leave(run, bytes < assumedResponseBytes / 8);
+    this.leave(run, bytes < downloadBytesMin);
   }
 
   leave(run: Run, mayWiden = true): void {

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { ActionCallers } from '../actions/action-callers.ts';
 import { NodeActions } from '../actions/node-actions.ts';
 import { RunCalls } from '../actions/run-calls.ts';
@@ -5,7 +6,7 @@ import { TokenSigner } from '../actions/token-signer.ts';
 import type { StartOptions } from './running-node.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
-export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOptions): NodeActions {
+export function createAppActions(node: NodeAssembly, { issuedTokens, inMemory }: StartOptions): NodeActions {
   const { config, functions, logger, metrics } = node;
   const signer = new TokenSigner({
     config,
@@ -16,7 +17,16 @@ export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOpti
     },
   });
   const calls = new RunCalls({ signer, gateway: () => node.gateway });
-  return new NodeActions({ config, functions, calls, logger, metrics, hasTestClock: node.hasTestClock });
+  const spoolDirectory = inMemory === true ? undefined : resolve(node.directory.path);
+  return new NodeActions({
+    spoolDirectory,
+    config,
+    functions,
+    calls,
+    logger,
+    metrics,
+    hasTestClock: node.hasTestClock,
+  });
 }
 
 export const createActionCallers = (node: NodeAssembly): ActionCallers =>

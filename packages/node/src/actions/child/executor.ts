@@ -4,8 +4,10 @@ import { type Action, type Functions, reject, type RouteContext } from '@kimberl
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
 import { describeThrown } from '../../containment/places.ts';
 import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../protocol/messages.ts';
+import { IdleWatch } from './idle-watch.ts';
 import { RouteExchange } from './route-exchange.ts';
 import { RunContext } from './run-context.ts';
+import type { Spool } from './spool.ts';
 
 /** UTF-16 units of a stack that reach the node. The frames are at its end. */
 const stackLengthMax = 8192;
@@ -24,6 +26,9 @@ interface Running {
   readonly context: RunContext;
   readonly exchange: RouteExchange | undefined;
 }
+
+/** A run that waits for the cluster does not count, or every route would look like a long poll during a failover. */
+const isWaiting = (run: Running | undefined): boolean => run?.exchange?.isQuiet === true && !run.context.isCalling;
 
 async function runAction(action: Action, text: string, run: RunContext): Promise<RunEnd> {
   const input = parseInput(action.input, text);
@@ -52,9 +57,15 @@ export class Executor {
   private readonly send: (message: FromExecutor) => void;
   private readonly runs = new Map<number, Running>();
   private readonly inbox = new Set<ToExecutor>();
+  private readonly spool: Spool;
+  private readonly idle = new IdleWatch(
+    (run) => isWaiting(this.runs.get(run)),
+    (run) => this.send({ type: 'idle', run }),
+  );
   private sliceEndMs = 0;
 
-  constructor(functions: Functions, send: (message: FromExecutor) => void) {
+  constructor(functions: Functions, send: (message: FromExecutor) => void, spool: Spool) {
+    this.spool = spool;
     this.functions = functions;
     this.send = send;
   }
@@ -96,6 +107,7 @@ export class Executor {
         return running?.exchange?.cancel();
       case 'abort':
         this.runs.delete(message.run);
+        this.idle.delete(message.run);
         running?.exchange?.cancel();
         return running?.context.abort(message.message);
       default:
@@ -105,9 +117,11 @@ export class Executor {
 
   private async run(run: number, job: Job, body: Uint8Array | undefined): Promise<void> {
     const context = new RunContext(run, job, this.functions, this.send);
-    const exchange = typeof job.input === 'string' ? undefined : new RouteExchange(run, job.input, body, this.send);
+    const exchange =
+      typeof job.input === 'string' ? undefined : new RouteExchange(run, job.input, body, this.send, this.spool);
     const running = { context, exchange };
     this.runs.set(run, running);
+    if (exchange !== undefined) this.idle.add(run);
     let end: RunEnd;
     try {
       end = (await this.callHandler(job, running)) ?? { type: 'ok', json: '', seen: context.seen };
@@ -120,6 +134,7 @@ export class Executor {
         ? await endWith(reject(String(error.details['code'])), context)
         : { type: 'failed', ...thrownOf(error) };
     }
+    this.idle.delete(run);
     await context.finish();
     // Calls that the handler has not awaited may have moved the position.
     if ('seen' in end) end = { ...end, seen: context.seen };

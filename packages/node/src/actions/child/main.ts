@@ -1,16 +1,19 @@
 // The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit in bytes.
 import { once } from 'node:events';
 import { Socket } from 'node:net';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { loadFunctions } from '../../functions/load-functions.ts';
 import { tapOutput } from '../../logging/handler-output.ts';
 import { Channel } from '../protocol/channel.ts';
-import { heartbeatMs } from '../protocol/limits.ts';
+import { heartbeatMs, routeMemoryShare } from '../protocol/limits.ts';
 import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
 import { type Printed, PrintedSender } from '../protocol/printed.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
 import { deferResponseStreams } from './lazy-response.ts';
 import { withFetchPrepared } from './prepare-fetch.ts';
+import { Spool } from './spool.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
 const uncaughtMax = 5;
@@ -23,7 +26,8 @@ const send = (message: FromChild): void => channel.send(message);
 // A handler that exits must not take the results of finished runs with it.
 process.on('exit', channel.flush);
 
-const guard = startGuardThread(Number(process.argv[2]), Number(process.argv[3]));
+const memoryBytes = Number(process.argv[3]);
+const guard = startGuardThread(Number(process.argv[2]), memoryBytes);
 const guarded = once(guard, 'online');
 guard.on('exit', () => process.exit(1));
 
@@ -49,11 +53,20 @@ function heartbeat(): void {
   channel.flush();
 }
 
-async function load({ path, texts }: Load): Promise<void> {
+/** A burst of responses can keep the process from its event loop, where V8 would collect them and heartbeats are sent. */
+function freed(): void {
+  heartbeat();
+  if (getHeapStatistics().external_memory < routeMemoryShare * memoryBytes) return;
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+}
+
+async function load({ path, texts, spoolDirectory }: Load): Promise<void> {
   try {
     await guarded;
     deferResponseStreams();
-    executor = new Executor((await withFetchPrepared(() => loadFunctions(path, texts))).functions, send);
+    const { functions } = await withFetchPrepared(() => loadFunctions(path, texts));
+    executor = new Executor(functions, send, new Spool({ directory: spoolDirectory, memoryBytes, freed }));
     setInterval(heartbeat, heartbeatMs);
     heartbeat();
   } catch (error) {

@@ -3,6 +3,8 @@ import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../
 import { RequestSource } from './lazy-request.ts';
 import { unreadTextOf } from './lazy-response.ts';
 import { headOf, isTestedEncoding, mayBeEncoded } from './response-head.ts';
+import type { Spool } from './spool.ts';
+import { UnsentBytes } from './unsent-bytes.ts';
 
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
 const chunksMax = 256;
@@ -28,22 +30,37 @@ export class RouteExchange {
   private isByteStream = false;
   /** Set until it has been sent. */
   private head: ResponseHead | undefined;
-  private unsent: Uint8Array[] = [];
-  private unsentBytes = 0;
+  private readonly unsent: UnsentBytes;
+  /** The chunks that the response's body has yielded. */
+  private chunksRead = 0;
+  /** Why the response could not be read back from disk. */
+  private failure: unknown;
   private flushing: NodeJS.Immediate | undefined;
   private isBorrowed = false;
   private isInFlight = false;
   private wake: (() => void) | undefined;
 
-  constructor(run: number, given: RouteRequest, body: Uint8Array | undefined, send: RouteExchange['send']) {
+  constructor(
+    run: number,
+    given: RouteRequest,
+    body: Uint8Array | undefined,
+    send: RouteExchange['send'],
+    spool?: Spool,
+  ) {
     this.run = run;
     this.given = given;
     this.send = send;
+    this.unsent = new UnsentBytes(spool, () => send({ type: 'spooled', run }));
     this.source = new RequestSource(given, given.streamedBytes > 0 ? this.stream() : (body ?? null), () => {
       this.controller = new AbortController();
       if (this.isCancelled) this.controller.abort();
       return this.controller.signal;
     });
+  }
+
+  /** Whether neither body is on its way. */
+  get isQuiet(): boolean {
+    return this.upload === undefined && this.chunksRead === 0;
   }
 
   /** Takes the next chunk of the request's body, or its end. */
@@ -71,8 +88,7 @@ export class RouteExchange {
     this.reader?.cancel().catch(() => {});
     this.upload?.error(new DOMException('the request has ended before its body was read', 'AbortError'));
     this.upload = undefined;
-    this.unsent = [];
-    this.unsentBytes = 0;
+    this.unsent.clear();
     this.pulled?.();
     this.wake?.();
   }
@@ -118,13 +134,14 @@ export class RouteExchange {
         this.flush();
       });
       // One read past the first chunk finds the end of a body that is in memory, and so its length.
-      const looksAhead = this.head !== undefined && this.reader !== undefined && this.unsent.length === 1;
-      this.isBorrowed &&= this.unsentBytes > 0 || this.isInFlight;
-      if (this.isBorrowed || (this.unsentBytes > chunkBytesMax && !looksAhead) || this.unsent.length > chunksMax)
+      const looksAhead = this.head !== undefined && this.reader !== undefined && this.chunksRead === 1;
+      this.isBorrowed &&= this.unsent.length > 0 || this.isInFlight;
+      if (this.isBorrowed || (this.unsent.length > chunkBytesMax && !looksAhead) || this.unsent.chunkCount > chunksMax)
         await new Promise<void>((resolve) => (this.wake = resolve));
       else if (this.reader === undefined) return;
       else this.keep(await this.reader.read());
     }
+    if (this.failure !== undefined) throw this.failure;
   }
 
   private keep({ done, value }: { readonly done: boolean; readonly value?: unknown }): void {
@@ -135,8 +152,10 @@ export class RouteExchange {
     const isOwn = value.length > chunkBytesMax && this.ownsChunks();
     const bytes = typeof value === 'string' || (!isOwn && value.length <= copiedBytesMax) ? Buffer.from(value) : value;
     this.isBorrowed = bytes === value && !isOwn;
-    this.unsent.push(bytes);
-    this.unsentBytes += bytes.length;
+    this.chunksRead += 1;
+    if (this.unsent.add(bytes)) return;
+    this.send({ type: 'dropped', run: this.run });
+    this.cancel();
   }
 
   /** A byte stream, such as that of a body in memory, gives its chunks away. Only such a stream accepts this kind of reader. */
@@ -159,29 +178,32 @@ export class RouteExchange {
     if (this.isInFlight || this.isCancelled) return;
     const isHead = this.given.method === 'HEAD';
     // A head that names an encoding waits for the bytes that confirm it.
-    if (this.unsent.length === 0 && (this.head === undefined || (isTestedEncoding(this.head.encoding) && !isHead)))
+    if (this.unsent.chunkCount === 0 && (this.head === undefined || (isTestedEncoding(this.head.encoding) && !isHead)))
       return;
     this.isInFlight = true;
-    this.send(this.take(false));
-    if (isHead) this.cancel();
+    try {
+      this.send(this.take(false));
+    } catch (error) {
+      this.failure = error;
+    }
+    if (isHead || this.failure !== undefined) this.cancel();
   }
 
   private take(isLast: boolean): ResponsePart {
-    const { run, head, unsent, unsentBytes, given } = this;
-    const all = unsent.length === 1 ? (unsent[0] as Uint8Array) : Buffer.concat(unsent);
+    const { run, head, unsent, given } = this;
+    const unsentBytes = unsent.length;
+    const payload = unsent.take();
     this.head = undefined;
-    this.unsent = unsentBytes > chunkBytesMax ? [all.subarray(chunkBytesMax)] : [];
-    this.unsentBytes = Math.max(0, unsentBytes - chunkBytesMax);
     if (head !== undefined) {
       const isRead = this.reader === undefined;
-      if (head.encoding !== undefined && unsentBytes > 0 && !mayBeEncoded(head.encoding, all, isRead))
+      if (head.encoding !== undefined && unsentBytes > 0 && !mayBeEncoded(head.encoding, payload, isRead))
         head.encoding = head.length = undefined;
       const isOmitted = (given.method === 'HEAD' && unsentBytes === 0) || head.status === 304;
       // If all is sent early, calls are still running. Without a length, the response ends only after them.
-      if (isRead && !isOmitted) head.length = isLast || this.unsentBytes > 0 ? unsentBytes : undefined;
+      if (isRead && !isOmitted) head.length = isLast || unsent.length > 0 ? unsentBytes : undefined;
       else if (!isOmitted && !given.trustsLength) head.length = undefined;
     }
-    const heldBytes = this.unsentBytes > 0 ? all.buffer.byteLength : 0;
-    return { type: 'part', run, head, payload: all.subarray(0, chunkBytesMax), heldBytes, isLast };
+    const { heldBytes, spooledBytes } = unsent;
+    return { type: 'part', run, head, payload, heldBytes, spooledBytes, isLast };
   }
 }

@@ -85,6 +85,10 @@ export class RunContext {
     this.context = Object.defineProperty(context, 'signal', lazySignal) as ActionContext;
   }
 
+  get isCalling(): boolean {
+    return this.waiting.size > 0;
+  }
+
   replied(question: number, reply: Reply | Returned): void {
     this.waiting.get(question)?.resolve(reply);
     this.waiting.delete(question);

@@ -35,8 +35,14 @@ export const retiredMax = 2;
 export const callsPerRunMax = 128;
 /** The part of the child's memory for unread responses and large uploads. Their copies and garbage take as much again. */
 export const routeMemoryShare = 1 / 4;
+/** The multiple of the child's memory that unread responses may take on disk. */
+export const spoolMultiple = 4;
+/** Unread responses leave this much of the disk free, and take at most this part of its free space. The log comes first. */
+export const spoolDisk = { freeBytesMin: 1024 * mebibyte, share: 1 / 4 } as const;
 /** The size that any response of a route is assumed to be able to reach. */
 export const assumedResponseBytes = 4 * mebibyte;
+/** A response of at least this size is a download. */
+export const downloadBytesMin = assumedResponseBytes / 8;
 /** How long a route's run without a response holds back further ones. A narrow window has a short period. */
 export const paceMs = { min: 50, max: 200 } as const;
 /** Bytes of a route's request or response that cross in one message. A larger body streams. */

@@ -107,6 +107,8 @@ export interface ResponsePart {
   readonly payload: Uint8Array;
   /** The memory that the rest of the body takes in the executor. */
   readonly heldBytes: number;
+  /** The disk space that it takes. */
+  readonly spooledBytes: number;
   readonly isLast: boolean;
   /** Set if the run ends with this part. */
   end?: RunEnd;
@@ -128,6 +130,12 @@ export type FromExecutor = { readonly run: number } & (
   | { readonly type: 'ask'; readonly question: number; readonly asked: Question }
   | { readonly type: 'ended'; readonly end: RunEnd }
   | { readonly type: 'pull' }
+  /** A route's handler has been waiting for an event, as a long poll does. */
+  | { readonly type: 'idle' }
+  /** The rest of a response has moved from memory to disk. */
+  | { readonly type: 'spooled' }
+  /** A response fits neither, and has been discarded. */
+  | { readonly type: 'dropped' }
   | ResponsePart
 );
 
@@ -136,6 +144,8 @@ export interface Load {
   readonly type: 'load';
   readonly path: string;
   readonly texts: ModuleTexts;
+  /** Where unread responses wait. Absent if the node has no disk. */
+  readonly spoolDirectory: string | undefined;
 }
 
 export type FromChild =

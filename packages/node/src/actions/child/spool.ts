@@ -1,0 +1,109 @@
+import { statfsSync } from 'node:fs';
+import { routeMemoryShare, spoolDisk, spoolMultiple } from '../protocol/limits.ts';
+import { SpoolFile } from './spool-file.ts';
+
+/** A response that is still in memory after this long has a slow reader. */
+const slowMs = 2000;
+/** The rate at which slow responses move, which leaves the disk to the log. */
+const sweep = { everyMs: 100, bytes: 4_194_304 } as const;
+/** Multiples of the capacity in memory: above which slow responses move, new ones move, and new ones that cannot move are dropped. */
+const level = { slow: 1 / 4, full: 1, fatal: 2 } as const;
+
+export interface SpoolOptions {
+  /** Without it, responses stay in memory. */
+  readonly directory: string | undefined;
+  /** The limit of the process. */
+  readonly memoryBytes: number;
+  /** Called whenever many bytes have become garbage. */
+  readonly freed?: () => void;
+}
+
+interface Body {
+  /** Returns false if its bytes have to stay in memory. */
+  moveToDisk(): boolean;
+}
+
+/**
+ * Moves unread responses to disk when they crowd the memory of the process. It writes synchronously, because that is the only way to
+ * hold back handlers that have already begun: each would otherwise add its response before the first had left.
+ */
+export class Spool {
+  private readonly options: SpoolOptions;
+  private readonly capacity: number;
+  /** Oldest first. */
+  private readonly held = new Map<Body, { readonly bytes: number; readonly sinceMs: number }>();
+  private heldBytes = 0;
+  private diskBytes = 0;
+  private garbageBytes = 0;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(options: SpoolOptions) {
+    this.options = options;
+    this.capacity = routeMemoryShare * options.memoryBytes;
+  }
+
+  /** Sets the bytes that a body has in memory. Returns false if it must be dropped to save the process. */
+  hold(body: Body, bytes: number): boolean {
+    this.release(body);
+    const isFull = this.heldBytes > 0 && this.heldBytes + bytes > level.full * this.capacity;
+    const hasMoved = isFull && body.moveToDisk();
+    if (hasMoved || this.heldBytes > level.fatal * this.capacity) {
+      this.noteGarbage(bytes);
+      return hasMoved;
+    }
+    this.held.set(body, { bytes, sinceMs: performance.now() });
+    this.heldBytes += bytes;
+    this.timer ??= setTimeout(this.moveSlow, sweep.everyMs).unref();
+    return true;
+  }
+
+  release(body: Body): void {
+    this.heldBytes -= this.held.get(body)?.bytes ?? 0;
+    this.held.delete(body);
+  }
+
+  /** Appends to a body's file, or to a new one. Returns that file, or null if the disk is short of space or fails. */
+  write(chunks: readonly Uint8Array[], given: SpoolFile | null): SpoolFile | null {
+    const { directory, memoryBytes } = this.options;
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    if (directory === undefined || this.diskBytes + bytes > spoolMultiple * memoryBytes) return null;
+    let file = given;
+    try {
+      const { bavail, bsize } = statfsSync(directory);
+      const freeBytes = bavail * bsize - bytes;
+      if (freeBytes < spoolDisk.freeBytesMin || this.diskBytes + bytes > spoolDisk.share * freeBytes) return null;
+      file ??= new SpoolFile(directory);
+      file.append(chunks);
+      this.diskBytes += bytes;
+      return file;
+    } catch {
+      // The body stays in memory. The node reports a failing disk when its log meets it.
+      if (given === null) file?.close();
+      return null;
+    }
+  }
+
+  close(file: SpoolFile): void {
+    this.diskBytes -= file.bytes;
+    file.close();
+  }
+
+  private readonly moveSlow = (): void => {
+    let movedBytes = 0;
+    for (const [body, { bytes, sinceMs }] of this.held) {
+      const isDue = this.heldBytes > level.slow * this.capacity && performance.now() - sinceMs >= slowMs;
+      if (!isDue || movedBytes >= sweep.bytes || !body.moveToDisk()) break;
+      movedBytes += bytes;
+    }
+    this.noteGarbage(movedBytes);
+    const pauseMs = sweep.everyMs * Math.max(1, movedBytes / sweep.bytes);
+    this.timer = this.held.size > 0 ? setTimeout(this.moveSlow, pauseMs).unref() : undefined;
+  };
+
+  private noteGarbage(bytes: number): void {
+    this.garbageBytes += bytes;
+    if (this.garbageBytes < this.capacity / 8) return;
+    this.garbageBytes = 0;
+    this.options.freed?.();
+  }
+}

@@ -1,0 +1,54 @@
+import type { Job } from './protocol/messages.ts';
+
+/** The idle runs at once that show a kind of request to be a long poll. A single slow request shows nothing. */
+const idleRunsMin = 4;
+/** The kinds that a route remembers, and the characters of each. Callers choose the paths. */
+const remembered = { kindsMax: 1024, lengthMax: 200 } as const;
+
+interface Run {
+  readonly job: Job;
+}
+
+/** A framework serves many endpoints behind one `*`, so that part of the path counts too, except for segments that look like ids. */
+function kindOf({ job: { input } }: Run): string {
+  if (typeof input === 'string') return '';
+  const segments = (input.params?.['*'] ?? '').slice(0, remembered.lengthMax).split('/');
+  return `${input.method} ${segments.map((segment) => (/\d/.test(segment) ? ':' : segment)).join('/')}`;
+}
+
+/** Learns which requests of one route are long polls: they wait for an event, and none like them has had a large response. */
+export class LongPolls {
+  /** Oldest first. */
+  private readonly known = new Map<string, 'poll' | 'download'>();
+  private readonly idle = new Map<string, Set<Run>>();
+
+  has(run: Run): boolean {
+    return this.known.size > 0 && this.known.get(kindOf(run)) === 'poll';
+  }
+
+  noteIdle(run: Run): void {
+    const kind = kindOf(run);
+    if (this.known.has(kind)) return;
+    const runs = (this.idle.get(kind) ?? new Set()).add(run);
+    this.idle.set(kind, runs);
+    if (runs.size >= idleRunsMin) this.learn(kind, 'poll');
+  }
+
+  noteDownload(run: Run): void {
+    this.learn(kindOf(run), 'download');
+  }
+
+  end(run: Run): void {
+    if (this.idle.size === 0) return;
+    const kind = kindOf(run);
+    const runs = this.idle.get(kind);
+    if (runs?.delete(run) === true && runs.size === 0) this.idle.delete(kind);
+  }
+
+  private learn(kind: string, verdict: 'poll' | 'download'): void {
+    const { known } = this;
+    this.idle.delete(kind);
+    known.delete(kind);
+    if (known.set(kind, verdict).size > remembered.kindsMax) known.delete(known.keys().next().value as string);
+  }
+}

@@ -1,0 +1,44 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { clusterForTest } from '../../support/cluster.ts';
+import { directoryForTest } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
+
+const mebibyte = 2 ** 20;
+const fileBytes = 6 * mebibyte;
+
+const source = `import { defineFunctions, route } from 'kimberlite/functions';
+const waiting = [];
+const file = () => new Response(Buffer.alloc(${fileBytes}, 1));
+export default defineFunctions({
+  about: route('GET /about', () => Response.json({ pid: process.pid, waiting: waiting.length })),
+  file: route('GET /file', file),
+  poll: route('GET /poll', () => new Promise((resolve) => waiting.push(resolve)).then(file)),
+  wake: route('GET /wake', () => Response.json(waiting.splice(0).map((resolve) => setTimeout(resolve)).length)),
+}, { edition: '0.6' });`;
+
+test('unread responses beyond the memory of their process arrive in full', async () => {
+  const functions = join(directoryForTest(), 'app.mjs');
+  writeFileSync(functions, source);
+  const cluster = await clusterForTest({ nodes: 1, settings: { functions, actionMemoryBytes: 320 * mebibyte } });
+  const open = async (path) =>
+    (await once(get(cluster.member(0).endpoint.replace('ws', 'http') + path), 'response'))[0];
+  const about = async () => json(await open('/about'));
+  const burst = (path, length) => Promise.all(Array.from({ length }, () => open(path)));
+  const sizeOf = (response) => response.reduce((sum, { length }) => sum + length, 0);
+  const sizesOf = async (responses) => [...new Set(await Promise.all(responses.map(sizeOf)))];
+  const { pid } = await about();
+
+  // No download is read before all have begun.
+  expect(await sizesOf(await burst('/file', 20))).toEqual([fileBytes]);
+
+  // These have all begun before the first shows its size.
+  const polls = burst('/poll', 60);
+  await until('all polls have begun', async () => (await about()).waiting === 60);
+  await json(await open('/wake'));
+  expect([await sizesOf(await polls), (await about()).pid]).toEqual([[fileBytes], pid]);
+});
