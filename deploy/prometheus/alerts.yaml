@@ -45,12 +45,24 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|protocol-held"} == 1
+        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|old-copy|log-conflict|protocol-held"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}; `kimberlite status` names the fix"
           runbook_url: deploy/runbook.md#warnings
+      - alert: KimberliteOldCopy
+        expr: kimberlite_warning{code="old-copy"} == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has started from an old copy of its data directory"
+          runbook_url: deploy/runbook.md#old-copy
+      - alert: KimberliteLogConflict
+        expr: kimberlite_warning{code="log-conflict"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} and a peer have conflicting logs, so acknowledged writes may be missing"
+          runbook_url: deploy/runbook.md#conflicting-logs
       - alert: KimberliteCertificateExpiring
         # A node warns for the last 30 days, or for the last quarter of a shorter lifetime.
         expr: kimberlite_warning{code="certificate-expiring"} == 1

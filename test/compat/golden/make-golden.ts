@@ -62,12 +62,28 @@ function samples<T>(arbitrary: fc.Arbitrary<T>, kindOf: (value: T) => string): r
 export const kindOfServer = (message: { readonly type: string; readonly reply?: { readonly type: string } }): string =>
   message.reply === undefined ? message.type : `${message.type} ${message.reply.type}`;
 
+const summarizedPing = {
+  type: 'ping',
+  from: 1,
+  sentAtUs: 7,
+  reports: [],
+  checkpoint: null,
+  summary: {
+    logView: 4,
+    inherited: 90,
+    isOldCopy: true,
+    marks: [{ replica: 2, incarnation: 1, logView: 3, op: 88 }],
+    spans: [{ view: 3, first: 5, firstId: '1f'.repeat(16), last: 86 }],
+  },
+} as const;
+
 function frames(): readonly Entry[] {
   const entry = (kind: string, value: unknown, bytes: Uint8Array): Entry => ({ name: kind, says: show(value), bytes });
   return [
     ...samples(peerMessage, ({ type }) => type).map(([kind, m]) =>
       entry(`peer ${kind}`, m, codec.encodePeerMessage(m, 3)),
     ),
+    entry('peer ping with a summary', summarizedPing, codec.encodePeerMessage(summarizedPing, 3)),
     ...samples(peerHello, () => 'hello').map(([kind, m]) => entry(`peer-hello ${kind}`, m, codec.encodePeerHello(m))),
     ...samples(clientMessage, ({ type }) => type).map(([kind, m]) =>
       entry(`client ${kind}`, [m], codec.encodeClientFrame([m])),

@@ -41,6 +41,7 @@ describe('a drill passes, with evidence of its fault', () => {
     ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
     ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
     ['lost-quorum', { nodes: 5 }, /the most advanced of 2 survivor.*had every write up to it/],
+    ['old-snapshot', {}, /reported its old copy at op \d+; no primary was chosen until node \d returned/],
     ['lost-zone', {}, /without zone a, zone [bc] took over and writes took \d+ ms.*the primary returned/],
     ['move-tenant', { secure: true, workload: 'mixed' }, /^killed the command at [1-9]\d* copied rows.* moved back/],
     ['overload', {}, /of which [1-9]\d* were refused as overloaded/],

@@ -46,12 +46,24 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|protocol-held"} == 1
+        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|old-copy|log-conflict|protocol-held"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}; `kimberlite status` names the fix"
           runbook_url: deploy/runbook.md#warnings
+      - alert: KimberliteOldCopy
+        expr: kimberlite_warning{code="old-copy"} == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has started from an old copy of its data directory"
+          runbook_url: deploy/runbook.md#old-copy
+      - alert: KimberliteLogConflict
+        expr: kimberlite_warning{code="log-conflict"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} and a peer have conflicting logs, so acknowledged writes may be missing"
+          runbook_url: deploy/runbook.md#conflicting-logs
       - alert: KimberliteCertificateExpiring
         # A node warns for the last 30 days, or for the last quarter of a shorter lifetime.
         expr: kimberlite_warning{code="certificate-expiring"} == 1
@@ -371,9 +383,18 @@ groups:
         annotations:
           summary: "A tenant has been {{ $labels.phase }} for {{ $value | humanizeDuration }}"
           runbook_url: deploy/runbook.md#a-move-is-stuck
+      - alert: KimberliteNoBackup
+        expr: >-
+          max(kimberlite_backup_taken) == 0
+          unless max(max_over_time(kimberlite_backup_last_success_timestamp_seconds[7d]))
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "No backup of this cluster has been reported"
+          runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteBackupOld
         # Assumes a daily backup, or an archiver with `--base-every` of at most the default day, and allows it two hours.
-        # A node forgets the time when it restarts, so the rule looks back a week.
+        # A replaced node does not know the time, so the rule looks back a week.
         expr: time() - max(max_over_time(kimberlite_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
         for: 10m
         labels: { severity: ticket }
@@ -381,11 +402,34 @@ groups:
           summary: "The last backup succeeded {{ $value | humanizeDuration }} ago"
           runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteArchiveBehind
-        expr: time() - max(max_over_time(kimberlite_archive_last_success_timestamp_seconds[7d])) > 300
+        expr: >-
+          time() - max(max_over_time(kimberlite_archive_last_success_timestamp_seconds[7d])) > 300
+          unless max(kimberlite_archive_retired) == 1
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: "The log archive was last up to date {{ $value | humanizeDuration }} ago"
+          runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiverStopped
+        expr: max(kimberlite_warning{code="archiver-stopped"}) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "An archiver has stopped; `kimberlite status` names its archive"
+          runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiveGapAhead
+        expr: max(kimberlite_warning{code="archive-hold-filling"}) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "A node has used half of the space in which it holds the log for an archiver"
+          runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiverTokenExpiring
+        expr: max(kimberlite_warning{code="archiver-token-expiring"}) == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "An archiver's token is due for renewal"
           runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteArchiveGap
         expr: sum(increase(kimberlite_archive_gaps_total[1h])) > 0

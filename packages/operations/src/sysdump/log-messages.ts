@@ -17,6 +17,8 @@ const knownMessages: readonly (string | RegExp)[] = [
   'this replica cannot continue',
   'this replica is quarantined',
   'quarantine ended',
+  'the data directory is an old copy',
+  /^its committed log conflicts with that of replica [\d and]+ at op \d+/,
   'this replica was removed from the cluster',
   'cluster membership changed',
   'membership change requested',
