@@ -5,8 +5,11 @@
  * Members that were added to a released interface. Callers use them without a check, and an implementation may omit them.
  * Each member must be a method or an object.
  */
-// The compiler does not add `undefined` to an optional member whose type already mentions `void`.
-export type Omittable<Members> = { [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void) };
+// The compiler does not add `undefined` to an optional member whose type already mentions `void`. A type that maps objects deeply,
+// as Vue's `ref` does, leaves functions alone, and so keeps that `void`.
+export type Omittable<Members> = {
+  [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void & Function);
+};
 
 interface Slot<Read, Written> {
   get value(): Read;

@@ -10,7 +10,7 @@ import type {
   RouteRole,
 } from './definition.ts';
 import { callSite, composeAsync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
-import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
+import { type AnyValue, asZodSchema, type Validator } from './standard-schema.ts';
 
 /** Who may call an action or a route, and how long it may run. */
 export interface ActionOptions<Role> extends FunctionOptions<Role> {
@@ -31,7 +31,7 @@ export interface ActionDefiner<More, Rejected> {
     Input extends AnyValue = unknown,
     Output extends AnyValue = unknown,
   >(
-    input: Schema | StandardSchema<Input, Output>,
+    input: Schema | Validator<Input, Output>,
     handler: (context: ActionContext<App> & More, input: z.output<Schema>) => Returned,
     options?: ActionOptions<Role> & AttemptLimits,
   ): DefinedAction<z.input<Schema>, Awaited<Returned> | Rejected, NoInfer<Role>, App>;
@@ -87,7 +87,7 @@ export function action<
   Input extends AnyValue = unknown,
   Output extends AnyValue = unknown,
 >(
-  input: Schema | StandardSchema<Input, Output>,
+  input: Schema | Validator<Input, Output>,
   handler: (context: ActionContext<App>, input: z.output<Schema>) => Returned,
   options: ActionOptions<Role> & AttemptLimits = {},
 ): DefinedAction<z.input<Schema>, Awaited<Returned>, NoInfer<Role>, App> {

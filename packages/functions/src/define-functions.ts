@@ -15,7 +15,7 @@ import {
 import { checkModuleOptions, type ModuleOptions, problemOfEdition, withEdition } from './editions.ts';
 import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
-import { type AnyValue, asZodSchema, type StandardSchema } from './standard-schema.ts';
+import { type AnyValue, asZodSchema, type Validator } from './standard-schema.ts';
 
 // Another library's validator does not fit `Schema`, which then becomes its constraint: a zod schema of the same input and output.
 
@@ -36,7 +36,7 @@ export interface MutationDefiner<Context, Rejected> {
     Input extends AnyValue = unknown,
     Output extends AnyValue = unknown,
   >(
-    input: Schema | StandardSchema<Input, Output>,
+    input: Schema | Validator<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
     options?: FunctionOptions<Role, Public>,
   ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
@@ -67,7 +67,7 @@ export interface QueryDefiner<Context, Rejected> {
     Input extends AnyValue = unknown,
     Output extends AnyValue = unknown,
   >(
-    input: Schema | StandardSchema<Input, Output>,
+    input: Schema | Validator<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
     options?: FunctionOptions<Role, Public>,
   ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
@@ -104,7 +104,7 @@ export function mutation<
   Input extends AnyValue = unknown,
   Output extends AnyValue = unknown,
 >(
-  input: Schema | StandardSchema<Input, Output>,
+  input: Schema | Validator<Input, Output>,
   handler: ((context: PublicContext<HandlerContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
   options: FunctionOptions<Role, Public> = {},
@@ -133,7 +133,7 @@ export function query<
   Input extends AnyValue = unknown,
   Output extends AnyValue = unknown,
 >(
-  input: Schema | StandardSchema<Input, Output>,
+  input: Schema | Validator<Input, Output>,
   handler: ((context: PublicContext<QueryContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
   options: FunctionOptions<Role, Public> = {},

@@ -33,9 +33,17 @@ const logged = <S extends z.ZodType>(schema: S, run: (input: z.output<S>) => str
   mutation(schema, (_, input) => run(input));
 expectTypeOf(logged(z.int(), String).types?.input).toEqualTypeOf<number | undefined>();
 
+// One of several zod schemas.
+declare const isText: boolean;
+const either = mutation(isText ? z.string() : z.int(), (_, input) => input);
+expectTypeOf(either.types?.input).toEqualTypeOf<string | number | undefined>();
+expectTypeOf(either.types?.result).toEqualTypeOf<string | number | undefined>();
+
 expectTypeOf(get(api.find.live({ id: 1 })).value).toEqualTypeOf<number | undefined>();
 expectTypeOf(get(client.live('find', { id: 1 })).value).toEqualTypeOf<number | undefined>();
 await new Promise<void>((resolve) => client.connection.subscribe(resolve));
+// @ts-expect-error With one argument, the listener gets no snapshot.
+client.connection.subscribe((state) => state.status);
 const listeners = new Set<() => void>();
 export const fake: Store<number> = {
   getSnapshot: () => 1,

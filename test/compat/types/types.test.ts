@@ -32,6 +32,12 @@ const conflicts: readonly string[] = [
   ...['BigintTenant.schedule', 'Table.query', 'Tenant.schedule'].map((name) => `0.2.0 supply ${name}`),
   // The added member `url` is a string, which `Omittable` cannot cover.
   '0.3.0 implement TestControls',
+  // They need a member to be required, which the fakes of 0.3.0 and 0.5.0 omit.
+  ...['a client', 'a table', "a context's transaction"].map((value) => `0.4.0 pass ${value} as another interface`),
+  '0.4.0 map a client without distributing',
+  "0.4.0 replace a handler's transaction",
+  // From 0.5.0 the parameter may be another library's validator.
+  '0.4.0 read the schema among the parameters',
 ];
 
 test('programs that use, implement, extend or enumerate the types of a release still compile', async () => {
