@@ -88,6 +88,8 @@ export interface ClusterSetup {
   readonly cachesBytes?: readonly number[] | undefined;
   /** Whether the hosts guard their disk space, as those of real nodes do. */
   readonly guardsSpace?: boolean;
+  /** What a replica knows of archivers when it boots. */
+  readonly archivesOf?: (replica: number) => HostOptions<KernelState>['archives'];
   /** Whether the machines start on an older release, for `upgrade` faults to replace. */
   readonly upgrades?: boolean;
   readonly options: RunOptions;
@@ -347,6 +349,7 @@ export class Cluster {
           },
           scrubSeconds: this.setup.scrubSeconds ?? scrubSecondsDefault,
           logHistory: machine.logHistoryStore(),
+          archives: this.setup.archivesOf?.(index),
           members: () => this.members,
           isBusy: () => seed % 2 === 0,
           describe: () => ({
