@@ -116,8 +116,17 @@ interface TokenControls {
   revokeTokens(options: RevokeOptions): void;
 }
 
+/** The method of a {@link MutationTransaction} for failed timers. A fake transaction may omit it. */
+interface TimerControls {
+  /** Runs a timer's failed due time again, or ends its wait for a retry. Returns whether it did either. */
+  retryTimer(timer: string): { readonly retried: boolean };
+}
+
 /** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
-export interface MutationTransaction extends Omittable<ActionControls>, Omittable<TokenControls> {
+export interface MutationTransaction
+  extends Omittable<ActionControls>,
+    Omittable<TokenControls>,
+    Omittable<TimerControls> {
   /** Returns a handle whose types follow from the definition. */
   table<D extends TableDefinition>(definition: Known<D>): MutationTable<D>;
   /** Returns an untyped handle for a table or projection. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { type KernelState, leasedRunIds } from '@kimberlite/kernel';
 
 interface Job {
   readonly runId: string;
@@ -44,5 +45,31 @@ export class CallKeys {
     const [call, number] = found;
     this.taken.delete(key);
     this.lowest.set(call, Math.min(number, this.lowest.get(call) ?? 0));
+  }
+}
+
+/**
+ * Recognises the keys that belong to one run: its default keys, and its `runId`. An application may use any other key again for new
+ * work, once the tenant has forgotten it.
+ */
+export class RunKeys {
+  private readonly state: KernelState;
+  private readonly nowUs: number;
+  /** By tenant and mutation, the key that each running action's `runId` would give. */
+  private readonly ofRunIds = new Map<string, ReadonlySet<string>>();
+
+  constructor(state: KernelState, nowUs: number) {
+    this.state = state;
+    this.nowUs = nowUs;
+  }
+
+  /** `key` is a result of `CallKeys.take`. */
+  has(tenantId: number, name: string, key: string): boolean {
+    if (key.includes(':')) return true;
+    const keys =
+      this.ofRunIds.get(`${tenantId} ${name}`) ??
+      new Set(leasedRunIds(this.state, tenantId, this.nowUs).map((runId) => hashOf(name, runId)));
+    this.ofRunIds.set(`${tenantId} ${name}`, keys);
+    return keys.has(key);
   }
 }

@@ -1,9 +1,11 @@
 import { assert, type Caller, encodeUtf8, features, isInForce, type SegmentUnavailable } from '@kimberlite/base';
 import { withoutMicroseconds } from '@kimberlite/client/internal';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
+import { dueTimeId } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { needsVersion } from '@kimberlite/wire/client';
+import { RunKeys } from './call-keys.ts';
 import {
   callerOf,
   isInternal,
@@ -85,6 +87,7 @@ export class Expansion {
   /** Null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
+  private runKeys: RunKeys | undefined;
   private readonly machine: KernelStateMachine;
   /** The tenants that the op calls functions of. */
   private readonly tenants = new Set<number>();
@@ -121,6 +124,7 @@ export class Expansion {
       isRevoked: isRevokedIn(this.state, holder),
       signIn: holder?.signIn,
       listsFields: isInForce('callers', this.op.version),
+      identify: key !== undefined && isInternal(holder) ? () => this.identifyByKey(tenantId, name, key) : undefined,
     };
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
@@ -143,6 +147,13 @@ export class Expansion {
     if (separate !== null) return { ...ran, key: { id: hash(...separate, key), fingerprint }, formerKey: ran.key };
     const coarse = isInternal(holder) ? input : withoutMicroseconds(input);
     return coarse === input ? ran : { coarseFingerprint: hash(name, coarse), ...ran };
+  }
+
+  /** An action that runs again calls its mutations with the same keys, so the actions that those start can keep their ids too. */
+  private identifyByKey(tenantId: number, name: string, key: string): string | undefined {
+    if (!isInForce('stable-run-ids', this.op.version)) return undefined;
+    this.runKeys ??= new RunKeys(this.state, this.op.timestamp);
+    return this.runKeys.has(tenantId, name, key) ? `${tenantId} ${key}` : undefined;
   }
 
   /** Without `mayRunTimers`, due mutations stay due. */
@@ -281,10 +292,13 @@ export class Expansion {
   private runTimer(due: DueCall, recording: Recording): TimerRun {
     const {
       tenantId,
-      call: { name, input },
+      call: { name, input, notes },
     } = due;
-    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true };
+    const { version } = this.op;
+    const identify = isInForce('stable-run-ids', version) ? () => dueTimeId(due, notes?.origin) : undefined;
+    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true, identify };
     const ran = new RanTimer(call, due, this.cronProgress(due));
+    ran.retriesFailure = this.runner.retriesTimers && isInForce('failed-timers', version);
     this.timerRuns.push(ran);
     this.current = ran;
     this.runCall(ran, recording);

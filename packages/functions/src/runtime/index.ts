@@ -6,6 +6,7 @@ export { Router } from '../route-pattern.ts';
 export { CallKeys } from './call-keys.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export { withClaims } from './claims.ts';
+export { nextCronTime } from './cron.ts';
 export { isCrons, scheduleCrons } from './declared-crons.ts';
 export * from './limits.ts';
 export { noteRandomDraw } from './live-observed.ts';

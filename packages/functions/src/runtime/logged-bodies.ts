@@ -164,6 +164,8 @@ export class RanTimer implements Ran {
   readonly call: Call;
   ending = notRun;
   recording: Recording | null = null;
+  /** The log decides whether a run fails, so each one carries this. */
+  retriesFailure = false;
   private readonly due: DueCall;
   private readonly progress: CronProgress;
 
@@ -188,7 +190,15 @@ export class RanTimer implements Ran {
       ...(failure && { failure }),
     };
     return withRun(
-      { timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) },
+      {
+        timer,
+        scheduledAt,
+        dueAt,
+        transaction,
+        ...this.progress,
+        ...(isTerminated && { isTerminated }),
+        ...(this.retriesFailure && { retriesFailure: true as const }),
+      },
       run,
     );
   }

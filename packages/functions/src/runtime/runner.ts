@@ -6,11 +6,13 @@ import { z } from 'zod';
 import type { CallTiming, CallerOrVisitor, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
+import { editionHas } from '../editions.ts';
 import { isAsync } from '../middleware.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
 import { denialOf, mayCall, timerCaller } from './callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
+import { DerivedIds, type IdentifyCall } from './derived-ids.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
@@ -64,6 +66,8 @@ export interface Call {
   readonly listed?: readonly string[] | null | undefined;
   /** The cost of all runs of a query. Each run of a mutation has its own. */
   readonly work?: Work;
+  /** Makes the ids of a mutation's actions follow from the call, instead of from its time. */
+  readonly identify?: IdentifyCall | undefined;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -153,6 +157,8 @@ export class FunctionRunner {
   readonly meter: UsageMeter | undefined;
   /** The number of modules that have been loaded. */
   loads = 0;
+  /** Whether the module's edition retries a timer whose mutation fails. */
+  retriesTimers = false;
   /** The time of the latest run, without entering the sandbox and without stalls of the host. */
   lastRunMs = 0;
   private enteredMs = 0;
@@ -193,6 +199,7 @@ export class FunctionRunner {
   load(functions: Functions): void {
     this.functions = new Map(Object.entries(functions));
     this.loads += 1;
+    this.retriesTimers = editionHas(functions, 'retried-timers');
   }
 
   /** @internal */
@@ -302,6 +309,7 @@ export class FunctionRunner {
     }
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording, this.sandbox.nowMs);
+    if (call.identify !== undefined) session.ids = new DerivedIds(call.identify);
     const work = call.work ?? new Work(call.caller === timerCaller ? 'timer' : 'function', tenantId);
     work.name = name;
     this.running = { call, site: definition.site, session, startedMs, work };

@@ -14,6 +14,7 @@ import {
   transactionPartsMax,
   transactionReadsMax,
 } from '@kimberlite/kernel';
+import type { DerivedIds } from './derived-ids.ts';
 
 /** Why a run cannot go on. */
 export interface Problem {
@@ -29,6 +30,8 @@ export class Session {
   readonly recording: Recording | null;
   problem: Problem | null = null;
   isOpen = true;
+  /** Null unless a timer or an action makes the call. */
+  ids: DerivedIds | null = null;
   private reads = 0;
   private readonly nowMs: () => number;
   /** The time in the methods of `tx` that have returned, and the start of one that has not. */
@@ -107,6 +110,8 @@ export class Session {
   apply(part: Parsed<TransactionPart['type']>): CommandResult | undefined {
     const recording = this.writable();
     if ('returning' in part && part.returning !== true && part.returning?.includes('$version')) throw unknownVersion();
+    if (this.ids !== null && 'returning' in part && (part.type === 'UpdateWhere' || part.type === 'DeleteWhere'))
+      this.ids.noteSearch();
     return this.take(recording.writeParsed(part), true);
   }
 

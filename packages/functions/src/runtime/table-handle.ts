@@ -54,6 +54,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { tenantId } = this.#session.reader;
     const { name: table, mapping } = this.#table;
     const session = this.#session;
+    session.ids?.noteSearch();
     try {
       return session.step(() =>
         this.#read(mapping.input(Object.assign({}, given, { tenantId, table })), Object(given)[ofPage]),
@@ -76,6 +77,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { reader } = session;
     const { name, mapping } = table;
     const key = table.calls.key(given) ?? session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key'));
+    session.ids?.noteGet(name, rowOfFields(key));
     const stored = reader.table?.(name);
     if (select !== undefined || stored === undefined) {
       const { rows } = this.#read(keyQuery(reader.tenantId, name, rowOfFields(key), select));

@@ -14,6 +14,9 @@ export type FindFunction = (name: string) => Functions[string] | undefined;
 
 const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
 
+/** Members of a Schedule that are not a handler's to set. */
+const importedMembers = ['origin', 'scheduledAt', 'failed'];
+
 /** A handler runs less than this after its op's timestamp, unless log time is behind the wall clock. */
 const opAgeUsMax = 250_000;
 
@@ -59,7 +62,10 @@ export class Transaction {
       if (!parsed.ok) throw new TypeError(`schedule: "${name}" would refuse its ${parsed.error.message}`);
       const { cron, timeZone, ...rest } = timing;
       const at = cron === undefined ? {} : { at: this.#firstTime(cron, timing) };
-      const command = { ...rest, ...at, type: 'Schedule', timer, call: { name, input, cron, timeZone } };
+      const origin = this.#session.ids?.next(name, timer, input);
+      const imported = importedMembers.find((member) => Reflect.get(rest, member) !== undefined);
+      if (imported !== undefined) throw new TypeError(`schedule: ${imported} is not an option`);
+      const command = { ...rest, ...at, origin, type: 'Schedule', timer, call: { name, input, cron, timeZone } };
       return this.#session.write(convertInput(command, untyped));
     });
   }
@@ -74,9 +80,15 @@ export class Transaction {
       const input = encodeValue(given);
       const parsed = parseInput(target.input, input);
       if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error.message}`);
-      const command = { ...options, type: 'StartAction', name, input, caller: this.#caller };
-      return this.#writeSince('actions', 'start', convertInput(command, untyped));
+      const runId = this.#session.ids?.next(name, input);
+      const command = { ...options, type: 'StartAction', name, input, caller: this.#caller, runId };
+      const result = this.#writeSince('actions', 'start', convertInput(command, untyped));
+      return runId === undefined ? result : { runId };
     });
+  }
+
+  retryTimer(timer: string): unknown {
+    return this.#session.step(() => this.#writeSince('failed-timers', 'retryTimer', { type: 'RetryTimer', timer }));
   }
 
   retryAction(runId: string): unknown {
