@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|old-copy|log-conflict|protocol-held"} == 1
+        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|timers-failed|old-copy|log-conflict|protocol-held"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
@@ -109,8 +109,15 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} timers wait for a mutation that is missing or was terminated, and fail after 24 hours"
+          summary: "{{ $value }} timers wait for a mutation that is missing or failing, and give up after 24 hours"
           runbook_url: deploy/runbook.md#timers-are-retried
+      - alert: KimberliteTimersFailed
+        expr: max(kimberlite_timers_failed) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} timers have failed, and can be retried for a week"
+          runbook_url: deploy/runbook.md#timers-have-failed
       - alert: KimberliteActionsFailed
         expr: max(kimberlite_actions_failed) > 0
         for: 5m

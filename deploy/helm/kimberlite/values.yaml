@@ -99,6 +99,8 @@ restore:
   at: ""
   # Instead of `at`: stop just before the command at this position.
   before: ""
+  # Run no timer or started action until `kimberlite work release`.
+  hold: false
   # As for the archiver.
   secret: ""
   encrypted: true

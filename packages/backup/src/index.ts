@@ -23,3 +23,4 @@ export { type CheckName, checkNames } from './move/checks.ts';
 export { moveRecord, openCluster } from './move/move-cluster.ts';
 export { checkRedirect, refuseDowngrade } from './move/preflight.ts';
 export { runMove } from './move/run-move.ts';
+export { checkHold, describeWork, prepareWork, type RestoredWork } from './restored-work.ts';

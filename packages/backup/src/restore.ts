@@ -7,9 +7,13 @@ import type { Foundation } from '@kimberlite/vsr';
 import { prepareCarry } from './carry-later-history.ts';
 import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
+import { checkHold, prepareWork, type RestoredWork } from './restored-work.ts';
 import { withWorkspace } from './segments/workspace.ts';
 
-export type RestoreOptions = Omit<ReplayOptions, 'expect' | 'workspace'>;
+export type RestoreOptions = Omit<ReplayOptions, 'expect' | 'workspace'> & {
+  /** Keeps every tenant's timers and started actions from running until an operator releases them. */
+  readonly hold?: boolean | undefined;
+};
 
 export interface Restored extends Omit<ChosenSource, 'replay'> {
   readonly op: number;
@@ -19,6 +23,8 @@ export interface Restored extends Omit<ChosenSource, 'replay'> {
   readonly stateHash: string;
   /** With a target: how many revocations from after it were kept, or null if the backup's end cannot be read. */
   readonly laterRevocations?: number | null;
+  /** Absent for a custom state machine. */
+  readonly work?: RestoredWork;
 }
 
 /** Initializes nodes of one new cluster from the most advanced of some data directories, backups and archives. */
@@ -32,10 +38,11 @@ export const restoreNodes = (
 async function restore(
   paths: readonly string[],
   configs: readonly NodeConfig[],
-  options: ReplayOptions,
+  options: ReplayOptions & RestoreOptions,
 ): Promise<Restored> {
   const [first] = configs;
   assert(first !== undefined, 'a restore has at least one node');
+  if (options.hold === true) checkHold(Boolean(options.machine), configs);
   const expect = (cluster: string): void => configs.forEach((config) => expectOther(config, cluster));
   const carry = await prepareCarry(paths[0] ?? '', { expect, ...options });
   const { replay, ...chosen } = await replayMostAdvanced(paths, { expect, ...options });
@@ -43,7 +50,8 @@ async function restore(
     replay,
     Math.min(...configs.map((each) => each.protocolVersionMax ?? Infinity)),
   );
-  const foundation = replay.foundation(first.clusterId, 'new', state, version);
+  const due = options.machine ? null : prepareWork(state as KernelState, version, options.hold);
+  const foundation = replay.foundation(first.clusterId, 'new', due?.state ?? state, due?.version ?? version);
   for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
   for (const tenantId of options.machine ? [] : leavingTenants(replay.state() as KernelState)) {
     options.reporter.note(
@@ -53,7 +61,7 @@ async function restore(
   }
   const { position, stateHash } = foundation;
   const time = new Date(replay.timestamp() / 1000).toISOString();
-  return { op: replay.op(), position, time, stateHash, ...carried, ...chosen };
+  return { op: replay.op(), position, time, stateHash, ...(due && { work: due.work }), ...carried, ...chosen };
 }
 
 /** Initializes the data directory of one node of a new cluster with a replayed state. */

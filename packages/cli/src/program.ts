@@ -124,6 +124,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/timers.ts')).addCancel,
       },
       {
+        name: 'work',
+        summary: 'list, retry or hold timers and started actions',
+        load: async () => (await import('./commands/work.ts')).addWork,
+      },
+      {
         name: 'deploy',
         summary: "put an application's module and site in force on all nodes",
         load: async () => (await import('./commands/deploy.ts')).addDeploy,

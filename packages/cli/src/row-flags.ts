@@ -121,7 +121,7 @@ export function addRowFlags(command: Command): void {
 }
 
 /** The flags that also apply to a file of commands. */
-const commandFlags = 'endpoints tokenFile ca json resume encoding dateOrder timezone clockChange centuryStart'.split(
+const commandFlags = 'endpoints tokenFile ca json resume hold encoding dateOrder timezone clockChange centuryStart'.split(
   ' ',
 );
 

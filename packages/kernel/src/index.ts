@@ -96,6 +96,7 @@ export {
   toBase64,
   toJson,
   typeSet,
+  parseIsoTimestamp,
 } from '@kimberlite/language/values';
 export {
   type Applied,

@@ -34,7 +34,7 @@ export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
-export { scheduleCrons } from '@kimberlite/functions/runtime';
+export { nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';
 export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
 export { decodeTextFile } from './platform/text-file.ts';

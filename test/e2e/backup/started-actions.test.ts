@@ -49,3 +49,37 @@ test('a backup keeps started actions, which a restored cluster runs and a fork d
   );
   expect(readFileSync(outbox, 'utf8')).toBe('checkpointed;logged;failed;');
 });
+
+test('a restore counts and holds the due work, whose actions then run under their first ids', async () => {
+  const space = workspace();
+  const [functions, outbox] = [space.path('app.ts'), space.path('outbox')];
+  writeFileSync(functions, app);
+  writeFileSync(outbox, '');
+  const node = await singleNode(space);
+  const start = { type: 'StartAction', tenantId: 1, name: 'mail', input: JSON.stringify(outbox) };
+  await node.db.exec(start);
+  const { position } = await node.db.exec({ type: 'Schedule', tenantId: 1, timer: 'a', afterMs: 0, commands: [start] });
+  const runIds = async () => (await node.db.query({ tenantId: 1, table: '$actions' })).rows.map(({ runId }) => runId);
+  await until('the timer has run', async () => (await runIds()).length === 2);
+  await space.json('backup', 'archive', '--endpoints', node.endpoint);
+
+  const [restored] = await planNodes(space.path(), 1, { functions });
+  const { work } = await space.json(
+    'restore',
+    'archive',
+    '--at',
+    String(position),
+    '--hold',
+    '--config',
+    restored.file,
+  );
+  expect(work).toEqual({ held: true, timers: { due: 1, later: 0 }, actions: { due: 1, later: 0 } });
+  await serve(restored);
+  const { tenants } = await space.json('work', 'list', '--endpoints', restored.endpoint);
+  expect(tenants).toMatchObject([{ held: true, dueTimers: 1, dueActions: 1 }]);
+  const sent = () => readFileSync(outbox, 'utf8').split(';').slice(0, -1).sort();
+  expect(sent()).toEqual([]);
+  await space.json('work', 'release', '--endpoints', restored.endpoint);
+  await until('both actions have run', () => sent().length === 2);
+  expect(sent()).toEqual(await runIds());
+});

@@ -57,7 +57,7 @@
 {{- if and $v.archiver.enabled $isOwnStore (eq (trimSuffix "/" .from) (trimSuffix "/" $v.archiver.to)) }}
 {{- fail (printf "archiver.to and restore.from are both %q; a restored cluster needs a new archive, so change archiver.to" .from) }}
 {{- end }}
-{{- else if or .claim (toString .at) (toString .before) .secret }}
+{{- else if or .claim (toString .at) (toString .before) .secret .hold }}
 {{- fail "restore.from is not set, so the cluster would start empty; set it, or remove the other restore values" }}
 {{- end }}
 {{- end }}

@@ -161,6 +161,9 @@ spec:
             {{- else if ne (toString $restore.at) "latest" }}
             - {{ print "--at=" (include "kimberlite.moment" $restore.at) | toJson }}
             {{- end }}
+            {{- if $restore.hold }}
+            - --hold
+            {{- end }}
             {{- if $restoreKey }}
             - --key-file=/run/kimberlite/restore-key/backup.key
             {{- end }}

@@ -150,6 +150,19 @@ async function requireIssuedIds({ tenantId, source, target }: Preflight): Promis
   );
 }
 
+/** An older target would lose a hold or a failed timer, and rejects the part that has one. */
+async function requireDueWork({ tenantId, source, target }: Preflight): Promise<void> {
+  if (isInForce('failed-timers', target.version) || !isInForce('failed-timers', source.version)) return;
+  const select = ['heldAt', 'failedTimers', 'retryingTimers'];
+  const { rows } = await askWhole(source.client, { tenantId, table: '$tenants', select });
+  if (!rows.some((row) => Object.values(row).some(Boolean))) return;
+  throw fail(
+    'UpgradeNeeded',
+    `The target runs protocol version ${target.version}, but the failed or held timers of tenant ${tenantId} need ${features['failed-timers']}.`,
+    'Finish upgrading all of its nodes, or resolve them with `kimberlite work`.',
+  );
+}
+
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target } = options;
@@ -173,5 +186,6 @@ export async function checkMove(options: Preflight): Promise<void> {
   const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
   await requireIssuedIds(options);
   await requireRevocations(options, from);
+  await requireDueWork(options);
   await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

@@ -16,6 +16,7 @@ export function addFork(program: Command, context: Context): void {
     .option('--machine <module>', 'replay and run this state machine, if the cluster runs one')
     .option('--data-dir <dir>', 'keep the copy here; restart it with `kimberlite dev --data-dir`')
     .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 8001)
+    .option('--hold', 'run no timer or started action until `kimberlite work release`')
     .action(async (path: string, flags: ForkFlags) => {
       process.exitCode = await runFork(context, await backupLocation(context, path, flags), flags);
     });

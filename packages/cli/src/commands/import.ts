@@ -8,7 +8,7 @@ import {
   type RowFlags,
   type RowsResult,
 } from '@kimberlite/import-export';
-import { counted } from '@kimberlite/tooling';
+import { counted, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { addRowFlags, checkNames, refuseRowFlags } from '../row-flags.ts';
@@ -16,7 +16,7 @@ import { rowsTable } from '../rows-table.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, type Terminal } from '../terminal.ts';
 
-type Flags = Partial<RowFlags> & ClusterOptions;
+type Flags = Partial<RowFlags> & ClusterOptions & { readonly hold?: boolean };
 
 export function addImport(program: Command, context: Context): void {
   const command = withCluster(program.command('import'))
@@ -34,10 +34,13 @@ export function addImport(program: Command, context: Context): void {
         'After an interruption, some lines may be sent again. A repeated Upsert succeeds; a repeated Insert is rejected.',
     )
     .argument('<file>', 'read this file; - reads stdin')
+    .option('--hold', 'run no timer or started action of the imported tenants until `kimberlite work release`')
     .option('--resume', 'continue an interrupted import of this file')
     .action((name: string, flags: Flags) => {
       const file = { name, directory: context.directory, stdin: context.stdin };
       const { table } = flags;
+      if (table !== undefined && flags.hold === true)
+        throw new UsageFailure('--hold is for an export, and plain rows have no timers. Remove it.');
       if (table !== undefined) return runRows(context, file, { ...flags, table });
       refuseRowFlags(command);
       return runCommands(context, file, flags);

@@ -14,7 +14,7 @@ import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
-type Flags = NodeFlags & TargetFlags & BackupFlags & Partial<ClusterFlags>;
+type Flags = NodeFlags & TargetFlags & BackupFlags & Partial<ClusterFlags> & { readonly hold?: boolean };
 
 export function addRestore(program: Command, context: Context): void {
   const command = program
@@ -28,6 +28,7 @@ export function addRestore(program: Command, context: Context): void {
         'that the backup lacks.',
     )
     .argument('<backup...>', 'restore the most advanced of these backups, archives and data directories')
+    .option('--hold', 'run no timer or started action until `kimberlite work release`')
     .action((paths: string[], flags: Flags) => restore(context, paths, flags));
   for (const option of Object.values(layoutOptions)) command.addOption(option());
   command.option(
@@ -49,6 +50,7 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
   const {
     at: _at,
     before: _before,
+    hold,
     unchecked,
     keyFile: _key,
     spoolDir: _spool,
@@ -58,6 +60,7 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
   const located = await Promise.all(paths.map((path) => backupLocation(context, path, flags)));
   const options = {
     until: targetOf(flags),
+    hold,
     unchecked,
     access: located[0]?.access,
     reporter: terminalReporter(context.terminal),

@@ -2,7 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { formatFrom, prepareCarry, replayBackup, withWorkspace } from '@kimberlite/backup';
+import {
+  checkHold,
+  describeWork,
+  formatFrom,
+  prepareCarry,
+  prepareWork,
+  replayBackup,
+  withWorkspace,
+} from '@kimberlite/backup';
 import { type KernelState, withoutMoves } from '@kimberlite/kernel';
 import type { LoadedMachine } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
@@ -22,12 +30,14 @@ import { runDev } from './run-dev.ts';
 export interface ForkFlags extends TargetFlags, BackupFlags {
   readonly machine?: string;
   readonly dataDir?: string;
+  readonly hold?: boolean;
   readonly basePort: number;
 }
 
 /** Runs a dev cluster on a copy of the data in `from`. */
 export async function runFork(context: Context, from: BackupLocation, flags: ForkFlags): Promise<0 | 1> {
-  const { dataDir, basePort } = flags;
+  const { dataDir, basePort, hold = false } = flags;
+  if (hold) checkHold(flags.machine !== undefined);
   const machine = await machineFrom(context, flags.machine);
   const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
   // Without the lock, two processes would each take the other's unfinished cluster for an interrupted one, and delete it.
@@ -45,7 +55,15 @@ export async function runFork(context: Context, from: BackupLocation, flags: For
     lock?.release();
   };
   try {
-    await prepare(context, { from, at: targetOf(flags), unchecked: flags.unchecked, directory, basePort, machine });
+    await prepare(context, {
+      from,
+      at: targetOf(flags),
+      unchecked: flags.unchecked,
+      directory,
+      basePort,
+      machine,
+      hold,
+    });
   } catch (error) {
     giveUp();
     throw error;
@@ -81,6 +99,7 @@ async function prepare(
     readonly directory: string;
     readonly basePort: number;
     readonly machine: LoadedMachine | null;
+    readonly hold: boolean;
   },
 ): Promise<void> {
   const { from, at, unchecked, directory, basePort, machine } = options;
@@ -98,8 +117,10 @@ async function prepare(
     const reading = { access: from.access, until: at, unchecked, machine, reporter, workspace };
     const carry = await prepareCarry(from.location, reading);
     const replay = await replayBackup(from.location, reading);
-    const { state: carried, version } = carry(replay);
-    const state = machine === null ? withoutMoves(carried as KernelState) : carried;
+    const carried = carry(replay);
+    const due =
+      machine === null ? prepareWork(withoutMoves(carried.state as KernelState), carried.version, options.hold) : null;
+    const { state, version } = due ?? carried;
     writeCluster(directory, cluster);
     writeConfigs(cluster, nodes);
     for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
@@ -108,5 +129,6 @@ async function prepare(
     writeCluster(directory, { ...cluster, formatted: true });
     const when = new Date(replay.timestamp() / 1000).toISOString();
     line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
+    for (const text of due === null ? [] : describeWork(due.work)) line(context.terminal.err, text);
   });
 }

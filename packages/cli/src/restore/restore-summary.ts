@@ -1,4 +1,4 @@
-import type { Candidate, Restored } from '@kimberlite/backup';
+import { type Candidate, describeWork, type Restored } from '@kimberlite/backup';
 
 const flaws: Readonly<Record<NonNullable<Candidate['flaw']>, string>> = {
   running: 'its node is still running; stop it',
@@ -38,5 +38,6 @@ export function restoreSummary(restored: Restored, hasTarget: boolean): readonly
     `Restored ${source}${candidates.length > 1 ? ', the most advanced' : ''}: op ${op}, state hash ${stateHash}.`,
     lossLine(restored, hasTarget),
     ...(laterRevocations ? [`${laterRevocations} token revocation(s) from after that position are kept.`] : []),
+    ...(restored.work === undefined ? [] : describeWork(restored.work)),
   ];
 }

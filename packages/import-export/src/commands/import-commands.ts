@@ -53,7 +53,7 @@ const hashOf = (line: Uint8Array): string => createHash('sha256').update(line).d
 
 export interface ImportCommandsOptions {
   readonly endpoints: Endpoints;
-  readonly flags: TimeFlags;
+  readonly flags: TimeFlags & { readonly hold?: boolean };
   readonly reporter: Reporter;
 }
 
@@ -137,6 +137,7 @@ async function define(client: Database, command: unknown, options: { readonly si
 
 /** The connection of an import, and the rows that wait for their parents. */
 interface Session {
+  readonly hold: boolean;
   readonly client: Database;
   /** Lists only the tables that the token covers. */
   readonly catalogue: Reader;
@@ -204,7 +205,14 @@ class Import {
     const reader: Reader = { query: (query) => client.query(query, options) };
     const timestamps = new CommandTimestamps(reader, flags, this.rounded);
     const orphans = new WaitingRows({ client, linksOf: (...table) => this.tables.linksOf(...table), ...options });
-    const session = { client, catalogue: scopedReader(reader, grantOf(endpoints)), signal, options, orphans };
+    const session = {
+      client,
+      catalogue: scopedReader(reader, grantOf(endpoints)),
+      signal,
+      options,
+      orphans,
+      hold: flags.hold === true,
+    };
     this.orphans = orphans;
     try {
       for await (const { number, bytes } of this.source.lines()) {
@@ -328,7 +336,11 @@ class Import {
       this.keep();
       this.isAmongTimers = true;
     }
-    const timers = (this.timers ??= new TimerImport(client, options));
+    const timers = (this.timers ??= new TimerImport(client, {
+      reporter: this.reporter,
+      hold: session.hold,
+      ...options,
+    }));
     const row = await timers.add(item.line, batch);
     if (row?.ok === true && timers.waiting > 0) this.ahead.push(hashOf(item.bytes));
     this.waiting.push({ item, row: Promise.resolve(row ?? leftOut), makes: undefined });

@@ -1,7 +1,7 @@
 import type { Database } from '@kimberlite/client';
 import { callFunction } from '@kimberlite/client/embedded';
 import { isRecord } from '@kimberlite/kernel';
-import { ask, type ExecRow, executeOne, fail, reportOf } from '@kimberlite/tooling';
+import { ask, type ExecRow, executeOne, counted, fail, type Reporter, reportOf } from '@kimberlite/tooling';
 import { Spool } from '../spool.ts';
 import { mapVersions, noVersion, type TimerBatch } from '../timer-batch.ts';
 
@@ -10,9 +10,25 @@ const dueSoonMs = 600_000;
 /** Keys to try for one batch. Each earlier import that the cluster rejected has used one up. */
 const keysMax = 100;
 
+const nothingSent: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: true };
+
 /** A batch with the row versions of this cluster. */
 interface Prepared extends TimerBatch {
   readonly fingerprint?: string;
+}
+
+type Part = TimerBatch['commands'][number];
+
+/** Whether a Schedule has members that need protocol version 6. */
+const hasPast = (part: Part): boolean => 'origin' in part || 'scheduledAt' in part || 'failed' in part;
+/** Whether the timer has failed, and has no further due time. */
+const hasEnded = ({ at, failed }: Part): boolean => isRecord(failed) && failed['dueAt'] === at;
+
+export interface TimerImportOptions {
+  readonly signal: AbortSignal;
+  readonly reporter: Reporter;
+  /** Holds the work of each tenant that gets timers or actions. */
+  readonly hold: boolean;
 }
 
 /** Sets the timers of an export. */
@@ -28,10 +44,14 @@ export class TimerImport {
   /** The batches that are due soon, with their places in the spool. */
   private readonly due: { readonly line: number; readonly from: number; readonly to: number }[] = [];
   private hasFunctions = false;
+  private readonly reporter: Reporter;
+  private readonly holds: boolean;
 
-  constructor(client: Database, options: { readonly signal: AbortSignal }) {
+  constructor(client: Database, { signal, reporter, hold }: TimerImportOptions) {
     this.client = client;
-    this.options = options;
+    this.options = { signal };
+    this.reporter = reporter;
+    this.holds = hold;
   }
 
   /** The number of batches that `setWaiting` has yet to set. */
@@ -45,7 +65,8 @@ export class TimerImport {
 
   /** Sets a batch, or keeps it for `setWaiting` and returns null. */
   async add(line: number, batch: TimerBatch): Promise<ExecRow | null> {
-    if (batch.commands.some((part) => 'call' in part)) await this.requireFunctions(line, batch.tenantId);
+    if (batch.commands.some((part) => 'call' in part && !hasEnded(part)))
+      await this.requireFunctions(line, batch.tenantId);
     let prepared: Prepared;
     try {
       prepared = await this.withVersions(batch);
@@ -100,8 +121,8 @@ export class TimerImport {
       }),
     );
     const commands = await Promise.all(parts);
-    // The next import finds other versions, and the cluster must still recognise the batch.
-    return isChanged ? { ...batch, commands, fingerprint: idempotencyId } : batch;
+    // The next import finds other versions, or may find an upgraded cluster, and the cluster must still recognise the batch.
+    return isChanged || commands.some(hasPast) ? { ...batch, commands, fingerprint: idempotencyId } : batch;
   }
 
   /**
@@ -109,13 +130,38 @@ export class TimerImport {
    * same series of keys, until one has a success or is new.
    */
   private async send(batch: Prepared): Promise<ExecRow> {
-    const row = await this.sendWithKeys(batch).catch(
-      (error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }),
-    );
+    const row = await this.sendHeld(batch).catch((error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }));
     if (batch.commands[0]?.['type'] === 'StartAction')
       this.actions += row.ok && !row.isReplay ? batch.commands.length : 0;
     else if (row.ok && row.isReplay) this.setBefore += batch.commands.length;
     else if (row.ok) this.set += batch.commands.length;
+    return row;
+  }
+
+  /** The first hold keeps the batch from running. The second marks it as work from before the hold, which `work cancel` covers. */
+  private async sendHeld(batch: Prepared): Promise<ExecRow> {
+    if (!this.holds) return this.sendWithKeys(batch);
+    const hold = (): Promise<ExecRow> =>
+      executeOne(this.client, { type: 'HoldWork', tenantId: batch.tenantId, held: true }, this.options);
+    const before = await hold();
+    if (!before.ok) return before;
+    const row = await this.sendWithKeys(batch);
+    const after = await hold();
+    return after.ok ? row : after;
+  }
+
+  /** For a cluster before protocol version 6. */
+  private async sendWithoutPast(batch: Prepared): Promise<ExecRow> {
+    const commands = batch.commands
+      .filter((part) => !hasEnded(part))
+      .map(({ origin: _origin, scheduledAt: _scheduledAt, failed: _failed, ...part }) => part);
+    const row = commands.length === 0 ? nothingSent : await this.sendWithKeys({ ...batch, commands });
+    const leftOut = batch.commands.length - commands.length;
+    if (!row.ok || leftOut === 0) return row;
+    this[row.isReplay ? 'setBefore' : 'set'] -= leftOut;
+    this.reporter.note(
+      `Warning: the import leaves out ${counted(leftOut, 'failed timer')}; storing one needs release 0.6.0 on all nodes.`,
+    );
     return row;
   }
 
@@ -126,11 +172,12 @@ export class TimerImport {
       const idempotencyId = used === 0 ? batch.idempotencyId : `${batch.idempotencyId}.${used}`;
       const row = await executeOne(client, { ...batch, idempotencyId }, options);
       if (row.ok || used === keysMax) return row;
+      if ('neededRelease' in row.error && batch.commands.some(hasPast)) return this.sendWithoutPast(batch);
       const { fingerprint, ...plain } = batch;
       // Protocol version 2 has no fingerprints. There, a key that was used with other row versions counts as a success.
       if (fingerprint !== undefined && 'neededRelease' in row.error) return this.sendWithKeys(plain, true);
       const isTaken = row.error.code === 'DuplicateIdempotencyId';
-      if (isTaken && mayDiffer) return { ok: true, position: 0, op: 0, timestamp: 0, isReplay: true };
+      if (isTaken && mayDiffer) return nothingSent;
       const isOld = row.position !== undefined && row.position <= before.position;
       // Otherwise a key is taken if the line has been corrected.
       if (!isOld && !isTaken) return row;

@@ -20,6 +20,8 @@ const pageTimers = 10_000;
 const batchLengthMax = 131_072;
 /** Snapshots to try. A failover loses one. */
 const attemptsMax = 3;
+/** Nodes show these columns from protocol version 6. */
+const laterColumns = ['failedDueAt', 'failedTransaction', 'lastErrorPart', 'origin', 'scheduledAt'];
 /** Timers that a warning names. */
 const namedMax = 5;
 
@@ -44,7 +46,7 @@ const tenantIdsOf = ({ tenants }: Schema): readonly number[] =>
 const ofOlderRelease =
   'the nodes run a release that cannot show what a timer does. Upgrade them, or take a backup and export from it with --backup';
 
-/** Writes the pending timers of the schema's tenants to the start of the spool. */
+/** Writes the pending and failed timers of the schema's tenants to the start of the spool. */
 export async function spoolTimers(
   reader: Reader,
   schema: Schema,
@@ -96,17 +98,26 @@ async function leaveOut(reader: Reader, schema: Schema, reason: string): Promise
   return withoutTimers(schema, total, notes);
 }
 
+const workOf = (row: Row): unknown => row['transaction'] ?? row['failedTransaction'] ?? null;
+
 /** The timer as a part of a transaction. A cron schedule is in its call. */
-function scheduleOf({ timer, dueAt, everyMs, transaction }: Row): Row {
-  const stored = unpackStored(Buffer.from(String(transaction), 'base64'));
+function scheduleOf(row: Row): Row {
+  const { timer, dueAt, everyMs, failedDueAt, lastError: error, lastErrorPart: failedPart, origin, scheduledAt } = row;
+  const stored = unpackStored(Buffer.from(String(workOf(row)), 'base64'));
   const work = stored.ok ? toJson(stored.value) : null;
   if (!isRecord(work))
     throw fail('TimerUnreadable', `The timer "${String(timer)}" is damaged.`, 'Cancel it, and retry.');
   const { call, if: conditions, commands } = work as { call?: Row; if?: readonly Row[]; commands?: readonly Row[] };
+  const mayStartActions = call !== undefined || commands?.some(({ type }) => type === 'StartAction');
+  // A timer that is being retried is exported as due.
+  const hasFailed = failedDueAt != null && failedDueAt !== dueAt;
   return {
     type: 'Schedule',
     timer,
-    at: dueAt,
+    at: dueAt ?? failedDueAt,
+    // With these, both clusters give the timer's actions the same ids.
+    ...(mayStartActions && scheduledAt !== undefined && (origin === null ? { scheduledAt } : { origin })),
+    ...(hasFailed && { failed: { dueAt: failedDueAt, error, ...(failedPart !== null && { part: failedPart }) } }),
     ...(everyMs !== null && { everyMs }),
     ...(call && { call }),
     ...(conditions?.length && { if: conditions }),
@@ -146,6 +157,7 @@ class TimerExport {
   private bytes = 0;
   private count = 0;
   private actions = 0;
+  private hasLaterColumns = true;
 
   constructor(reader: Reader, schema: Schema, spool: Spool, at: number | undefined) {
     this.reader = reader;
@@ -194,11 +206,22 @@ class TimerExport {
     return this.at === undefined ? ask(this.reader, query) : snapshotPage(this.reader, query, this.at, snapshotFix);
   }
 
+  private async readTimers(query: Row & { readonly select: readonly string[] }): Promise<QueryDocument> {
+    if (!this.hasLaterColumns) return this.read(query);
+    try {
+      return await this.read({ ...query, select: [...query.select, ...laterColumns] });
+    } catch (error) {
+      if (reportOf(error).code !== 'ColumnNotFound') throw error;
+      this.hasLaterColumns = false;
+      return this.read(query);
+    }
+  }
+
   private async *schedules(tenantId: number): AsyncGenerator<readonly Row[]> {
     const query = {
       tenantId,
       table: '$timers',
-      where: { or: [{ state: 'pending' }, { lastError: 'FunctionNotFound' }] },
+      where: { or: [{ state: 'pending' }, { state: 'failed' }] },
       select: ['timer', 'dueAt', 'everyMs', 'lastRunAt', 'lastError', 'transaction'],
       // Without a snapshot, a repeating timer would move through that order and be read again.
       ...(this.at !== undefined && { orderBy: ['dueAt'] }),
@@ -206,14 +229,14 @@ class TimerExport {
     };
     let cursor: string | undefined;
     do {
-      const page = await this.read({ ...query, cursor });
+      const page = await this.readTimers({ ...query, cursor });
       cursor = page.cursor;
       const schedules: Promise<Row>[] = [];
       for (const row of page.rows) {
         // A timer that is being retried keeps its due time, so its run is exported.
         const isRetried = row['dueAt'] !== null && Number(row['lastRunAt']) >= Number(row['dueAt']);
         if (row['lastError'] === 'FunctionNotFound' && !isRetried) this.withoutFunction.add(tenantId, row['timer']);
-        if (row['transaction'] === null) continue;
+        if (workOf(row) === null) continue;
         const schedule = scheduleOf(row);
         if (tablesOf(schedule).every((table) => this.primaryKeys.has(`${tenantId}/${String(table)}`))) {
           schedules.push(mapVersions(schedule, (version, part) => this.portableVersion(tenantId, version, part)));

@@ -109,7 +109,8 @@ const help: Readonly<Record<string, string>> = {
   actions_failed: 'started actions that have used up their attempts, and have not been retried or removed',
   actions_overdue_seconds:
     'the longest that a due action has been waiting for its attempt, other than for its `concurrency` or `perSecond`',
-  timers_retrying: 'timers that wait for another try, because their mutation is missing or was terminated',
+  timers_failed: 'timers whose last due time has failed, and has not been retried or discarded',
+  timers_retrying: 'timers that wait for another try, because their mutation is missing, was terminated or has failed',
   action_runs_active: 'actions and routes that are running on this node',
   action_runs_waiting: 'actions and routes that wait for a place or for their process',
   action_process_failures_total: 'times that the process of the actions crashed, was killed or could not start',

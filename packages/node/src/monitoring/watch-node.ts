@@ -3,7 +3,7 @@ import type { DiskStatus } from '@kimberlite/host';
 import type { StatusRow } from '@kimberlite/wire';
 import type { NodeParts } from './node-parts.ts';
 import { stateSize } from './state-size.ts';
-import { retryingTimersOf } from './timer-warning.ts';
+import { countFailedTimers, countRetryingTimers } from './timer-warning.ts';
 
 /** Gauges by name, each computed from the same source. */
 type Gauges<Source> = Readonly<Record<string, (source: Source) => number | boolean>>;
@@ -74,7 +74,8 @@ function watchCapacity(parts: NodeParts): void {
   metrics.watchGauge('state_bytes', () => stateSize(parts)?.usedBytes ?? null);
   metrics.watchGauge('state_reclaimable_bytes', () => stateSize(parts)?.reclaimableBytes ?? null);
   metrics.watchGauge('state_budget_bytes', () => stateSize(parts)?.budgetBytes ?? null);
-  metrics.watchGauge('timers_retrying', () => retryingTimersOf(parts)?.count ?? 0);
+  metrics.watchGauge('timers_retrying', () => countRetryingTimers(parts));
+  metrics.watchGauge('timers_failed', () => countFailedTimers(parts));
   metrics.watchGauge('disk_free_bytes', () => host.spareSpace.freeBytes ?? null);
   metrics.watchGauge('disk_spare_bytes', () => host.spareSpace.bytes ?? null);
   metrics.watchGauge('heap_limit_bytes', () => heap.limitBytes);

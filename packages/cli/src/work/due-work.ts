@@ -1,0 +1,140 @@
+import type { Database } from '@kimberlite/client';
+import { type CommandInput, type TimerCall, unpackStored } from '@kimberlite/kernel';
+import { nextCronTime } from '@kimberlite/node';
+import { ask, askWhole, fail, reportOf } from '@kimberlite/tooling';
+
+// Finds a tenant's failed or held work, and sends a command for each piece. An interrupted run can be repeated.
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Rows per query, whose commands are in flight together. */
+const pageRows = 500;
+
+export interface WorkTenant {
+  readonly client: Database;
+  readonly tenantId: number;
+  readonly heldAt: number | null;
+  readonly failedTimers: number;
+  readonly retryingTimers: number;
+  /** Log time stands still in an idle cluster, so this is the later of it and this machine's clock. */
+  readonly nowUs: number;
+}
+
+export interface Changed {
+  readonly timers: number;
+  readonly actions: number;
+}
+
+/** Tenant 0 selects all. */
+export async function workTenants(client: Database, tenantId: number): Promise<WorkTenant[]> {
+  const select = ['tenantId', 'heldAt', 'failedTimers', 'retryingTimers'];
+  const { rows, timestamp } = await askWhole(client, { tenantId, table: '$tenants', select }).catch(
+    (error: unknown) => {
+      if (reportOf(error).code !== 'ColumnNotFound') throw error;
+      throw fail('UpgradeNeeded', 'This command needs release 0.6.0 on all nodes.', 'Finish upgrading them.');
+    },
+  );
+  const nowUs = Math.max(Date.now() * 1000, timestamp);
+  return rows.map((row) => ({ client, nowUs, ...row }) as WorkTenant);
+}
+
+const exec = ({ client, tenantId }: WorkTenant, command: Row) => client.exec({ tenantId, ...command } as CommandInput);
+
+export const setHold = (tenant: WorkTenant, held: boolean): Promise<unknown> =>
+  exec(tenant, { type: 'HoldWork', held });
+
+export async function summarize({
+  client,
+  tenantId,
+  heldAt,
+  failedTimers,
+  retryingTimers,
+  nowUs,
+}: WorkTenant): Promise<Row> {
+  const count = async (table: string, where: Row): Promise<unknown> =>
+    (await ask(client, { tenantId, table, where, aggregates: { rows: 'count' } })).rows[0]?.['rows'] ?? 0;
+  const due = { dueAt: { gte: 0, lte: nowUs } };
+  const [dueTimers, dueActions, failedActions] = await Promise.all([
+    count('$timers', due),
+    count('$actions', due),
+    count('$actions', { state: 'failed' }),
+  ]);
+  return { tenantId, held: heldAt !== null, dueTimers, dueActions, retryingTimers, failedTimers, failedActions };
+}
+
+/** Sends each row's command, if it has one. Returns the number of commands that changed something. */
+async function forEachRow(tenant: WorkTenant, query: Row, commandOf: (row: Row) => Row | null): Promise<number> {
+  let changed = 0;
+  let cursor: string | undefined;
+  do {
+    const page = await ask(tenant.client, { tenantId: tenant.tenantId, limit: pageRows, cursor, ...query });
+    const replies = await Promise.all(
+      page.rows
+        .map(commandOf)
+        .filter((each) => each !== null)
+        .map((each) => exec(tenant, each)),
+    );
+    changed += replies.filter(({ result }) => Object.values(result ?? {}).includes(true)).length;
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+  return changed;
+}
+
+const forEachAction = (tenant: WorkTenant, where: Row, type: string): Promise<number> =>
+  forEachRow(tenant, { table: '$actions', where, select: ['runId'] }, ({ runId }) => ({ type, runId }));
+
+const timerColumns = ['timer', 'dueAt', 'everyMs', 'failedDueAt', 'lastError', 'lastErrorPart', 'transaction'];
+
+const forEachTimer = (tenant: WorkTenant, where: Row, commandOf: (row: Row) => Row | null): Promise<number> =>
+  forEachRow(tenant, { table: '$timers', where, select: timerColumns }, commandOf);
+
+/** The command that gives up a timer's due times from `dueAt` through `throughUs`. */
+function skipOf({ timer, everyMs, transaction }: Row, dueAt: number, throughUs = dueAt): Row {
+  const skip = { type: 'SkipTimer', timer, dueAt };
+  if (typeof everyMs === 'number') {
+    const everyUs = everyMs * 1000;
+    return { nextAt: dueAt + (Math.floor((throughUs - dueAt) / everyUs) + 1) * everyUs, ...skip };
+  }
+  const stored = typeof transaction === 'string' ? unpackStored(Buffer.from(transaction, 'base64')) : null;
+  const call = stored?.ok === true ? (stored.value as { call?: TimerCall }).call : undefined;
+  if (call?.cron === undefined) return skip;
+  const nextAt = nextCronTime(call.cron, throughUs, call.timeZone);
+  return nextAt === null ? { type: 'Cancel', timer } : { nextAt, ...skip };
+}
+
+const failedTimers = (timer: string | undefined): Row => ({
+  failedDueAt: { gte: 0 },
+  ...(timer !== undefined && { timer }),
+});
+const failedActions = (runId: string | undefined): Row => ({ state: 'failed', ...(runId !== undefined && { runId }) });
+
+/** Its own precondition has stopped the timer, as it was meant to. */
+const wasDeclined = ({ lastError, lastErrorPart }: Row): boolean =>
+  lastError === 'PreconditionFailed' && String(lastErrorPart).startsWith('if[');
+
+/** Retries the failed timer or action of this name, or else all. Actions go first, so that those which the timers start are left alone. */
+export const retryFailed = async (tenant: WorkTenant, name: string | undefined): Promise<Changed> => ({
+  actions: await forEachAction(tenant, failedActions(name), 'RetryAction'),
+  timers: await forEachTimer(tenant, failedTimers(name), (row) =>
+    name === undefined && wasDeclined(row) ? null : { type: 'RetryTimer', timer: row['timer'] },
+  ),
+});
+
+/** A timer that is still being retried is discarded only by its name. */
+export const discardFailed = async (tenant: WorkTenant, name: string | undefined): Promise<Changed> => ({
+  actions: await forEachAction(tenant, failedActions(name), 'CancelAction'),
+  timers: await forEachTimer(tenant, failedTimers(name), (row) =>
+    name === undefined && row['failedDueAt'] === row['dueAt'] ? null : skipOf(row, Number(row['failedDueAt'])),
+  ),
+});
+
+/** Drops the due work of a held tenant. What was added since the hold stays, because no other cluster can have run it. */
+export async function cancelHeld(tenant: WorkTenant, throughUs = tenant.nowUs): Promise<Changed> {
+  const [dueAt, beforeHold] = [{ gte: 0, lte: throughUs }, { lte: tenant.heldAt }];
+  return {
+    actions: await forEachAction(tenant, { dueAt, startedAt: beforeHold }, 'CancelAction'),
+    timers: await forEachTimer(tenant, { dueAt, scheduledAt: beforeHold }, (row) =>
+      skipOf(row, Number(row['dueAt']), throughUs),
+    ),
+  };
+}
