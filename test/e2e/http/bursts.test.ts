@@ -11,9 +11,10 @@ import { until } from '../../support/wait.ts';
 const mebibyte = 2 ** 20;
 const fileBytes = 6 * mebibyte;
 
-const source = `import { defineFunctions, route } from 'kimberlite/functions';
+const source = `import { readFile } from 'node:fs/promises';
+import { defineFunctions, route } from 'kimberlite/functions';
 const waiting = [];
-const file = () => new Response(Buffer.alloc(${fileBytes}, 1));
+const file = async () => new Response(await readFile(new URL('file', import.meta.url)));
 export default defineFunctions({
   about: route('GET /about', () => Response.json({ pid: process.pid, waiting: waiting.length })),
   file: route('GET /file', file),
@@ -24,6 +25,7 @@ export default defineFunctions({
 test('unread responses beyond the memory of their process arrive in full', async () => {
   const functions = join(directoryForTest(), 'app.mjs');
   writeFileSync(functions, source);
+  writeFileSync(join(functions, '../file'), Buffer.alloc(fileBytes, 1));
   const cluster = await clusterForTest({ nodes: 1, settings: { functions, actionMemoryBytes: 320 * mebibyte } });
   const open = async (path) =>
     (await once(get(cluster.member(0).endpoint.replace('ws', 'http') + path), 'response'))[0];

@@ -5,7 +5,8 @@ const checks = { everyMs: 100, count: 8 } as const;
 /** If the process has grown by more since a run began, the run may be assembling a large response. */
 const growthBytesMax = 33_554_432;
 
-function usedBytes(): number {
+/** The objects and buffers of this process, including garbage. */
+export function usedBytes(): number {
   const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
   return heap + buffers;
 }

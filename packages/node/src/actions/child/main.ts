@@ -1,22 +1,29 @@
 // The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit in bytes.
 import { once } from 'node:events';
 import { Socket } from 'node:net';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { editionHas } from '@kimberlite/functions/runtime';
 import { loadFunctions } from '../../functions/load-functions.ts';
 import { tapOutput } from '../../logging/handler-output.ts';
 import { Channel } from '../protocol/channel.ts';
-import { heartbeatMs, routeMemoryShare } from '../protocol/limits.ts';
+import { heartbeatMs } from '../protocol/limits.ts';
 import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
 import { type Printed, PrintedSender } from '../protocol/printed.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
+import { usedBytes } from './idle-watch.ts';
+import { LargeReads, paceLargeReads } from './large-reads.ts';
 import { deferResponseStreams } from './lazy-response.ts';
 import { withFetchPrepared } from './prepare-fetch.ts';
 import { Spool } from './spool.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
 const uncaughtMax = 5;
+/** The part of the memory in use from which the garbage of large responses is collected at once. */
+const collectFromShare = 1 / 3;
+/** The part of the memory for large reads in progress. Each makes several copies before it is a response. */
+const largeReadsShare = 1 / 12;
 
 let executor: Executor | undefined;
 const channel = new Channel<FromChild | Printed, Load | ToExecutor>(new Socket({ fd: 3 }), (message) =>
@@ -56,7 +63,7 @@ function heartbeat(): void {
 /** A burst of responses can keep the process from its event loop, where V8 would collect them and heartbeats are sent. */
 function freed(): void {
   heartbeat();
-  if (getHeapStatistics().external_memory < routeMemoryShare * memoryBytes) return;
+  if (usedBytes() < collectFromShare * memoryBytes) return;
   setFlagsFromString('--expose-gc');
   runInNewContext('gc()');
 }
@@ -66,7 +73,10 @@ async function load({ path, texts, spoolDirectory }: Load): Promise<void> {
     await guarded;
     deferResponseStreams();
     const { functions } = await withFetchPrepared(() => loadFunctions(path, texts));
-    executor = new Executor(functions, send, new Spool({ directory: spoolDirectory, memoryBytes, freed }));
+    const spool = new Spool({ directory: spoolDirectory, memoryBytes, freed });
+    if (editionHas(functions, 'paced-routes'))
+      paceLargeReads(new LargeReads(Math.floor(largeReadsShare * memoryBytes), (bytes) => spool.noteGarbage(bytes)));
+    executor = new Executor(functions, send, spool);
     setInterval(heartbeat, heartbeatMs);
     heartbeat();
   } catch (error) {

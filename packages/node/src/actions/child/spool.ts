@@ -100,7 +100,8 @@ export class Spool {
     this.timer = this.held.size > 0 ? setTimeout(this.moveSlow, pauseMs).unref() : undefined;
   };
 
-  private noteGarbage(bytes: number): void {
+  /** Counts bytes that the process no longer needs. */
+  noteGarbage(bytes: number): void {
     this.garbageBytes += bytes;
     if (this.garbageBytes < this.capacity / 8) return;
     this.garbageBytes = 0;
