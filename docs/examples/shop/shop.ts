@@ -76,7 +76,7 @@ export default defineFunctions({
       .query({ where: { customer: caller.id }, orderBy: [{ column: 'id', direction: 'desc' }], limit: 50 })
       .rows.map(({ id, sku, state }) => ({ id, state, name: tx.table(products).get({ sku })?.name ?? sku })),
   ),
-});
+}, { edition: '0.6' });
 
 // `kimberlite sim --functions` checks these after every commit.
 export const invariants = {

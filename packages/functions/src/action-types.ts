@@ -129,7 +129,7 @@ export interface RouteHttpOptions {
   readonly exactLength?: boolean;
   /**
    * Starts every caller's requests as gradually as a visitor's, so that a burst of large responses cannot exhaust the memory of routes.
-   * @default false
+   * Without this option, the edition 0.6 does so for all requests but long polls.
    */
   readonly paced?: boolean;
 }

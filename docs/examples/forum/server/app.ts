@@ -36,4 +36,4 @@ export default defineFunctions({
     },
     { public: true },
   ),
-});
+}, { edition: '0.6' });

@@ -9,6 +9,7 @@ const ideas = defineTable('ideas', {
 export const tables = { ...auth.tables, ideas };
 
 // A public function needs no token. Without that option, `caller.id` is the user who is signed in.
+// The edition at the end turns on the safer defaults of that release.
 export default defineFunctions({
   ...auth.functions,
 
@@ -36,4 +37,4 @@ export default defineFunctions({
     },
     { public: true },
   ),
-});
+}, { edition: '0.6' });

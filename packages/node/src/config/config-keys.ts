@@ -89,9 +89,9 @@ const definitions = {
     report: asIs,
   }),
   startedActionsProcess: optional(type.oneOf(['shared', 'own']), {
-    help: 'run started actions in the process of the routes (shared, the default) or in a second one (own)',
+    help: 'run started actions in the process of the routes (shared) or in a second one (own); by default the edition decides',
     details: 'with `own`, a batch cannot end the pages, and the two share no variables',
-    defaultText: '`shared`',
+    defaultText: '`own` in the [edition](../guides/functions.md#editions), else `shared`',
     report: asIs,
   }),
   actionMemoryBytes: optional(type.integer('bytes', actionMemoryBytesMin, 1024 * gibibyte), {
