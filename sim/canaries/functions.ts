@@ -160,4 +160,12 @@ export const inFunctions: readonly Canary[] = [
     caughtBy: { kind: 'timers' },
     world: withWorkload({ deliveryRate: 0.5 }),
   },
+  {
+    ...plain,
+    id: '86.3',
+    name: 'a failed timer loses its work',
+    patches: [kernel('changesNotes && packed !== null', 'false')],
+    caughtBy: { kind: 'timers', message: 'is not kept' },
+    world: withWorkload({ deliveryRate: 0.5 }),
+  },
 ];

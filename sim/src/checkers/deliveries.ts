@@ -1,3 +1,5 @@
+import { isInForce } from '@kimberlite/base';
+import { findTenant, type KernelState, query } from '@kimberlite/kernel';
 import type { Effect, Fields, JsonValue, LoggedCommand, Row, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
 import { followedInbox, followedTopic } from '../workloads/deliveries.ts';
@@ -54,13 +56,35 @@ const byDueTime = (a: Pending, b: Pending): number => a.dueAt - b.dueAt || (a.co
 
 /**
  * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. A rejected one
- * sends nothing. None is left when the cluster is idle.
+ * sends nothing, and is kept and counted as failed. None is pending when the cluster is idle.
  */
 export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const pending = new Map<string, Pending>();
+  const failed = new Map<string, Pending>();
+  const remove = (timer: string): void => {
+    pending.delete(timer);
+    failed.delete(timer);
+  };
+
+  const checkFailed = (state: KernelState): void => {
+    for (const [
+      timer,
+      {
+        command: { tenantId },
+        dueAt,
+      },
+    ] of failed) {
+      const found = query(state, { tenantId, table: '$timers', where: { timer, failedDueAt: dueAt } });
+      if (!found.ok || found.value.rows.length !== 1) fail('timers', `the failed timer ${timer} is not kept`);
+      const expected = [...failed.values()].filter(({ command }) => command.tenantId === tenantId).length;
+      const counted = findTenant(state, tenantId)?.failedTimers;
+      if (counted !== expected)
+        fail('timers', `tenant ${tenantId} counts ${counted} failed timers; expected ${expected}`);
+    }
+  };
 
   /** Returns what the due transactions send. */
-  const fire = (timestamp: number): string[] => {
+  const fire = (timestamp: number, version: number): string[] => {
     const sent: string[] = [];
     for (const { command, dueAt } of [...pending.values()].sort(byDueTime)) {
       if (dueAt > timestamp || !pending.delete(command.timer)) continue;
@@ -70,9 +94,12 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
         pending.set(command.timer, { command, dueAt: next });
       }
       // The workload's deletes are rejected.
-      if (command.commands.some(({ type }) => type === 'Delete')) continue;
+      if (command.commands.some(({ type }) => type === 'Delete')) {
+        if (isInForce('failed-timers', version)) failed.set(command.timer, { command, dueAt });
+        continue;
+      }
       for (const part of command.commands) {
-        if (part.type === 'Cancel') pending.delete(part.timer);
+        if (part.type === 'Cancel') remove(part.timer);
         if (part.type === 'Send') sent.push(`${part.inbox} #${part.message}`);
       }
     }
@@ -80,13 +107,13 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   };
 
   ledger.onEntry((entry) => {
-    const { op, timestamp } = entry.request;
+    const { op, timestamp, version = firstVersion } = entry.request;
     const expected: string[] = [];
     for (const [part] of appliedParts(entry)) {
       // The `serializability` checker has the timers of these tenants.
       if ('tenantId' in part && programTenants.includes(part.tenantId)) continue;
-      if (part.type === 'TimerFired') expected.push(...fire(timestamp));
-      if (part.type === 'Cancel') pending.delete(part.timer);
+      if (part.type === 'TimerFired') expected.push(...fire(timestamp, version));
+      if (part.type === 'Cancel' || part.type === 'Schedule') remove(part.timer);
       if (part.type !== 'Schedule') continue;
       pending.set(part.timer, { command: part, dueAt: timestamp + (part.afterMs ?? part.everyMs ?? 0) * 1000 });
     }
@@ -102,6 +129,7 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   return {
     name: 'timers',
     ended: ({ replicas }) => {
+      for (const { state } of replicas) checkFailed(state as KernelState);
       if (replicas.length === 0 || pending.size === 0) return;
       fail('timers', `timer ${[...pending.keys()].join(', ')} has not run although the cluster is idle`);
     },

@@ -225,3 +225,23 @@ test('a full budget, a repeated part, a replica that lags and a cursor of anothe
   expect(readPart(source.state, 1, copying.cursor).error).toMatchObject({ reason: 'cursor', retryable: false });
   again.finish();
 });
+
+test('a failed timer and a hold move, but not to a cluster in protocol version 5', () => {
+  const [source, target] = [newSource(), new Side()];
+  source.create('t');
+  source.do('Schedule', { timer: 'a', afterMs: 0, commands: [{ type: 'Delete', table: 't', key: { id: 1 } }] });
+  source.do('TimerFired');
+  source.do('HoldWork', { held: true });
+  target.version = 5;
+  const copying = new Copying(source, target);
+  expect(() => copying.catchUp()).toThrow('the part is malformed');
+  target.version = 6;
+  copying.finish();
+  target.fill('t', 1);
+  target.do('RetryTimer', { timer: 'a' });
+  target.do('TimerFired');
+  expect(target.rows('t')).toHaveLength(1);
+  target.do('HoldWork', { held: false });
+  target.do('TimerFired');
+  expect(target.rows('t')).toEqual([]);
+});
