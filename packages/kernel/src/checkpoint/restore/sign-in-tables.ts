@@ -4,7 +4,7 @@ import type { KernelState, TableState } from '../../state/state.ts';
 // better-auth ends a session, or uses up a link, by deleting its row. A restore runs no application code, so it recognises those
 // tables by their columns. An application may rename the tables and the columns, but the types and their order then stay.
 
-/** The columns that each model starts with. The tests of `kimberlite/better-auth` compare them with its tables. */
+/** The columns that each model starts with. A test compares them with the tables of `defineAuth`. */
 const models = {
   session: {
     expiresAt: 'timestamp',
