@@ -1,4 +1,4 @@
-import { decode, encode, failedTimerKeptMs, findTenant, nextExpiry, stateHash } from '@kimberlite/kernel';
+import { decode, encode, failedTimerKeptMs, findTenant, nextExpiry, query, stateHash } from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
 import { defineFunctions, defineTable, mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
@@ -65,7 +65,7 @@ test('a failed timer keeps its input, takes no further row, and runs once when i
   node.ending = 'ok';
   expect(node.send([call('retry'), call('retry')])).toEqual([true, false]);
   node.pass(10);
-  expect([node.timer.input, node.counts]).toEqual([null, { failed: 0, retrying: 0, paid: 1 }]);
+  expect([node.timer.input, node.counts]).toEqual([undefined, { failed: 0, retrying: 0, paid: 1 }]);
   expect(node.send([call('retry')])).toEqual([false]);
 });
 
@@ -109,7 +109,8 @@ test('a precondition that does not hold is kept, but not counted', () => {
   node.exec('Schedule', { timer: 'a', afterMs: 1, if: [{ ...guard, exists: false }], commands: [insert] });
   node.exec('Schedule', { timer: 'b', afterMs: 1, if: [{ ...guard, where: { to: 'bob' } }], commands: [insert] });
   node.pass(10);
-  expect([node.timer.input, node.counts.failed]).toEqual([expect.stringContaining('ada'), 0]);
+  const [{ input }] = query(node.state, { tenantId: 1, table: '$timers', select: ['input'] }).value.rows;
+  expect([input, node.counts.failed]).toEqual([expect.stringContaining('ada'), 0]);
 });
 
 test('a repeating timer keeps its schedule through a retry, and a success clears its failure', () => {
@@ -156,7 +157,7 @@ test('protocol version 5 neither keeps nor retries a failed timer', () => {
   const node = Object.assign(new Payments(edition), { version: 5 });
   node.set();
   node.pass(hourMs);
-  expect([node.timer.runs, node.timer.input, node.counts.failed]).toEqual([1, null, 0]);
+  expect([node.timer.runs, node.timer.input, node.counts.failed]).toEqual([1, undefined, 0]);
 });
 
 test('a hold stops timers and actions until its release, while rows expire', () => {

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { isRecord } from '@kimberlite/kernel';
 
 // How an export holds timers: as transactions of Schedule commands, in the order of their due times. A batch is atomic, so its
@@ -22,6 +23,17 @@ export const isTimerBatch = (command: unknown): command is TimerBatch =>
   command['idempotencyId'].startsWith(timerKeyPrefix) &&
   Array.isArray(command['commands']) &&
   command['commands'].every(isRecord);
+
+export const mayStartActions = ({ call, commands }: Row): boolean =>
+  call !== undefined ||
+  (Array.isArray(commands) && commands.some((part) => isRecord(part) && part['type'] === 'StartAction'));
+
+/**
+ * The origin of a timer whose file names none, as those of releases before 0.6.0 do. Every import of the file then gives the timer's
+ * actions the same ids.
+ */
+export const impliedOrigin = (timer: unknown): string =>
+  `${createHash('sha256').update(String(timer)).digest('hex').slice(0, 32)}@0`;
 
 /** A `$version` that no row has, because a cluster's first command cannot write one. */
 export const noVersion = 1;

@@ -3,7 +3,7 @@ import { callFunction } from '@kimberlite/client/embedded';
 import { isRecord } from '@kimberlite/kernel';
 import { ask, type ExecRow, executeOne, counted, fail, type Reporter, reportOf } from '@kimberlite/tooling';
 import { Spool } from '../spool.ts';
-import { mapVersions, noVersion, type TimerBatch } from '../timer-batch.ts';
+import { impliedOrigin, mapVersions, mayStartActions, noVersion, type TimerBatch } from '../timer-batch.ts';
 
 /** A batch with a timer that is due within this time is set after the others, because that timer may cancel or replace them. */
 const dueSoonMs = 600_000;
@@ -165,12 +165,25 @@ export class TimerImport {
     return row;
   }
 
+  /** Falls back to the batch as it is, for an older cluster, and to recognise a batch that an earlier release has imported. */
+  private async sendWithOrigins(batch: Prepared): Promise<ExecRow> {
+    const lacksOrigin = (part: Part): boolean => !('origin' in part || 'scheduledAt' in part) && mayStartActions(part);
+    if (batch.commands.some(lacksOrigin)) {
+      const commands = batch.commands.map((part) =>
+        lacksOrigin(part) ? { origin: impliedOrigin(part['timer']), ...part } : part,
+      );
+      const row = await executeOne(this.client, { ...batch, commands }, this.options);
+      if (row.ok || !('neededRelease' in row.error || row.error.code === 'DuplicateIdempotencyId')) return row;
+    }
+    return executeOne(this.client, batch, this.options);
+  }
+
   private async sendWithKeys(batch: Prepared, mayDiffer = false): Promise<ExecRow> {
     const { client, options } = this;
     const before = await client.query({ tenantId: batch.tenantId, table: '$tables', where: { table: '' } }, options);
     for (let used = 0; ; used++) {
       const idempotencyId = used === 0 ? batch.idempotencyId : `${batch.idempotencyId}.${used}`;
-      const row = await executeOne(client, { ...batch, idempotencyId }, options);
+      const row = await this.sendWithOrigins({ ...batch, idempotencyId });
       if (row.ok || used === keysMax) return row;
       if ('neededRelease' in row.error && batch.commands.some(hasPast)) return this.sendWithoutPast(batch);
       const { fingerprint, ...plain } = batch;

@@ -3,7 +3,7 @@ import { holdTimersQuery, isRecord, transactionPartsMax, unpackStored } from '@k
 import { ask, counted, fail, type QueryDocument, type Reader, reportOf, schemaOf } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Spool } from '../spool.ts';
-import { mapVersions, noVersion, timerKeyPrefix } from '../timer-batch.ts';
+import { impliedOrigin, mapVersions, mayStartActions, noVersion, timerKeyPrefix } from '../timer-batch.ts';
 import { startedActions } from './export-actions.ts';
 import { jsonLines } from './json-lines.ts';
 import type { Schema } from './schema-commands.ts';
@@ -108,7 +108,8 @@ function scheduleOf(row: Row): Row {
   if (!isRecord(work))
     throw fail('TimerUnreadable', `The timer "${String(timer)}" is damaged.`, 'Cancel it, and retry.');
   const { call, if: conditions, commands } = work as { call?: Row; if?: readonly Row[]; commands?: readonly Row[] };
-  const mayStartActions = call !== undefined || commands?.some(({ type }) => type === 'StartAction');
+  const needsOrigin =
+    origin !== undefined && mayStartActions(work) && (origin === null || origin !== impliedOrigin(timer));
   // A timer that is being retried is exported as due.
   const hasFailed = failedDueAt != null && failedDueAt !== dueAt;
   return {
@@ -116,7 +117,7 @@ function scheduleOf(row: Row): Row {
     timer,
     at: dueAt ?? failedDueAt,
     // With these, both clusters give the timer's actions the same ids.
-    ...(mayStartActions && scheduledAt !== undefined && (origin === null ? { scheduledAt } : { origin })),
+    ...(needsOrigin && (origin === null ? { scheduledAt } : { origin })),
     ...(hasFailed && { failed: { dueAt: failedDueAt, error, ...(failedPart !== null && { part: failedPart }) } }),
     ...(everyMs !== null && { everyMs }),
     ...(call && { call }),

@@ -26,6 +26,14 @@ const allColumns = [
   optional('origin', 'text'),
 ];
 
+const derivedNames: ReadonlySet<unknown> = new Set(allColumns.slice(workPlace).map(({ name }) => name));
+
+/** Whether a part of a valid query may name a column that only `ShownTimers` has. An operand with such a name counts too. */
+export function namesDerivedColumn(part: unknown): boolean {
+  if (Array.isArray(part)) return part.some(namesDerivedColumn);
+  return isRecord(part) ? Object.entries(part).some(namesDerivedColumn) : derivedNames.has(part);
+}
+
 /** The mutation and its input as JSON. Fixed writes have no mutation, and are their own input. */
 function describe(work: Uint8Array): readonly [Cell, Cell] {
   const stored = unpack(work);

@@ -93,7 +93,8 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   if (system === '$releases') return ok(releaseRows(state));
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
-  if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
+  if (system === '$timers')
+    return ok(visibleTimers(state, tenantId, selectsTimerWork(query, state.version ?? protocolVersion), query));
   if (system === '$tables' && query.select !== undefined && rulesIn(state.version).remembersDefinitions)
     return ok(tablesWithSelected(state, tenantId, query.select));
   if (system === '$tenants' && selectsTenantWork(query.select) && rulesIn(state.version).keepsFailedTimers)

@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import type { Cell, Column, ColumnType, JsonValue, SessionInfo, StoredRow, Value } from '@kimberlite/language';
+import type { Cell, Column, ColumnType, JsonValue, Query, SessionInfo, StoredRow, Value } from '@kimberlite/language';
 import { idempotencyAgeMaxUs } from '@kimberlite/language';
 import { namedKey, tenantKey } from '@kimberlite/language/packed';
 import type { SystemTable } from '@kimberlite/language/validation';
@@ -19,7 +19,7 @@ import {
   timerColumns,
   timersTable,
 } from '../../rows/internal-tables.ts';
-import { ShownTimers } from '../../rows/shown-timers.ts';
+import { namesDerivedColumn, ShownTimers } from '../../rows/shown-timers.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
 import { showReplaced } from '../../schema/replaced-settings.ts';
 import type { Derived, ProjectionState } from '../../state/derived.ts';
@@ -326,14 +326,20 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   }
 }
 
-/** The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. */
+/**
+ * The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. The columns about failures appear
+ * while the tenant has one, or if the query names them, so that other rows look as in earlier releases.
+ */
 export function visibleTimers(
   state: Catalogue & { readonly timersVersion?: number },
   tenantId: number,
   withWork = false,
+  query?: Query,
 ): QueryTable {
   const table = storedTable(state, tenantId, timersTable, withWork ? timerColumns : timerColumns.slice(0, -1));
   if (!rulesIn(state.timersVersion ?? state.version).keepsFailedTimers) return table;
+  const { failedTimers = 0, retryingTimers = 0 } = state.tenants.get(tenantKey(tenantId)) ?? {};
+  if (failedTimers + retryingTimers === 0 && !namesDerivedColumn(query)) return table;
   const rows = new ShownTimers(table.rows, withWork);
   return makeTable(
     { tenantId, name: timersTable, columns: rows.columns, keyPlaces: [0], created: table.created },
