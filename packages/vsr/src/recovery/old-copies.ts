@@ -72,7 +72,7 @@ function checkOwnMark<S>(r: Replica<S>): void {
 /** Raises this replica's mark before a ping announces it. An old copy continues its recovery instead. */
 export function advanceOwnMark<S>(r: Replica<S>): void {
   // A fetched checkpoint's op counts as durable before the superblock names it.
-  if (!keepsHistory(r) || r.status !== 'normal' || r.stateSync.syncing !== null) return;
+  if (!keepsHistory(r) || r.stateSync.syncing !== null || r.status !== 'normal') return;
   if (r.recovery.history.isOldCopy) return continueRecovery(r);
   const mark = { replica: r.self, incarnation: r.members.incarnation, logView: r.logView, op: durableHead(r) };
   r.recovery.history = withMark(r.recovery.history, mark);
