@@ -150,6 +150,7 @@ const added: Readonly<Record<number, CommandInput>> = {
   3: { type: 'ClaimKey', tenantId: 1, idempotencyId: 'list', fingerprint: 'f' },
   4: { type: 'FreezeTenant', tenantId: 1, frozen: false },
   5: { type: 'RevokeTokens', subject: 'ada', forTenant: 1 },
+  6: { type: 'HoldWork', tenantId: 1, held: false } as unknown as CommandInput,
 };
 
 async function expectFeaturesOf(inForce: number): Promise<void> {

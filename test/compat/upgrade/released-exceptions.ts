@@ -5,5 +5,20 @@ import type { Exception } from './released-outcomes.ts';
  * as the newest version or a wrong result. For any other, restore the behaviour, or put the change into an edition.
  */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
-  '0.5.0': [],
+  '0.5.0': [
+    {
+      file: 'test/e2e/security/run-matrix.test.ts',
+      test: 'a run ends with the expiry of its token, unless the SDK can refresh that',
+      failsWith: 'waiting until the run has ended',
+      reason:
+        'It pins a fault: a run that was aborted while a provider answered never recorded the charge. In 0.4.0 it finished.',
+    },
+    {
+      file: 'test/e2e/security/run-matrix.test.ts',
+      test: 'a stream sends nothing after the expiry of its token',
+      failsWith: "expected [ 'beforeafter', false ]",
+      reason:
+        'It pins the same fault, which cut admitted downloads. A stream that calls after the expiry is still cut.',
+    },
+  ],
 };

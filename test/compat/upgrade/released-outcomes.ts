@@ -12,7 +12,7 @@ export interface Exception {
   readonly test: string;
   /** A part of the failure's message, so that the exception excuses no other failure of that test. */
   readonly failsWith: string;
-  /** Why no program that was written for the release notices. */
+  /** Why the change is no break for the programs of that release. */
   readonly reason: string;
 }
 
