@@ -262,11 +262,20 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   },
   RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
   CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },
-  CarryOver: { TenantNotFound: [{ type: 'CarryOver', tenantId: 9 }] },
+  CarryOver: {
+    TenantNotFound: [{ type: 'CarryOver', tenantId: 9 }],
+    QuotaExceeded: [
+      noRoom,
+      { type: 'CarryOver', tenantId: 1, lastIds: [['later', 7]], signOuts: [['session', 'tab', 1, null]] },
+    ],
+  },
   RetryTimer: { TenantNotFound: [{ type: 'RetryTimer', tenantId: 9, timer: 'a' }] },
   SkipTimer: { TenantNotFound: [{ type: 'SkipTimer', tenantId: 9, timer: 'a', dueAt: 1 }] },
   HoldWork: { TenantNotFound: [{ type: 'HoldWork', tenantId: 9, held: true }] },
-  SignOut: { TenantNotFound: [{ type: 'SignOut', tenantId: 9, subject: 'a' }] },
+  SignOut: {
+    TenantNotFound: [{ type: 'SignOut', tenantId: 9, subject: 'a' }],
+    QuotaExceeded: [noRoom, { type: 'SignOut', tenantId: 1, subject: 'a' }],
+  },
   Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
   Transaction: {
     ...rejections.Transaction,
