@@ -1,3 +1,4 @@
+import { accounts } from './accounts.ts';
 import { actions } from './actions.ts';
 import { availability } from './availability.ts';
 import { backupReads } from './backup-reads.ts';
@@ -44,6 +45,7 @@ export const canaries: readonly Canary[] = [
   ...gateway,
   ...liveQueries,
   ...tickets,
+  ...accounts,
   ...availability,
   ...model,
   ...membership,

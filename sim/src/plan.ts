@@ -156,8 +156,10 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
   // A gateway reaches another cluster with SDK clients, which are not simulated.
   const requests = 'actionRate' in actions && options.moves !== true ? { requestsPerSecond: 30 } : {};
+  // Their checkers follow one cluster's log.
+  const accounts = 'actionRate' in actions && options.moves !== true ? { accountRate: 0.15 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const withActions = { ...actions, ...searches, ...tickets, ...requests };
+  const withActions = { ...actions, ...searches, ...tickets, ...requests, ...accounts };
   const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...withActions };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);

@@ -23,8 +23,8 @@ test('some ordinary plans have actions, searches and tickets, and nothing else i
   const rates = Array.from({ length: 50 }, (_, seed) => {
     const planOf = (options) => planRun(new Scheduler(seed).random('plan'), options);
     const plan = planOf({});
-    const { actionRate, searchRate, ticketRate, requestsPerSecond, ...workload } = plan.workload;
-    if (actionRate === undefined) expect(searchRate ?? ticketRate ?? requestsPerSecond).toBeUndefined();
+    const { actionRate, searchRate, ticketRate, accountRate, requestsPerSecond, ...workload } = plan.workload;
+    if (actionRate === undefined) expect(searchRate ?? ticketRate ?? accountRate ?? requestsPerSecond).toBeUndefined();
     expect(planOf({ actions: false })).toEqual({ ...plan, workload });
     return actionRate;
   });

@@ -78,6 +78,8 @@ const checkerNames = [
   'cache',
   'actions',
   'tickets',
+  'releases',
+  'sign-outs',
   'moves',
   'callers',
 ] as const;

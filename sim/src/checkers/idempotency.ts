@@ -1,4 +1,5 @@
 import { idempotencyAgeMaxUs, idempotencyWindowMin, isCrowdedOut, type Outcome, validate } from '@kimberlite/kernel';
+import { retriedKeyPrefix } from '../workloads/accounts.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { LedgerView, LedgerEntry } from './ledger.ts';
 
@@ -48,7 +49,8 @@ const isHeldBack = ({ outcomes }: LedgerEntry, index: number): boolean =>
 /**
  * Each idempotency key takes effect once per tenant, across clients and restarts. Repeating a command returns the first
  * outcome with `isReplay` set, and a different command with the same key gets DuplicateIdempotencyId. No other command
- * gets either result. An outcome that is not a replay reports its own position, op and timestamp.
+ * gets either result. An outcome that is not a replay reports its own position, op and timestamp. A key with `retryRejected`
+ * remembers only a success.
  */
 export function idempotency(ledger: LedgerView, fail: Fail): Checker {
   const windows = new Map<string, Map<string, Remembered>>();
@@ -99,6 +101,7 @@ export function idempotency(ledger: LedgerView, fail: Fail): Checker {
     if (!own) fail('idempotency', `${what()} is new, but gets the outcome of another command`);
     if (!outcome.ok && outcome.error.code === 'DuplicateIdempotencyId')
       fail('idempotency', `${what()} is new, but is rejected as reused`);
+    if (!outcome.ok && id.startsWith(retriedKeyPrefix)) return;
     const isKept = outcome.ok || (!outcome.error.retryable && outcome.error.code !== 'TenantNotFound');
     if (isKept) remember(window, id, { command: text, outcome, timestamp });
   };

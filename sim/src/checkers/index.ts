@@ -31,12 +31,14 @@ import { projections } from './projections.ts';
 import { readConfirmation, readOrder } from './reads.ts';
 import { documentReads, Reference } from './reference.ts';
 import { Relations } from './relations.ts';
+import { releases } from './releases.ts';
 import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
 import { replies } from './replies.ts';
 import { Requests } from './requests.ts';
 import { segments } from './segments.ts';
 import { serializability } from './serializability.ts';
+import { signOuts } from './sign-outs.ts';
 import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
 import { stock } from './stock.ts';
 import { tickets } from './tickets.ts';
@@ -122,6 +124,8 @@ export function createCheckers(
       timers(ledger, fail),
       actions(world, ledger, fail),
       gateway(ledger, fail),
+      releases(world, ledger, fail, reference.readable),
+      signOuts(world, ledger, fail, reference.readable),
       ...tickets(world, ledger, fail, reference.readable),
     ]),
     ...(acrossMoves?.(ledger, reference) ?? []),

@@ -71,8 +71,9 @@ export class Harness {
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
-    const { programRate, projectRate, actionRate, ticketRate, requestsPerSecond } = plan.workload;
-    const hasFunctions = (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate) !== undefined;
+    const { programRate, projectRate, actionRate, ticketRate, accountRate, requestsPerSecond } = plan.workload;
+    const hasFunctions =
+      (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate ?? accountRate) !== undefined;
     const deployments = new Deployments();
     const createStateMachine = (reads: () => SegmentReads) => {
       const { scheduler } = this.cluster;

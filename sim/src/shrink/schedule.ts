@@ -68,6 +68,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   actionRate: optional(number),
   requestsPerSecond: optional(number),
   ticketRate: optional(number),
+  accountRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -1,6 +1,7 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
-import { type CommandInput, type KernelState, query, type TransactionPartInput } from '@kimberlite/kernel';
+import { type CommandInput, hasSignOuts, type KernelState, query, type TransactionPartInput } from '@kimberlite/kernel';
 import type { ClusterClient } from '../clients/cluster-client.ts';
+import { accountTenant } from './accounts.ts';
 import { actionsIn, actionTenants } from './actions.ts';
 import { onlyPostponed, orderTables } from './orders.ts';
 import { projectTables } from './project-schema.ts';
@@ -16,7 +17,7 @@ const delayMsMax = 300;
 /** The table exists, so a timer with this write is accepted, and rejected only when it runs. */
 const rejectedWrite = { type: 'Delete', table: 'rows', key: { id: 0 } } as const;
 
-/** Whether a row has yet to expire or a timer or an action to run. Finished timers, failed actions and rows that a reference keeps stay for longer than a run lasts. */
+/** Whether a row has yet to expire or a timer or an action to run. Finished timers, failed actions, sign-outs and rows that a reference keeps stay for longer than a run lasts. */
 export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
   const tables = tenantIds.flatMap((tenantId) => {
     const answer = query(state, { tenantId, table: '$timers' });
@@ -27,7 +28,7 @@ export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): b
   const actions = actionTenants.map((tenantId) => actionsIn(state, tenantId)).filter((rows) => rows.length > 0);
   if (actions.flat().some((row) => row['state'] !== 'failed')) return true;
   return (
-    state.timers.size > tables.length + kept.length + actions.length ||
+    state.timers.size > tables.length + kept.length + actions.length + Number(hasSignOuts(state, accountTenant)) ||
     tables.flat().some((row) => row['state'] === 'pending')
   );
 }

@@ -31,6 +31,7 @@ import {
   valueToWrite,
   type WriteStep,
 } from './programs.ts';
+import { accountFunctions } from './accounts.ts';
 import { actionFunctions } from './actions.ts';
 import { gatewayFunctions } from './gateway-functions.ts';
 import { projectFunctions } from './project-functions.ts';
@@ -171,6 +172,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
     ...projectFunctions(sandbox),
     ...actionFunctions(sandbox),
     ...gatewayFunctions,
+    ...accountFunctions,
   };
   const load = (): void => runner.load({ ...functions, ...ticketFunctions(sandbox, deployments.current) });
   load();

@@ -2,6 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
+import { Accounts } from './accounts.ts';
 import { ActionCalls } from './actions.ts';
 import { Deliveries } from './deliveries.ts';
 import { type DocumentRead, Documents } from './documents.ts';
@@ -58,6 +59,8 @@ export interface WorkloadOptions {
   readonly requestsPerSecond?: number;
   /** The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have functions. */
   readonly ticketRate?: number;
+  /** The share of a writing client's steps that store a release, sign out or retry a payment. If set, the nodes have functions. */
+  readonly accountRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
   readonly documents?: number;
   /** The number of leases that the clients also compete for. @default 0 */
@@ -141,6 +144,7 @@ export class Workload {
   private readonly returned: (call: Call) => void;
   private readonly epochs: number[];
   private readonly transfers: Transfers;
+  private readonly accounts: Accounts;
   private readonly jobs: Jobs;
   private readonly deliveries: Deliveries;
   private readonly orders: Orders;
@@ -191,6 +195,7 @@ export class Workload {
       this.options.requestsPerSecond !== undefined,
     );
     this.tickets = new Tickets({ random: scheduler.random('tickets'), answered, deploy, fail });
+    this.accounts = new Accounts(scheduler.random('accounts'), fail, answered);
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
     this.orders = new Orders(simTenant, scheduler.random('orders'));
@@ -344,7 +349,15 @@ export class Workload {
     if (this.documents !== null && randomChance(random, documentRate)) {
       return this.documents.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
-    const { projectRate, actionRate, ticketRate } = this.options;
+    const { projectRate, actionRate, ticketRate, accountRate } = this.options;
+    if (
+      accountRate !== undefined &&
+      !onlyReads(index) &&
+      randomChance(random, accountRate) &&
+      this.accounts.setup.takesStep()
+    ) {
+      return this.accounts.step(client, () => this.continueLane(index, epoch));
+    }
     if (
       ticketRate !== undefined &&
       !onlyReads(index) &&
