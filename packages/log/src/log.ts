@@ -18,7 +18,7 @@ import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts';
 import { inTurn, together } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
 import { GroupCommit } from './write/group-commit.ts';
-import { fileName, isAfter, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
+import { fileName, isAfter, isTrimmed, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
 import { TrimmedFiles, type LogHold } from './trimmed-files.ts';
 import { readTrimmed, type TrimmedRead } from './read-trimmed.ts';
 import type { LocationIndex } from './location-index.ts';
@@ -50,6 +50,8 @@ export interface PackSpace {
 /** The trimmed files that stay for a `LogHold`. */
 export interface HeldLog {
   readonly sizeBytes: () => number;
+  /** Whether the superblock has recorded this file's trim. */
+  readonly isTrimmed: (file: string) => boolean;
   /** Deletes what the hold no longer covers. Call it when the hold may have changed. */
   readonly release: () => void;
   /** Reads consecutive committed prepares, as far as their files still exist. A closed log has none. */
@@ -263,6 +265,7 @@ export class OpenLog implements Log {
     this.trimmedFiles = held;
     this.held = {
       sizeBytes: () => held.sizeBytes,
+      isTrimmed: (file) => isTrimmed(file, geometry, superblock.trim),
       release: () => void (this.state === 'open' && held.release()),
       read: (wanted, done) => held.jobs.run(readTrimmed(shared, wanted), done, () => done([])),
     };

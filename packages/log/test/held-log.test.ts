@@ -28,6 +28,7 @@ function heldLog(appended = prepares, trimmedAt = 61) {
     hold,
     trim,
     sizeBytes: () => opened.log.held.sizeBytes(),
+    isTrimmed: (file: string) => opened.log.held.isTrimmed(file),
     erase: (op: number) => b.clockwork.await((done) => opened.log.erase({ op, view: 0 }, done)),
     read(first: number, isCommitted = (_header) => false): number[] {
       const wanted = { first, opsMax: 20, bytesMax: Infinity, isCommitted };
@@ -54,6 +55,11 @@ test('trimmed ops stay readable across a restart, until they are no longer wante
   expect(log.read(32)).toEqual(opsFrom(32, 51));
   log.change({ afterOp: 60 });
   expect([log.sizeBytes(), log.read(32)]).toEqual([0, []]);
+});
+
+test('a held file counts as trimmed, and the first file of the log does not', () => {
+  const files = ['segment-00000005.wal', 'segment-00000006.wal', 'superblock'];
+  expect(files.map(heldLog().isTrimmed)).toEqual([true, false, false]);
 });
 
 test('opening without a hold deletes the held files', () => {

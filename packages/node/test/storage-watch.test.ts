@@ -9,7 +9,7 @@ import { StorageWatch } from '../src/storage/storage-watch.ts';
 const [segment, headers, checkpoint] = [fileName('segment', 1), fileName('headers', 1), checkpointFile(8)];
 const files = ['superblock', segment, headers, checkpoint];
 
-async function watched() {
+async function watched(isTrimmed?: (file: string) => boolean) {
   const root = fs.mkdtempSync(join(tmpdir(), 'kimberlite-watch-'));
   const path = join(root, 'volume', 'data');
   fs.mkdirSync(path, { recursive: true });
@@ -28,6 +28,7 @@ async function watched() {
     await watch.check({
       lost: ({ message }) => reports.push(message),
       modified: (file) => reports.push(`scrub ${file}`),
+      isTrimmed,
     });
     return reports;
   };
@@ -107,4 +108,12 @@ it('checks many packs in rotation, and leaves a removed one to be repaired', asy
   await check();
   await check();
   expect(await check()).toEqual([`scrub ${packFile(40)}`]);
+});
+
+it('stops checking a trimmed file, which only an archiver may still read', async () => {
+  const { path, check } = await watched((file) => file === segment);
+  changes.removed(join(path, segment));
+  expect(await check()).toEqual([]);
+  changes.removed(join(path, headers));
+  expect(await check()).toEqual([expect.stringContaining(`${headers} was removed`)]);
 });

@@ -76,7 +76,11 @@ export function run(node: NodeAssembly): RunningNode {
 function watchStorage(node: NodeAssembly): void {
   const { lockWarning, watch } = node.directory;
   if (lockWarning !== undefined) node.logger.write('warn', lockWarning, {});
-  watch({ lost: (error) => node.host.fail(error), modified: (file) => node.host.fileModified(file) });
+  watch({
+    lost: (error) => node.host.fail(error),
+    modified: (file) => node.host.fileModified(file),
+    isTrimmed: (file) => node.host.inspectLog()?.held.isTrimmed(file) === true,
+  });
 }
 
 function reportLate(node: NodeAssembly, fault: LateFault): void {

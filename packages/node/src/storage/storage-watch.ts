@@ -9,6 +9,8 @@ export interface StorageListener {
   readonly lost: (error: Error) => void;
   /** Another process wrote into the file, or removed it if it is a pack. The scrub can find and repair the effects. */
   readonly modified: (file: string) => void;
+  /** Such a file is no longer checked. A restart does not need it, and a node may hold thousands for an archiver. */
+  readonly isTrimmed?: (file: string) => boolean;
 }
 
 /** Bounds how long a node acknowledges writes into lost files. A check costs one `stat` per file. */
@@ -102,6 +104,7 @@ export class StorageWatch {
 
   /** Checks the directory and each file once, but only some of the packs. */
   async check(listener: StorageListener): Promise<void> {
+    for (const name of this.files.keys()) if (!isPack(name) && listener.isTrimmed?.(name)) this.files.delete(name);
     // All at once, so that the process wakes once. The directory comes last: its loss explains that of the files.
     const losses = await Promise.all(this.dueFiles().map(([name, file]) => this.checkFile(name, file, listener)));
     const loss = (await this.checkDirectory()) ?? losses.find((each) => each !== null) ?? null;
