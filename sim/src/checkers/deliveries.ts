@@ -19,7 +19,9 @@ function* appliedParts({
   for (const [index, command] of (commands as readonly LoggedCommand[]).entries()) {
     const outcome = outcomes[index];
     if (outcome?.ok !== true || outcome.isReplay) continue;
-    for (const part of command.type === 'Transaction' ? command.commands : [command]) yield [part, position + index];
+    if (command.type !== 'Transaction') yield [command, position + index];
+    // A part need not repeat its transaction's tenant.
+    else for (const part of command.commands) yield [{ ...part, tenantId: command.tenantId }, position + index];
   }
 }
 
