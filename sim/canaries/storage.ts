@@ -15,6 +15,19 @@ import {
 /** How the log writes prepares. */
 const bodyWrite = 'disk.writeDurable(file, first.place.offset, bytes, (written) => {';
 
+/** Enough ops for the replica to trim a headers file during one outage of the archiver. */
+const withArchiver: Canary['world'] = {
+  ...faults('crash'),
+  nodes: 1,
+  plan: {
+    hasArchiver: true,
+    checkpointInterval: 16,
+    broken: [],
+    clients: ['plain', 'plain'],
+    workload: { keys: 4, window: 1, thinkUs: 10_000, plenty: 600, readRate: 0.1, sharedRate: 0 },
+  },
+};
+
 export const storage: readonly Canary[] = [
   {
     ...plain,
@@ -124,6 +137,22 @@ export const storage: readonly Canary[] = [
     patches: [vsr('lowestKept(r.durable.checkpoints, r.durable.stable);', 'r.durable.checkpoints[0].header.op;')],
     caughtBy: { kind: 'log-trim' },
     world: { ...faults('slow-disk', 'crash', 'isolate'), plan: { checkpointInterval: 16 } },
+  },
+  {
+    ...plain,
+    id: '24b.1',
+    name: 'a restart deletes the log that is held for an archiver',
+    patches: [log('trimmed: isHeld ? [] : trimmed', 'trimmed')],
+    caughtBy: { kind: 'log-trim', message: 'for the archiver' },
+    world: withArchiver,
+  },
+  {
+    ...plain,
+    id: '24b.2',
+    name: 'a held headers file is deleted once the archiver has reached it',
+    patches: [log('lastOp: sequence * geometry.headerSlots', 'lastOp: (sequence - 1) * geometry.headerSlots')],
+    caughtBy: { kind: 'log-trim', message: 'for the archiver' },
+    world: withArchiver,
   },
   {
     ...plain,

@@ -11,7 +11,7 @@ import type { RunPlan } from '../plan.ts';
 const runsRate = 0.2;
 const pollUs = 20_000;
 /** The chance that it stops after a poll, and for how long at most. Replicas trim several times in that span. */
-const outage = { rate: 0.03, usMax: 3_000_000 } as const;
+const outage = { rate: 0.15, usMax: 3_000_000 } as const;
 const batch = { opsMax: 32, bytesMax: 1_048_576 } as const;
 /** It accepts a gap after this many refusals in a row. */
 const refusalsMax = 10;
@@ -29,7 +29,7 @@ const excusingFaults: readonly FaultKind[] = [
 export function withArchiver(random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const isFree =
     (options.plan ?? options.faults ?? options.seconds ?? options.ploy ?? options.startVersion) === undefined;
-  return isFree && options.moves !== true && randomChance(random, runsRate) ? { ...plan, hasArchiver: true } : plan;
+  return isFree && randomChance(random, runsRate) ? { ...plan, hasArchiver: true } : plan;
 }
 
 /**

@@ -26,6 +26,7 @@ import { liveProjects } from '../workloads/project-calls.ts';
 import { Deployments } from '../workloads/ticket-functions.ts';
 import { liveTickets, ticketTenant } from '../workloads/tickets.ts';
 import { Workload } from '../workloads/workload.ts';
+import { Archiver, withArchiver } from './archiver.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
 const busyScrubSeconds = 2;
@@ -67,7 +68,10 @@ export class Harness {
       options,
     );
     const drawn = withSmallDisks(seed, new Scheduler(seed).random('disks plan'), stored, options);
-    this.plan = options.moves === true ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options) : drawn;
+    this.plan =
+      options.moves === true
+        ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options)
+        : withArchiver(new Scheduler(seed).random('archiver plan'), drawn, options);
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
@@ -87,11 +91,14 @@ export class Harness {
       });
     };
     const checkers = plan.moves && new FleetCheckers(plan.workload);
+    const archiver = plan.hasArchiver === true && !plan.moves ? new Archiver(plan, () => this.cluster) : undefined;
     const setup: ClusterSetup = {
       seed,
       options,
       ...(hasher && { hasher }),
-      createCheckers: checkers?.create ?? createCheckers,
+      createCheckers:
+        checkers?.create ?? ((world, fail) => createCheckers(world, fail).concat(archiver?.checker ?? [])),
+      archivesOf: (replica) => archiver?.holdOf(replica),
       createStateMachine: hasFunctions ? createStateMachine : undefined,
       runsActions: plan.workload.actionRate !== undefined,
       attemptCalls: requestsPerSecond === undefined ? undefined : (...given) => this.gatewayCalls.attempt(...given),
@@ -147,6 +154,7 @@ export class Harness {
       },
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
+    archiver?.start();
     this.gatewayCalls = new GatewayCalls(cluster);
     this.nemesis = new Nemesis({
       cluster: this.cluster,
