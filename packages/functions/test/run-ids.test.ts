@@ -1,4 +1,4 @@
-import { findAction } from '@kimberlite/kernel';
+import { findAction, idempotencyAgeMaxUs } from '@kimberlite/kernel';
 import { systemClient } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { action, defineTable, mutation, z } from '../src/index.ts';
@@ -103,4 +103,20 @@ test.each([
     return idsOf(node);
   });
   expect(new Set(ids).size).toBe(count);
+});
+
+test.each([
+  ['reminder:2', 4],
+  ['01b8dac5-b400-7000-8000-000000000001', 2],
+])('a run with the id %s that calls again after its keys are forgotten leaves %i actions', (runId, count) => {
+  const job = { tenantId: 1, runId, mayRepeat: true, caller: { id: 'timer', role: 'timer', issuer: null } };
+  const [node] = withCopy({ ...start, runId });
+  for (let run = 0; run < 2; run++) {
+    const lease = { runId, version: findAction(node.state, 1, runId).version, event: { type: 'lease', holder: 'h' } };
+    node.commit([{ client: systemClient, body: node.kernel.actions.encode(new Map([[1, [lease]]])), checksum: '' }]);
+    const idempotencyId = new CallKeys(job).take('renew', '', undefined);
+    node.send([call('renew', undefined, { idempotencyId })], runCaller({ job }));
+    node.timestamp += idempotencyAgeMaxUs + 1;
+  }
+  expect(idsOf(node).filter((id) => id !== runId)).toHaveLength(count);
 });

@@ -7,6 +7,8 @@ interface Job {
   readonly mayRepeat: boolean;
 }
 
+const uuidForm = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 
 /**
@@ -71,5 +73,12 @@ export class RunKeys {
       new Set(leasedRunIds(this.state, tenantId, this.nowUs).map((runId) => hashOf(name, runId)));
     this.ofRunIds.set(`${tenantId} ${name}`, keys);
     return keys.has(key);
+  }
+
+  /** Whether the key is that of a started action with a uuid. An id such as `reminder:2`, or a caller's key, may return for new work. */
+  isUnique(tenantId: number, name: string, input: string, key: string): boolean {
+    return leasedRunIds(this.state, tenantId, this.nowUs).some(
+      (runId) => uuidForm.test(runId) && (key === hashOf(name, runId) || key.startsWith(hashOf(runId, name, input))),
+    );
   }
 }

@@ -1,8 +1,12 @@
 import { createHash } from 'node:crypto';
 import { derivedRunId } from '@kimberlite/kernel';
 
-/** Identifies a call in every cluster that repeats it, or returns undefined if no cluster would. */
-export type IdentifyCall = () => string | undefined;
+export interface CallIdentity {
+  /** Identifies the call in every cluster that repeats it, or returns undefined if no cluster would. */
+  id(): string | undefined;
+  /** Whether an earlier call with this id was certainly the same work. */
+  isUnique(): boolean;
+}
 
 /**
  * Gives ids to the actions and timers of a mutation that a restored cluster may run again.
@@ -12,14 +16,20 @@ export type IdentifyCall = () => string | undefined;
  * order would give one customer another's id. So the input counts too, once the mutation has looked at several rows of a table.
  */
 export class DerivedIds {
-  private readonly identify: IdentifyCall;
+  private readonly identity: CallIdentity;
+  private isUnique: boolean | undefined;
   private readonly counts = new Map<string, number>();
   /** The first key that was read in each table. */
   private readonly firstKeys = new Map<string, string>();
   private hasSearched = false;
 
-  constructor(identify: IdentifyCall) {
-    this.identify = identify;
+  constructor(identity: CallIdentity) {
+    this.identity = identity;
+  }
+
+  /** Whether an existing action with one of these ids may belong to other work. */
+  mayBeReused(): boolean {
+    return !(this.isUnique ??= this.identity.isUnique());
   }
 
   /** Call it for a query, and for a write by a condition that returns its rows. */
@@ -36,7 +46,7 @@ export class DerivedIds {
 
   /** The id of the next action or timer that calls this function. */
   next(name: string, ...input: readonly string[]): string | undefined {
-    const call = this.identify();
+    const call = this.identity.id();
     if (call === undefined) return undefined;
     const hash = createHash('sha256')
       .update(JSON.stringify([call, name, this.hasSearched ? input : null]))

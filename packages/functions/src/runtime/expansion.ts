@@ -124,7 +124,7 @@ export class Expansion {
       isRevoked: isRevokedIn(this.state, holder),
       signIn: holder?.signIn,
       listsFields: isInForce('callers', this.op.version),
-      identify: key !== undefined && isInternal(holder) ? () => this.identifyByKey(tenantId, name, key) : undefined,
+      identity: key !== undefined && isInternal(holder) ? this.identifyByKey(tenantId, name, input, key) : undefined,
     };
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
@@ -150,10 +150,13 @@ export class Expansion {
   }
 
   /** An action that runs again calls its mutations with the same keys, so the actions that those start can keep their ids too. */
-  private identifyByKey(tenantId: number, name: string, key: string): string | undefined {
+  private identifyByKey(tenantId: number, name: string, input: string, key: string): Call['identity'] {
     if (!isInForce('stable-run-ids', this.op.version)) return undefined;
-    this.runKeys ??= new RunKeys(this.state, this.op.timestamp);
-    return this.runKeys.has(tenantId, name, key) ? `${tenantId} ${key}` : undefined;
+    const keys = (this.runKeys ??= new RunKeys(this.state, this.op.timestamp));
+    return {
+      id: () => (keys.has(tenantId, name, key) ? `${tenantId} ${key}` : undefined),
+      isUnique: () => keys.isUnique(tenantId, name, input, key),
+    };
   }
 
   /** Without `mayRunTimers`, due mutations stay due. */
@@ -295,8 +298,10 @@ export class Expansion {
       call: { name, input, notes },
     } = due;
     const { version } = this.op;
-    const identify = isInForce('stable-run-ids', version) ? () => dueTimeId(due, notes?.origin) : undefined;
-    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true, identify };
+    const identity = isInForce('stable-run-ids', version)
+      ? { id: () => dueTimeId(due, notes?.origin), isUnique: () => true }
+      : undefined;
+    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true, identity };
     const ran = new RanTimer(call, due, this.cronProgress(due));
     ran.retriesFailure = this.runner.retriesTimers && isInForce('failed-timers', version);
     this.timerRuns.push(ran);

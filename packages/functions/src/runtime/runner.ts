@@ -12,7 +12,7 @@ import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
 import { denialOf, mayCall, timerCaller } from './callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
-import { DerivedIds, type IdentifyCall } from './derived-ids.ts';
+import { type CallIdentity, DerivedIds } from './derived-ids.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
@@ -67,7 +67,7 @@ export interface Call {
   /** The cost of all runs of a query. Each run of a mutation has its own. */
   readonly work?: Work;
   /** Makes the ids of a mutation's actions follow from the call, instead of from its time. */
-  readonly identify?: IdentifyCall | undefined;
+  readonly identity?: CallIdentity | undefined;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -309,7 +309,7 @@ export class FunctionRunner {
     }
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording, this.sandbox.nowMs);
-    if (call.identify !== undefined) session.ids = new DerivedIds(call.identify);
+    if (call.identity !== undefined) session.ids = new DerivedIds(call.identity);
     const work = call.work ?? new Work(call.caller === timerCaller ? 'timer' : 'function', tenantId);
     work.name = name;
     this.running = { call, site: definition.site, session, startedMs, work };
