@@ -1,4 +1,13 @@
-import { decode, encode, failedTimerKeptMs, findTenant, nextExpiry, query, stateHash } from '@kimberlite/kernel';
+import {
+  decode,
+  encode,
+  failedTimerKeptMs,
+  findTenant,
+  hasDueCall,
+  nextExpiry,
+  query,
+  stateHash,
+} from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
 import { defineFunctions, defineTable, mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
@@ -171,4 +180,20 @@ test('a hold stops timers and actions until its release, while rows expire', () 
   node.exec('HoldWork', { held: false });
   node.pass(10);
   expect([node.counts.paid, node.kernel.actions.tenants(node.state)]).toEqual([1, [1]]);
+});
+
+test("a held timer does not make the expiry of its tenant's rows wait for functions", () => {
+  const node = new Payments();
+  node.exec('HoldWork', { held: true });
+  node.set();
+  node.exec('Insert', { ...insert, ttlMs: 20 });
+  expect(hasDueCall(node.state, node.timestamp + 30_000)).toBe(false);
+});
+
+test('an imported repeating timer keeps its schedule if its due time was moved before its failure', () => {
+  const node = new Payments();
+  const failed = { dueAt: node.timestamp + hourMs * 1000, error: 'QuotaExceeded' };
+  node.exec('Schedule', { timer: 'a', at: node.timestamp + 1, everyMs: 1_000, commands: [insert], failed });
+  node.pass(1_500);
+  expect(node.counts).toEqual({ failed: 0, retrying: 0, paid: 2 });
 });

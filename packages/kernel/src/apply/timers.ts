@@ -22,7 +22,7 @@ import { rowsWork, spend } from '../draft/write-limits.ts';
 import { tracing } from '../query/tracing.ts';
 import { actionsTable, timersTable } from '../rows/internal-tables.ts';
 import { isWorkHeld } from '../state/gates.ts';
-import type { KernelState, TableState } from '../state/state.ts';
+import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import { type Firing, type RunOf, runScheduled } from './run-scheduled.ts';
 
 // Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
@@ -152,6 +152,7 @@ function loggedRuns(runs: readonly TimerRun[]): RunOf {
 /** Whether a TimerFired at this time would soon meet a timer that calls a mutation. */
 export function hasDueCall(state: KernelState, timestamp: number): boolean {
   return dueTenants(state, timestamp, turnsPerOpMax).some((tenantId) => {
+    if (isWorkHeld(findTenant(state, tenantId))) return false;
     const table = state.tables.get(namedKey(tenantId, timersTable));
     const first = table?.expiries.ascend();
     if (first?.key === undefined || intOfKey(first.key) > timestamp) return false;

@@ -76,7 +76,8 @@ function firstRow(
   };
   if (failed === undefined) return row;
   const ran = { ...row, runs: 1, failures: 1, lastError: failed.error, lastErrorPart: failed.part ?? null };
-  const continues = (isCron || everyMs !== null) && dueAt > failed.dueAt;
+  // An export gives a timer without further due times the one that failed.
+  const continues = (isCron || everyMs !== null) && dueAt !== failed.dueAt;
   return continues ? ran : { ...ran, state: 'failed', dueAt: null };
 }
 
