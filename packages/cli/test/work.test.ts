@@ -88,3 +88,14 @@ test('cancelling held work spares schedules, later due times and new work', asyn
   expect(await to.cli('work cancel', 1)).toContain('No work is held');
   for (const line of ['work discard', 'work retry a --all', 'work cancel --due-by today']) await to.cli(line, 2);
 });
+
+test("a frozen tenant does not keep the other tenants' work from being cancelled", async () => {
+  const { db, cli } = await shop(directoryForTest());
+  for (let tenantId = 8; tenantId <= 30; tenantId++) await db.createTenant({ tenantId, name: `shop${tenantId}` });
+  for (const tenantId of [7, 30]) await db.tenant(tenantId).schedule('a', { afterMs: hourMs }, 'renew', 'old');
+  await cli('work hold');
+  await db.exec({ type: 'FreezeTenant', tenantId: 7, frozen: true });
+  const output = await cli(`work cancel --due-by ${new Date(Date.now() + 2 * hourMs).toISOString()}`, 1);
+  expect((await db.tenant(30).table('$timers').query()).rows).toEqual([]);
+  expect(output).toContain('tenant 7 is frozen');
+});

@@ -105,10 +105,13 @@ function forTenants<T>(context: Context, flags: Flags, visit: (tenant: WorkTenan
   const endpoints = endpointsOf(context, flags);
   const own = grantOf(endpoints)?.tenantId;
   return withClient(endpoints, async (client) => {
-    const left = await workTenants(client, flags.tenant ?? (typeof own === 'number' ? own : 0));
+    const tenants = await workTenants(client, flags.tenant ?? (typeof own === 'number' ? own : 0));
     const results: T[] = [];
-    while (left.length > 0)
-      results.push(...(await Promise.all(left.splice(0, tenantsAtOnce).flatMap((tenant) => visit(tenant) ?? []))));
+    // A frozen tenant rejects changes to its work, which ends the command, so the others go first.
+    for (const left of [tenants.filter(({ frozen }) => !frozen), tenants.filter(({ frozen }) => frozen)]) {
+      while (left.length > 0)
+        results.push(...(await Promise.all(left.splice(0, tenantsAtOnce).flatMap((tenant) => visit(tenant) ?? []))));
+    }
     return results;
   });
 }

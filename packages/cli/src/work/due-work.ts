@@ -13,6 +13,7 @@ const pageRows = 500;
 export interface WorkTenant {
   readonly client: Database;
   readonly tenantId: number;
+  readonly frozen: boolean;
   readonly heldAt: number | null;
   readonly failedTimers: number;
   readonly retryingTimers: number;
@@ -27,7 +28,7 @@ export interface Changed {
 
 /** Tenant 0 selects all. */
 export async function workTenants(client: Database, tenantId: number): Promise<WorkTenant[]> {
-  const select = ['tenantId', 'heldAt', 'failedTimers', 'retryingTimers'];
+  const select = ['tenantId', 'frozen', 'heldAt', 'failedTimers', 'retryingTimers'];
   const { rows, timestamp } = await askWhole(client, { tenantId, table: '$tenants', select }).catch(
     (error: unknown) => {
       if (reportOf(error).code !== 'ColumnNotFound') throw error;
