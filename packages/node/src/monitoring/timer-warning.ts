@@ -27,33 +27,49 @@ function queuedTimersOf({ machineName, host }: Parts): RetryingTimers | null {
 }
 
 /** A sum over the tenants, and the first tenant that adds to it. */
-function sumOf(
-  { machineName, host }: Parts,
-  countOf: (tenant: TenantState) => number,
-): { count: number; tenantId: number } {
-  const replica = host.inspect();
-  const sum = { count: 0, tenantId: 0 };
-  if (machineName !== undefined || replica?.execution.stateLoaded !== true) return sum;
-  for (const at = (replica.state as KernelState).tenants.ascend(); at.key !== undefined; at.next()) {
-    if (countOf(at.value) === 0 || isAway(at.value)) continue;
-    sum.count += countOf(at.value);
-    sum.tenantId ||= at.value.tenantId;
-  }
-  return sum;
+interface Sum {
+  count: number;
+  tenantId: number;
 }
 
-const failedIn = (tenant: TenantState): number => tenant.failedTimers;
-const retryingIn = (tenant: TenantState): number => tenant.retryingTimers;
-const holdsIn = (tenant: TenantState): number => Number(tenant.heldAt !== null);
+type Sums = Readonly<Record<'failed' | 'retrying' | 'held', Sum>>;
 
-export const countFailedTimers = (parts: Parts): number => sumOf(parts, failedIn).count;
+/** Every request for a status reads the warnings, so a scan of this many tenants is reused for this long. */
+const reuse = { tenantsMin: 100, forMs: 1000 } as const;
+const lastScans = new WeakMap<Parts['host'], { readonly atMs: number; readonly sums: Sums }>();
+
+const noSum = (): Sum => ({ count: 0, tenantId: 0 });
+
+function add(sum: Sum, { tenantId }: TenantState, count: number): void {
+  sum.count += count;
+  if (count > 0) sum.tenantId ||= tenantId;
+}
+
+function sumsOf({ machineName, host }: Parts): Sums {
+  const last = lastScans.get(host);
+  if (last !== undefined && performance.now() - last.atMs < reuse.forMs) return last.sums;
+  const replica = host.inspect();
+  const sums = { failed: noSum(), retrying: noSum(), held: noSum() };
+  if (machineName !== undefined || replica?.execution.stateLoaded !== true) return sums;
+  const { tenants } = replica.state as KernelState;
+  for (const at = tenants.ascend(); at.key !== undefined; at.next()) {
+    const tenant = at.value;
+    if (isAway(tenant)) continue;
+    add(sums.failed, tenant, tenant.failedTimers);
+    add(sums.retrying, tenant, tenant.retryingTimers);
+    add(sums.held, tenant, Number(tenant.heldAt !== null));
+  }
+  if (tenants.size >= reuse.tenantsMin) lastScans.set(host, { atMs: performance.now(), sums });
+  return sums;
+}
+
+export const countFailedTimers = (parts: Parts): number => sumsOf(parts).failed.count;
 export const countRetryingTimers = (parts: Parts): number =>
-  (queuedTimersOf(parts)?.count ?? 0) + sumOf(parts, retryingIn).count;
+  (queuedTimersOf(parts)?.count ?? 0) + sumsOf(parts).retrying.count;
 
 const timersWait = (count: number): string => (count === 1 ? '1 timer waits' : `${count} timers wait`);
 
-function retryingMessage(parts: Parts): string | null {
-  const [queued, backingOff] = [queuedTimersOf(parts), sumOf(parts, retryingIn)];
+function retryingMessage(queued: RetryingTimers | null, backingOff: Sum): string | null {
   const causes: string[] = [];
   if (queued !== null) {
     const { count, example } = queued;
@@ -69,8 +85,7 @@ function retryingMessage(parts: Parts): string | null {
   return causes.length === 0 ? null : `${causes.join(' ')} Each is retried for ${hours} hours.`;
 }
 
-function failedMessage(parts: Parts): string | null {
-  const { count, tenantId } = sumOf(parts, failedIn);
+function failedMessage({ count, tenantId }: Sum): string | null {
   if (count === 0) return null;
   return (
     `${count === 1 ? '1 timer has' : `${count} timers have`} failed; see lastError and input in $timers, starting with tenant ${tenantId}. ` +
@@ -78,8 +93,7 @@ function failedMessage(parts: Parts): string | null {
   );
 }
 
-function heldMessage(parts: Parts): string | null {
-  const { count, tenantId } = sumOf(parts, holdsIn);
+function heldMessage({ count, tenantId }: Sum): string | null {
   if (count === 0) return null;
   return (
     `the timers and started actions of ${count === 1 ? `tenant ${tenantId}` : `${count} tenants`} are held; ` +
@@ -88,9 +102,11 @@ function heldMessage(parts: Parts): string | null {
 }
 
 /** They follow from replicated state, so every node reports them, also after a failover or a restart. */
-export const timerWarnings = (parts: Parts): readonly StatusWarning[] =>
-  [
-    { code: 'timers-retrying', message: retryingMessage(parts) },
-    { code: 'timers-failed', message: failedMessage(parts) },
-    { code: 'work-held', message: heldMessage(parts) },
+export function timerWarnings(parts: Parts): readonly StatusWarning[] {
+  const { failed, retrying, held } = sumsOf(parts);
+  return [
+    { code: 'timers-retrying', message: retryingMessage(queuedTimersOf(parts), retrying) },
+    { code: 'timers-failed', message: failedMessage(failed) },
+    { code: 'work-held', message: heldMessage(held) },
   ].flatMap(({ code, message }) => (message === null ? [] : [{ code, message }]));
+}
