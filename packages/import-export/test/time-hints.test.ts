@@ -9,6 +9,7 @@ it.each([
   'Order Date',
   'shippedAt',
   'paid-on',
+  'fee_paid_at',
   'DOB',
   'Due',
   'day',

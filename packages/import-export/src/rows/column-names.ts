@@ -50,7 +50,8 @@ export const namesAmount = (header: string): boolean =>
     wordsOf(header),
   );
 
-const timeParts = /date|time|born|birth|created|modified|expir|deadline|datum|geburt|fecha|дата|日期|日付|날짜/i;
+const timeParts =
+  /date|time|born|birth|created|modified|expir|deadline|[_ ](at|on)$|datum|geburt|fecha|дата|日期|日付|날짜/i;
 const timeWords = /\b(ts|dt|dob|day|week|month|due|start|end|since|until|when|data)\b|\b(at|on|from|to|\w{3,}ed) *$/i;
 
 /** Whether a header names a date or a time, as `Order Date`, `shippedAt` and `Hired` do. */
