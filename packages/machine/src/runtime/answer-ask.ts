@@ -1,4 +1,5 @@
-import { type Caller, err, ok } from '@kimberlite/base';
+import { type Caller, err, ok, slowHandlerMs } from '@kimberlite/base';
+import type { Present, RunningQuery } from '@kimberlite/vsr';
 import { encodeQueryAnswer } from '@kimberlite/wire';
 import type { QueryContext } from '../definition.ts';
 import { queryCaller } from './access.ts';
@@ -50,3 +51,24 @@ export function answerAsk(
     return encodeQueryAnswer(err(rejectionOf('failed', `the query failed: ${describeThrown(error, 'message')}`)));
   }
 }
+
+/** Like `answerAsk`, but a query that is held waits. Its caller rests between attempts, as after a slow handler. */
+export function startAsk(
+  program: Program,
+  state: MachineState,
+  ask: Ask,
+  present: Present<MachineState> | undefined,
+): Uint8Array | RunningQuery {
+  const advance = (): Uint8Array | null => {
+    if (ask.name === null || program.holdsQuery?.(ask.name) !== true)
+      return answerAsk(program, state, ask, present?.caller);
+    present?.handlers?.ran(0, slowHandlerMs);
+    return null;
+  };
+  return advance() ?? { group: 0, memoryBytes: 0, runsHandler: true, advance, reset: () => {}, timedOut };
+}
+
+const timedOut = (limitMs: number): Uint8Array =>
+  encodeQueryAnswer(
+    err(rejectionOf('failed', `the query waited ${limitMs} ms for another node's run of it; try again`)),
+  );

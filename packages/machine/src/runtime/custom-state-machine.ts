@@ -11,7 +11,7 @@ import {
   packStable,
 } from '@kimberlite/wire';
 import { machineAccessPolicy } from './access.ts';
-import { answerAsk } from './answer-ask.ts';
+import { answerAsk, startAsk } from './answer-ask.ts';
 import { applyCalls, fireTimers } from './apply-commands.ts';
 import { readCalls } from './calls.ts';
 import { Entries } from './entries.ts';
@@ -89,6 +89,8 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     timers: Entries.empty(),
     history: emptyHistory(0),
   });
+  const queryTables: CustomStateMachine['query'] = ({ kernel }, body, present) =>
+    tables.query(kernel, body, present && { ...present, state: present.state.kernel, waiting: () => [] });
   return {
     initial,
     access: machineAccessPolicy(program.machine, tables.access),
@@ -102,12 +104,11 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     restoreReply: (stored) => tables.restoreReply?.(stored) ?? stored,
     query: (state, body, present) => {
       const ask = readAsk(body);
-      if (ask !== null) return answerAsk(program, state, ask, present?.caller);
-      return tables.query(
-        state.kernel,
-        body,
-        present && { ...present, state: present.state.kernel, waiting: () => [] },
-      );
+      return ask === null ? queryTables(state, body, present) : answerAsk(program, state, ask, present?.caller);
+    },
+    startQuery: (state, body, present) => {
+      const ask = readAsk(body);
+      return ask === null ? queryTables(state, body, present) : startAsk(program, state, ask, present);
     },
     position: ({ kernel }) => kernel.position,
     stateHash: (state) => hashState(state, tables.stateHash(state.kernel)),

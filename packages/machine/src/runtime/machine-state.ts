@@ -13,6 +13,8 @@ export interface Program {
   readonly guard: <T>(run: () => T) => T;
   /** Runs a query, or throws to refuse it. Queries run on one replica, so they need not be deterministic. */
   readonly guardQuery?: <T>(name: string, run: () => T) => T;
+  /** Whether a query must wait for now. */
+  readonly holdsQuery?: (name: string) => boolean;
 }
 
 /** The version in force and its state. */

@@ -1,13 +1,20 @@
 import type { RandomState } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
 import { formatAddress } from '../config/address.ts';
-import { isCallLink } from '../peers/peer-forwarding.ts';
+import { watchdog } from '../containment/watchdog.ts';
+import { CrashNotices } from '../peers/crash-notices.ts';
+import { isCallLink, noticeSenderOf } from '../peers/peer-forwarding.ts';
 import { PeerNetwork } from '../peers/peer-network.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMemory: boolean): PeerNetwork {
   const { replica, replicas, peerSecret, peerQueueBytes } = node.config;
+  const notices = new CrashNotices({
+    watchdog,
+    crashes: node.refusals.peers,
+    findTarget: (peer, attempt, done) => node.peers.forwarding.findNoticeTarget(peer, attempt, done),
+  });
   return new PeerNetwork({
     replica,
     addresses: replicas,
@@ -35,8 +42,13 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
     codec: node.codec,
     queueBytesMax: peerQueueBytes,
     budget: new SocketBudget('peer', node.descriptors.sockets.peer, node.logger),
-    forwarded: (upgrade) =>
-      isCallLink(upgrade.request) ? node.callLinks.accept(upgrade) : node.clients.acceptForwarded(upgrade),
+    forwarded: (upgrade) => {
+      const noticeSender = noticeSenderOf(upgrade.request);
+      if (noticeSender !== null) notices.accept(noticeSender, upgrade.socket);
+      else if (isCallLink(upgrade.request)) node.callLinks.accept(upgrade);
+      else node.clients.acceptForwarded(upgrade);
+    },
+    notices,
     random,
     receive: (from, frame) => {
       node.host.receivePeer(from, frame);

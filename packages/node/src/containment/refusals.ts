@@ -1,14 +1,15 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { Owner } from './application-code.ts';
+import { PeerCrashes, readLines } from './peer-crashes.ts';
 import { placeOf } from './places.ts';
 import { watchdog } from './watchdog.ts';
 
 // The watchdog appends a line to this file while a function is stuck inside V8 or has taken much memory, and removes the line when
-// the function ends. So a line that a starting node finds names a function in which the process has died.
+// the process has survived it. So a line that a starting node finds names a function in which the process has died.
 
 export const crashFile = 'crashed-functions';
 
@@ -18,69 +19,112 @@ const namesBytesMax = 1000;
 
 const lineOf = (hash: string, { name }: Owner): string => `${hash} ${JSON.stringify(name)}`;
 
-function readLines(path: string): ReadonlySet<string> {
-  try {
-    return new Set(readFileSync(path, 'utf8').split('\n'));
-  } catch {
-    return new Set();
-  }
-}
-
-/** The functions, or queries of a machine, in which an earlier process of this node has died. */
+/** The functions, or queries of a machine, in which a peer or an earlier process of this node has died. */
 export class Refusals {
+  readonly peers: PeerCrashes;
   /** Null for a node in memory. */
   private readonly path: string | null;
   private readonly logger: Logger;
-  private refused: ReadonlySet<Owner> = new Set();
+  /** The line of each function of the current module. */
+  private lines: ReadonlyMap<Owner, string> = new Map();
+  /** The lines of those in which this node has died. */
+  private died: readonly string[] = [];
+  /** With the replica that has died, or null for this node. */
+  private refused: ReadonlyMap<Owner, number | null> = new Map();
+  private held: ReadonlySet<Owner> = new Set();
 
   constructor(directory: string | null, logger: Logger) {
     this.path = directory === null ? null : join(directory, crashFile);
     this.logger = logger;
+    this.peers = new PeerCrashes(directory, logger, () => {
+      const known = this.refused;
+      this.update();
+      this.announce(known);
+    });
   }
 
   /** Call it with the module that the node starts with. A module with another hash starts without refusals. */
   start(hash: string, owners: readonly Owner[]): void {
-    const lines = this.path === null ? new Set() : readLines(this.path);
-    this.refused = new Set(owners.filter((owner) => lines.has(lineOf(hash, owner))));
-    if (this.refused.size === 0) this.clear();
+    const found = readLines(this.path);
+    this.died = owners.map((owner) => lineOf(hash, owner)).filter((line) => found.includes(line));
+    if (this.died.length === 0) this.removeFile();
     this.watch(hash, owners);
   }
 
-  /** Logs what `start` has found. */
-  announce(): void {
-    for (const { name, site = '' } of this.refused) {
-      const fields = { code, function: name, site: placeOf(site) ?? undefined };
-      this.logger.write('error', 'the node died in a function, and refuses it until a reload', fields);
+  /** Logs the refusals, except for those that are `known`. */
+  announce(known?: ReadonlyMap<Owner, unknown>): void {
+    for (const [owner, peer] of this.refused) {
+      if (known?.has(owner) === true) continue;
+      const fields = { code, function: owner.name, site: placeOf(owner.site ?? '') ?? undefined };
+      if (peer === null)
+        this.logger.write('error', 'the node died in a function, and refuses it until a reload', fields);
+      else
+        this.logger.write('error', 'a peer died in a function, which is refused until a reload', { peer, ...fields });
     }
   }
 
-  /** Accepts every function again. */
+  /** Accepts every function again. So do the peers, for those in which this node has died. */
   clear(): void {
-    this.refused = new Set();
+    this.died = [];
+    this.removeFile();
+    this.peers.forgetDeaths();
+    this.publish();
+  }
+
+  /** Makes the watchdog name these owners from now on. */
+  watch(hash: string, owners: readonly Owner[]): void {
+    this.lines = new Map(owners.map((owner) => [owner, lineOf(hash, owner)]));
+    this.publish();
+  }
+
+  /** Why the owner must not run, or null. */
+  reason(owner: Owner): string | null {
+    const peer = this.refused.get(owner);
+    if (peer === undefined) return null;
+    return `it has crashed ${peer === null ? 'this node, which' : `replica ${peer}, so this node`} refuses it until a reload`;
+  }
+
+  /** Whether the owner must wait until a peer has survived its run of it, or has died. */
+  isHeld(owner: Owner): boolean {
+    return this.held.size > 0 && this.held.has(owner);
+  }
+
+  warnings(): readonly StatusWarning[] {
+    if (this.refused.size === 0) return [];
+    const names = truncateUtf8(
+      [...this.refused.keys()].map(({ name }) => JSON.stringify(name)).join(', '),
+      namesBytesMax,
+    );
+    const problem =
+      this.died.length === this.refused.size
+        ? `the node died while it ran ${names}, and refuses`
+        : `a node died while it ran ${names}, so this node refuses`;
+    const fix = 'look for a huge allocation, correct the module and send SIGHUP';
+    return [{ code, message: `${problem} such calls until a reload; ${fix}` }];
+  }
+
+  private update(): void {
+    const [refused, held] = [new Map<Owner, number | null>(), new Set<Owner>()];
+    for (const [owner, line] of this.lines) {
+      const victim = this.died.includes(line) ? null : this.peers.victimOf(line);
+      if (victim !== undefined) refused.set(owner, victim);
+      else if (this.peers.isRunning(line)) held.add(owner);
+    }
+    [this.refused, this.held] = [refused, held];
+  }
+
+  private publish(): void {
+    this.update();
+    if (this.path === null) return;
+    const lines = new Map([...this.lines].map(([owner, line]) => [owner.id, line]));
+    watchdog.setMarkers({ path: this.path, lines, died: this.died });
+  }
+
+  private removeFile(): void {
     try {
       if (this.path !== null) rmSync(this.path, { force: true });
     } catch (error) {
       this.logger.write('warn', `cannot remove ${crashFile} from the data directory`, { error: String(error) });
     }
-  }
-
-  /** Makes the watchdog name these owners from now on. */
-  watch(hash: string, owners: readonly Owner[]): void {
-    if (this.path === null) return;
-    // The first line break ends any line that a power failure has cut short.
-    const lines = new Map(owners.map((owner) => [owner.id, `\n${lineOf(hash, owner)}\n`]));
-    watchdog.setMarkers({ path: this.path, lines });
-  }
-
-  /** Why the owner must not run, or null. */
-  reason(owner: Owner): string | null {
-    return this.refused.has(owner) ? 'it has crashed this node, which refuses it until a reload' : null;
-  }
-
-  warnings(): readonly StatusWarning[] {
-    if (this.refused.size === 0) return [];
-    const names = truncateUtf8([...this.refused].map(({ name }) => JSON.stringify(name)).join(', '), namesBytesMax);
-    const fix = 'look for a huge allocation, correct the module and send SIGHUP';
-    return [{ code, message: `the node died while it ran ${names}, and refuses such calls until a reload; ${fix}` }];
   }
 }

@@ -1,4 +1,6 @@
+/// <reference lib="es2024.sharedmemory" />
 import type { kinds, steps, words } from './activity.ts';
+import type { NoticeLinks, NoticeTarget } from './notice-thread.ts';
 
 /** What the thread starts with. */
 export interface WatchdogData {
@@ -7,6 +9,8 @@ export interface WatchdogData {
   readonly kinds: typeof kinds;
   readonly steps: typeof steps;
   readonly sampleMs: number;
+  /** A run that grows the process by more than this endangers it. */
+  readonly growthBytesMax: number;
   /** Evaluated in the main thread to interrupt a late callback. */
   readonly expression: string;
 }
@@ -15,57 +19,100 @@ export interface WatchdogData {
 export interface CrashMarkers {
   readonly path: string;
   readonly lines: ReadonlyMap<number, string>;
+  /** The lines of the functions in which earlier processes have died. */
+  readonly died: readonly string[];
 }
 
+/** What the main thread sends to the watchdog. */
+export type WatchdogOrder =
+  | CrashMarkers
+  | { readonly peer: number; readonly target: NoticeTarget | null }
+  | { readonly survived: number };
+
+/** What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has ended. */
+export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean } | { readonly ended: number };
+
 /** The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this file. */
-export function watchdogThread(): void {
+export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boolean) => void) => NoticeLinks): void {
   const fs = process.getBuiltinModule('node:fs');
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
-  const { activity, words, kinds, steps, sampleMs, expression } = workerData as WatchdogData;
+  const { activity, words, kinds, steps, sampleMs, growthBytesMax, expression } = workerData as WatchdogData;
   /** A run that has computed for this long beyond its limit is inside V8, which would otherwise have terminated it. */
   const overrunMs = 200;
-  /** The allocations that end V8 at once need more than this before they fail. */
-  const growthBytesMax = 96 * 1_048_576;
+  /** A run that lasts this long may cause a failover, so the peers learn of it at a part of that growth. */
+  const early = { afterMs: 100, growthBytes: growthBytesMax / 4 };
   /** The thread sleeps after this many samples without the application's code. */
   const idleSamplesMax = 100;
   /** An interrupt is repeated after this many samples, because one that finds the stack full is lost. */
   const unansweredMax = 5;
 
+  const links = createLinks((peer, wasOpen) => parentPort?.postMessage({ peer, wasOpen }));
   let markers: CrashMarkers | null = null;
   let unmark: (() => void) | null = null;
+  /** The run that the peers know of. */
+  let named: { readonly serial: number; readonly isBlamed: boolean } | null = null;
   let run = { serial: 0, samples: 0, cpu: process.cpuUsage(), rssBytes: 0 };
   let wasLate = false;
   let unanswered = 0;
   let terminatedSerial: number | null = null;
   const read = (word: number): number => Atomics.load(activity, word);
 
-  function endangersProcess(): boolean {
-    if (process.memoryUsage.rss() - run.rssBytes > growthBytesMax) return true;
+  function judgeDanger(): void {
+    const grownBytes = process.memoryUsage.rss() - run.rssBytes;
+    if (grownBytes > growthBytesMax) return name(true);
+    // This run may only be slow because V8 collects what the blamed one has left.
+    if (named?.isBlamed === true) return;
     const { user, system } = process.cpuUsage(run.cpu);
-    return Math.min(run.samples * sampleMs, (user + system) / 1000) > read(words.limitMs) + overrunMs;
+    const [tookMs, limitMs] = [run.samples * sampleMs, read(words.limitMs)];
+    if (Math.min(tookMs, (user + system) / 1000) > limitMs + overrunMs) name(true);
+    else if (tookMs > limitMs || (tookMs >= early.afterMs && grownBytes > early.growthBytes)) name(false);
   }
 
-  /** The line needs no sync: it has to outlive the process, but not the machine. */
-  function mark(): void {
+  function name(isBlamed: boolean): void {
+    const { serial } = run;
+    if (named?.serial === serial && named.isBlamed === isBlamed) return;
     const line = markers?.lines.get(read(words.owner));
-    if (markers === null || line === undefined || read(words.serial) !== run.serial) return;
-    const { path } = markers;
-    const bytes = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    unmark = () => (bytes === 0 ? fs.rmSync(path) : fs.truncateSync(path, bytes));
-    fs.appendFileSync(path, line, { mode: 0o600 });
+    if (markers === null || line === undefined || read(words.serial) !== serial) return;
+    named = { serial, isBlamed };
+    // The file comes first: after a restart, the peers believe what it says.
+    if (isBlamed) mark(line);
+    links.send({ running: line, isBlamed });
+  }
+
+  function clearName(): void {
+    named = null;
+    mark(null);
+    links.send({ running: null });
+  }
+
+  /** Replaces or removes this process's line. It needs no sync: it has to outlive the process, but not the machine. */
+  function mark(line: string | null): void {
+    const undo = unmark;
+    unmark = null;
+    try {
+      undo?.();
+      if (markers === null || line === null) return;
+      const { path } = markers;
+      const bytes = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+      unmark = () => (bytes === 0 ? fs.rmSync(path) : fs.truncateSync(path, bytes));
+      // The first line break ends any line that a power failure has cut short.
+      fs.appendFileSync(path, `\n${line}\n`, { mode: 0o600 });
+    } catch {
+      // A full or failing disk costs only the marker.
+    }
   }
 
   function judgeRun(isRunning: boolean): void {
     const serial = read(words.serial);
     if (serial === run.serial) {
       run.samples += 1;
-      if (isRunning && unmark === null && endangersProcess()) mark();
+      if (isRunning) judgeDanger();
       return;
     }
+    // What a run has kept can end V8 in its next collection, so the blame lasts until the main thread has checked the heap.
+    if (named?.isBlamed === false) clearName();
+    else if (named?.serial === run.serial) parentPort?.postMessage({ ended: run.serial });
     run = { serial, samples: 0, cpu: process.cpuUsage(), rssBytes: isRunning ? process.memoryUsage.rss() : Infinity };
-    const undo = unmark;
-    unmark = null;
-    undo?.();
   }
 
   /** A session that stayed connected would make Node wait for it at the exit. */
@@ -100,20 +147,25 @@ export function watchdogThread(): void {
     try {
       judgeRun(kind !== kinds.node);
     } catch {
-      // A full or failing disk costs only the marker.
+      // Reading the size of the process needs a free file descriptor.
     }
     const isUrgent = read(words.isUrgent) === 1;
     if (kind === kinds.late && (wasLate || isUrgent)) interrupt();
     wasLate = kind === kinds.late;
     if (kind === kinds.node && run.samples >= idleSamplesMax) {
       Atomics.store(activity, words.isAsleep, 1);
-      if (read(words.serial) === run.serial) Atomics.wait(activity, words.isAsleep, 1);
+      // The thread's event loop goes on meanwhile, for the connections to the peers.
+      const sleep = read(words.serial) === run.serial ? Atomics.waitAsync(activity, words.isAsleep, 1) : null;
+      if (sleep?.async === true) return void sleep.value.then(sample);
     } else terminateIfAsked(isUrgent ? 1 : sampleMs);
     setImmediate(sample);
   }
 
-  parentPort?.on('message', (message: CrashMarkers) => {
-    markers = message;
+  parentPort?.on('message', (order: WatchdogOrder) => {
+    if ('peer' in order) return links.dial(order.peer, order.target);
+    if ('survived' in order) return named?.serial === order.survived ? clearName() : undefined;
+    markers = order;
+    links.send({ died: order.died });
   });
   sample();
 }

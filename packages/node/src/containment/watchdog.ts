@@ -1,35 +1,56 @@
+import { getHeapStatistics } from 'node:v8';
 import { Worker } from 'node:worker_threads';
+import { oldSpaceLimitBytes } from '../platform/heap-limit.ts';
+import { collectAtOnce } from '../platform/process-heap.ts';
+import { hasName } from '../security/certificates.ts';
 import { activity, kinds, steps, words } from './activity.ts';
-import { type CrashMarkers, type WatchdogData, watchdogThread } from './watchdog-thread.ts';
+import { noticeLinks, type NoticeTarget } from './notice-thread.ts';
+import { type CrashMarkers, type WatchdogData, type WatchdogReport, watchdogThread } from './watchdog-thread.ts';
 
 /** How often the watchdog samples the main thread while the application's code is in use. */
 export const sampleMs = 10;
 
 /** How long the main thread waits for the watchdog to take up a termination. */
 const answerMsMax = 1_000;
+/** The allocations that end V8 at once need more than this before they fail, and a node keeps more than this share of its heap free. */
+const dangerousGrowth = { bytes: 96 * 1_048_576, heapShare: 0.25 } as const;
+/** With this share of the heap in use, only a collection shows whether the process can go on. */
+const doubtfulHeapShare = 0.9;
 const interruptKey = 'kimberlite.interrupt';
 
 /**
  * A thread that watches the application's code. It interrupts late callbacks through Node's inspector, which opens no port for that,
- * and it names a function on disk while V8 may be about to die in it.
+ * and it names a function on disk and to the peers while V8 may be about to die in it.
  */
 export class Watchdog {
   /** Called on top of a late callback that has been running for a while. */
   interrupted: () => void = () => {};
   private worker: Worker | undefined;
+  private isWatching = false;
+  private startsWatching: () => void = () => {};
+  private readonly linkClosed = new Map<number, (wasOpen: boolean) => void>();
 
   /** @param failed Receives the error if the thread cannot run, as under Node's permission model. */
   start(failed: (error: unknown) => void): void {
     Object.defineProperty(globalThis, Symbol.for(interruptKey), { value: this.onInterrupt });
     const expression = `globalThis[Symbol.for('${interruptKey}')]()`;
-    const workerData: WatchdogData = { activity, words, kinds, steps, sampleMs, expression };
+    const growthBytesMax = Math.min(dangerousGrowth.bytes, dangerousGrowth.heapShare * oldSpaceLimitBytes());
+    const source = `(${watchdogThread})((closed) => (${noticeLinks})(${hasName}, closed))`;
+    const workerData: WatchdogData = { activity, words, kinds, steps, sampleMs, growthBytesMax, expression };
     try {
       // Without the process's options and environment, the thread runs no preloaded module.
-      this.worker = new Worker(`(${watchdogThread})()`, { eval: true, workerData, execArgv: [], env: {} });
+      this.worker = new Worker(source, { eval: true, workerData, execArgv: [], env: {} });
+      this.worker.on('message', (report: WatchdogReport) => this.onReport(report));
       this.worker.on('error', failed).unref();
     } catch (error) {
       failed(error);
     }
+  }
+
+  private onReport(report: WatchdogReport): void {
+    if ('peer' in report) return this.linkClosed.get(report.peer)?.(report.wasOpen);
+    if (getHeapStatistics().used_heap_size > doubtfulHeapShare * oldSpaceLimitBytes()) collectAtOnce();
+    this.worker?.postMessage({ survived: report.ended });
   }
 
   readonly onInterrupt = (): void => {
@@ -59,6 +80,21 @@ export class Watchdog {
   /** Replaces the functions that the watchdog may name. */
   setMarkers(markers: CrashMarkers): void {
     this.worker?.postMessage(markers);
+    if (this.isWatching || this.worker === undefined) return;
+    this.isWatching = true;
+    this.startsWatching();
+  }
+
+  /** Calls back once the thread has functions to name. */
+  whenWatching(callback: () => void): void {
+    if (this.isWatching) callback();
+    else if (this.worker !== undefined) this.startsWatching = callback;
+  }
+
+  /** Replaces the thread's connection to a peer, or with null closes it. */
+  dial(peer: number, target: NoticeTarget | null, closed: (wasOpen: boolean) => void): void {
+    this.linkClosed.set(peer, closed);
+    this.worker?.postMessage({ peer, target });
   }
 }
 

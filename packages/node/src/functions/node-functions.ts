@@ -103,7 +103,7 @@ export class NodeFunctions {
       beforeRun: (name) => {
         const owner = this.owners.get(name) ?? this.builtIn;
         enter(owner);
-        return refusals.reason(owner);
+        return refusals.isHeld(owner) ? { isHeld: true } : refusals.reason(owner);
       },
       observe: (run) => this.observe(run),
     });

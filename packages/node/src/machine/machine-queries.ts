@@ -18,5 +18,9 @@ export function withWatchedQueries({ machine, guard, code }: LoadedMachine, refu
     if (reason !== null) throw new Error(reason);
     return withoutExits(() => runWatched(owner.task, stuckMs, run));
   };
-  return { machine, guard, guardQuery };
+  const holdsQuery = (name: string): boolean => {
+    const owner = owners.get(name);
+    return owner !== undefined && refusals.isHeld(owner);
+  };
+  return { machine, guard, guardQuery, holdsQuery };
 }

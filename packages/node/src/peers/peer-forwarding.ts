@@ -8,6 +8,7 @@ import type { Logger } from '@kimberlite/host';
 import { WebSocket } from 'ws';
 import type { Wire } from '../gateway/call-links.ts';
 import { type Address, formatAddress } from '../config/address.ts';
+import type { NoticeTarget } from '../containment/notice-thread.ts';
 import { actionHeader } from '../admin/admin-actions.ts';
 import { sourceHeader } from '../network/client/source.ts';
 import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
@@ -52,6 +53,11 @@ export const isForwarded = (request: IncomingMessage): boolean => request.header
 /** No client can have this source, because an address has no space. */
 const callLinkSource = 'own calls';
 export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
+
+const noticeSource = 'crash notices';
+/** The replica whose watchdog has sent this upgrade, or null for any other. */
+export const noticeSenderOf = ({ headers }: IncomingMessage): number | null =>
+  headers[sourceHeader] === noticeSource ? Number(headers[fromHeader]) : null;
 
 const proofOf = (
   key: Uint8Array,
@@ -135,6 +141,26 @@ export class PeerForwarding {
     return ok({ socket, raw: target });
   }
 
+  /** Prepares a connection that the watchdog's thread opens. The peer accepts it like a tunnel. */
+  findNoticeTarget(to: number, attempt: number, done: (target: NoticeTarget | null) => void): void {
+    const peer = this.routes.get(to)?.peer;
+    const candidates = peer?.addresses() ?? [];
+    const address = candidates[attempt % candidates.length];
+    if (peer === undefined || address === undefined) return done(null);
+    const upgrade = { method: 'GET', url: '/', headers: { upgrade: 'kimberlite-notices' } };
+    const request = this.requestHead(peer, address, upgrade, noticeSource);
+    const tls = this.tls?.dialCredentials() ?? null;
+    const target = { addresses: [], request, tls, timeoutMs: handshakeTimeoutMs, ...address };
+    this.names.resolve(address.host, (resolved) => {
+      if (!resolved.ok) return done(null);
+      const { lookup } = resolved.value;
+      if (lookup === undefined) return done(target);
+      lookup(address.host, { all: true }, (_, addresses) =>
+        done(typeof addresses === 'string' ? null : { ...target, addresses }),
+      );
+    });
+  }
+
   private reach(to: ReplicaId, needsTls: boolean, connected: (reached: Reached) => void): Result<Reached, string> {
     const problem = (cause: string): string => `replica ${this.replica} cannot forward to replica ${to}: ${cause}`;
     const route = this.routes.get(to);
@@ -199,7 +225,7 @@ export class PeerForwarding {
   private requestHead(
     { key }: ConnectedPeer,
     address: Address,
-    request: IncomingMessage,
+    request: Pick<IncomingMessage, 'method' | 'url' | 'headers'>,
     source: string | undefined,
   ): string {
     const copied = copiedHeaders.filter((name) => request.headers[name] !== undefined);

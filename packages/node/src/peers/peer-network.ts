@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
+import { isInForce, ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import type { Logger, Network } from '@kimberlite/host';
 import { type Codec, isProfileFrame, type PeerHello, type ZoneProfile } from '@kimberlite/wire';
 import { flushCorked } from '../network/cork-socket.ts';
@@ -10,6 +10,7 @@ import { reconnectDelayMs } from './reconnect-backoff.ts';
 import { listenOn } from '../network/listen.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { AddressBook } from './address-book.ts';
+import type { CrashNotices } from './crash-notices.ts';
 import { ExitProbe } from './exit-probe.ts';
 import { type LinkListener, PeerConnector, type Purpose, purposeOf } from './peer-connector.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
@@ -41,6 +42,7 @@ export interface PeerNetworkOptions {
   readonly budget: SocketBudget;
   /** Takes over a client connection that another node has forwarded. */
   readonly forwarded: (upgrade: Upgrade) => void;
+  readonly notices?: Pick<CrashNotices, 'connected' | 'disconnected'>;
   /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
@@ -407,6 +409,8 @@ export class PeerNetwork implements Network {
     peer.problem = '';
     peer.probe.connected();
     this.forwarding.connected(peer.replica, { addresses: () => this.book.current(peer.replica), version, key });
+    if (isInForce('crash-notices', version)) this.options.notices?.connected(peer.replica);
+    else this.options.notices?.disconnected(peer.replica);
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     if (old !== null) this.options.zones?.disconnected(peer.replica);
@@ -422,6 +426,7 @@ export class PeerNetwork implements Network {
     if (link !== null && peer.link === link) {
       peer.link = null;
       this.forwarding.disconnected(peer.replica);
+      this.options.notices?.disconnected(peer.replica);
       this.options.zones?.disconnected(peer.replica);
       if (!this.closed) {
         this.options.logger.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });

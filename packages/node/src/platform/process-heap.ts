@@ -16,6 +16,12 @@ function isMajor(entry: PerformanceEntry): boolean {
   return 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
 
+/** Blocks for a whole major collection. */
+export function collectAtOnce(): void {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+}
+
 /** The V8 heap of this process. */
 export class ProcessHeap implements Heap {
   readonly limitBytes = oldSpaceLimitBytes();
@@ -77,8 +83,7 @@ export class ProcessHeap implements Heap {
   }
 
   private collectBlocking(): void {
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc()');
+    collectAtOnce();
     this.collected();
   }
 

@@ -131,6 +131,12 @@ export class NodeTls {
     };
   }
 
+  /** Like `dialOptions`, as plain data for another thread. */
+  dialCredentials(): { readonly context: SecureContextOptions; readonly peerName: string } | null {
+    const { mode, certificates, peerName } = this.options;
+    return mode === 'allow' ? null : { context: certificates().peer, peerName };
+  }
+
   /** Why a connection on the peer port is not from a peer, or null. */
   peerProblem(socket: Duplex): string | null {
     if (!(socket instanceof TLSSocket)) return this.options.mode === 'require' ? 'TLS is required' : null;

@@ -8,7 +8,7 @@ const filesMax = 10_000;
 
 /** The names that a node creates. Other files are only counted, because their names may say anything. */
 const ownFile =
-  /^(unfinished-)?(superblock|lock|machine-name|crashed-functions|state-marks|(addresses|peers|provider-keys|scrub)\.json|[a-z]+-\d+\.(wal|ckp|pack))$/;
+  /^(unfinished-)?(superblock|lock|machine-name|crashed-(functions|peers)|state-marks|(addresses|peers|provider-keys|scrub)\.json|[a-z]+-\d+\.(wal|ckp|pack))$/;
 
 const isPack = (name: string): boolean => name.startsWith('pack-');
 

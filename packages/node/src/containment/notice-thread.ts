@@ -1,0 +1,83 @@
+import type { LookupAddress } from 'node:dns';
+import type { LookupFunction, Socket } from 'node:net';
+import type { PeerCertificate, SecureContextOptions } from 'node:tls';
+
+/** What the watchdog reports to the peers, as one line of JSON. A function is named by its line in the file of crashes. */
+export interface CrashNotice {
+  /** The function whose run may come to endanger the sender, or null once that run has ended. */
+  readonly running?: string | null | undefined;
+  /** Whether that function counts as the cause if the sender ends now. */
+  readonly isBlamed?: boolean | undefined;
+  /** The functions in which earlier processes of the sender have died. */
+  readonly died?: readonly string[] | undefined;
+}
+
+/** How to open the connection for notices to one peer. The main thread has resolved its name and signed the request. */
+export interface NoticeTarget {
+  readonly host: string;
+  readonly port: number;
+  readonly addresses: readonly LookupAddress[];
+  readonly request: string;
+  readonly timeoutMs: number;
+  /** Null for plain text. The peer's certificate must have `peerName`. */
+  readonly tls: { readonly context: SecureContextOptions; readonly peerName: string } | null;
+}
+
+export interface NoticeLinks {
+  /** Replaces the connection to a peer, or with null closes it. */
+  readonly dial: (peer: number, target: NoticeTarget | null) => void;
+  readonly send: (notice: CrashNotice) => void;
+}
+
+/**
+ * The watchdog's connections to the peers. They are opened ahead, because a process can die faster than a handshake ends. Like
+ * `watchdogThread`, this runs from its source text.
+ */
+export function noticeLinks(
+  hasName: (names: string | undefined, name: string) => boolean,
+  closed: (peer: number, wasOpen: boolean) => void,
+): NoticeLinks {
+  /** Keeps a firewall from forgetting a connection that is idle for months. */
+  const keepAliveMs = 30_000;
+  const links = new Map<number, { readonly socket: Socket; isOpen: boolean }>();
+  let current: CrashNotice = { running: null };
+
+  function connect({ host, port, addresses, tls }: NoticeTarget, ready: () => void): Socket {
+    const lookup: LookupFunction = (_host, _options, done) => process.nextTick(done, null, addresses);
+    const options = { host, port, lookup, autoSelectFamily: true };
+    if (tls === null) return process.getBuiltinModule('node:net').connect(options, ready);
+    const checkServerIdentity = (_host: string, { subjectaltname }: PeerCertificate): Error | undefined =>
+      hasName(subjectaltname, tls.peerName) ? undefined : new Error('the certificate is not that of a peer');
+    const secure = { rejectUnauthorized: true, checkServerIdentity, ...options, ...tls.context };
+    return process.getBuiltinModule('node:tls').connect(secure, ready);
+  }
+
+  function dial(peer: number, target: NoticeTarget | null): void {
+    links.get(peer)?.socket.destroy();
+    links.delete(peer);
+    if (target === null) return;
+    const socket = connect(target, () => socket.write(target.request, 'latin1'));
+    const link = { socket, isOpen: false };
+    links.set(peer, link);
+    socket.setTimeout(target.timeoutMs, () => socket.destroy());
+    socket.once('data', (response: Buffer) => {
+      link.isOpen = response.toString('latin1', 0, 12) === 'HTTP/1.1 101';
+      if (!link.isOpen) return void socket.destroy();
+      socket.setTimeout(0).setNoDelay().setKeepAlive(true, keepAliveMs);
+      socket.write(`${JSON.stringify(current)}\n`);
+    });
+    socket.on('error', () => {});
+    socket.once('close', () => {
+      if (links.get(peer) !== link) return;
+      links.delete(peer);
+      closed(peer, link.isOpen);
+    });
+  }
+
+  function send(notice: CrashNotice): void {
+    current = { ...current, ...notice };
+    for (const { socket, isOpen } of links.values()) if (isOpen) socket.write(`${JSON.stringify(notice)}\n`);
+  }
+
+  return { dial, send };
+}

@@ -1,0 +1,111 @@
+import type { Duplex } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
+import { z } from 'zod';
+import type { CrashNotice, NoticeTarget } from '../containment/notice-thread.ts';
+import type { PeerCrashes } from '../containment/peer-crashes.ts';
+import type { Watchdog } from '../containment/watchdog.ts';
+
+// While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to the next
+// primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the function first.
+
+/** Characters of a notice: the names of thousands of functions. */
+const noticeLengthMax = 1_048_576;
+/** The delay before a connection is dialled again doubles between these. */
+const redialMs = { min: 100, max: 30_000 } as const;
+
+/** Fields that a later release adds are ignored. */
+const noticeSchema = z.object({
+  running: z.string().nullable().optional(),
+  isBlamed: z.boolean().optional(),
+  died: z.array(z.string()).optional(),
+});
+
+function parseNotice(line: string): CrashNotice | undefined {
+  try {
+    return noticeSchema.safeParse(JSON.parse(line)).data;
+  } catch {
+    return undefined;
+  }
+}
+
+export interface CrashNoticesOptions {
+  readonly watchdog: Pick<Watchdog, 'dial' | 'whenWatching'>;
+  readonly crashes: Pick<PeerCrashes, 'received' | 'lost'>;
+  /** Gives null if the peer cannot be dialled now. Each `attempt` may take another of its addresses. */
+  readonly findTarget: (peer: number, attempt: number, done: (target: NoticeTarget | null) => void) => void;
+}
+
+interface Outgoing {
+  failures: number;
+  redial?: NodeJS.Timeout;
+}
+
+/** Keeps this node's watchdog connected to its peers, and reads the notices of theirs. */
+export class CrashNotices {
+  private readonly options: CrashNoticesOptions;
+  private readonly outgoing = new Map<number, Outgoing>();
+  private readonly incoming = new Map<number, Duplex>();
+  /** A node without an application's code dials no peer. */
+  private isWatching = false;
+
+  constructor(options: CrashNoticesOptions) {
+    this.options = options;
+    options.watchdog.whenWatching(() => {
+      this.isWatching = true;
+      for (const [peer, link] of this.outgoing) this.dial(peer, link);
+    });
+  }
+
+  /** A peer that accepts notices has a new peer connection. */
+  connected(peer: number): void {
+    this.disconnected(peer);
+    const link = { failures: 0 };
+    this.outgoing.set(peer, link);
+    if (this.isWatching) this.dial(peer, link);
+  }
+
+  disconnected(peer: number): void {
+    clearTimeout(this.outgoing.get(peer)?.redial);
+    if (this.outgoing.delete(peer) && this.isWatching) this.options.watchdog.dial(peer, null, () => {});
+  }
+
+  /** Takes over an upgrade that this peer has signed. */
+  accept(peer: number, socket: Duplex): void {
+    const { crashes } = this.options;
+    this.incoming.get(peer)?.destroy();
+    this.incoming.set(peer, socket);
+    const decoder = new StringDecoder();
+    let unread = '';
+    socket.on('data', (bytes: Buffer) => {
+      const lines = (unread + decoder.write(bytes)).split('\n');
+      unread = lines.pop() ?? '';
+      for (const notice of lines.map(parseNotice)) {
+        if (notice === undefined) return void socket.destroy();
+        crashes.received(peer, notice);
+      }
+      if (unread.length > noticeLengthMax) socket.destroy();
+    });
+    socket.on('error', () => {}).once('end', () => socket.destroy());
+    socket.once('close', () => {
+      if (this.incoming.get(peer) !== socket) return;
+      this.incoming.delete(peer);
+      crashes.lost(peer);
+    });
+    socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n');
+  }
+
+  private dial(peer: number, link: Outgoing): void {
+    const isCurrent = (): boolean => this.outgoing.get(peer) === link;
+    const closed = (wasOpen: boolean): void => {
+      if (!isCurrent()) return;
+      link.failures = wasOpen ? 0 : link.failures + 1;
+      clearTimeout(link.redial);
+      const delayMs = Math.min(redialMs.max, redialMs.min * 2 ** link.failures);
+      link.redial = setTimeout(() => this.dial(peer, link), delayMs).unref();
+    };
+    this.options.findTarget(peer, link.failures, (target) => {
+      if (target === null) closed(false);
+      else if (isCurrent()) this.options.watchdog.dial(peer, target, closed);
+    });
+  }
+}

@@ -1,0 +1,69 @@
+import { once } from 'node:events';
+import { Duplex } from 'node:stream';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/files.ts';
+import { Owner } from '../src/containment/application-code.ts';
+import { Refusals } from '../src/containment/refusals.ts';
+import { CrashNotices } from '../src/peers/crash-notices.ts';
+
+const running = 'hash "größe"';
+
+function startNode(directory: string | null = null, hash = 'hash') {
+  const owner = new Owner('the functions module', 'größe');
+  const refusals = new Refusals(directory, { write: () => {} });
+  refusals.start(hash, [owner]);
+  const notices = new CrashNotices({ watchdog: { whenWatching: () => {} }, crashes: refusals.peers });
+  const connect = () => {
+    const socket = new Duplex({ read: () => {}, write: (_bytes, _encoding, done) => done() });
+    notices.accept(1, socket);
+    const send = (notice: unknown): void => {
+      for (const byte of Buffer.from(`${JSON.stringify(notice)}\n`)) socket.emit('data', Buffer.of(byte));
+    };
+    return { socket, send, close: () => once(socket.destroy(), 'close') };
+  };
+  const state = () => (refusals.isHeld(owner) ? 'held' : refusals.reason(owner) === null ? 'open' : 'refused');
+  return { connect, state };
+}
+
+test('a function waits while a peer is in danger, and runs once the peer has survived', async () => {
+  const { connect, state } = startNode();
+  const peer = connect();
+  peer.send({ running, isBlamed: true });
+  expect(state()).toBe('held');
+  peer.send({ running: null });
+  expect(state()).toBe('open');
+  peer.send({ running, isBlamed: false });
+  await peer.close();
+  expect(state()).toBe('open');
+});
+
+test('a refusal outlasts a restart, but neither a new module nor the return of a peer that has survived', async () => {
+  const directory = directoryForTest();
+  const peer = startNode(directory).connect();
+  peer.send({ running, isBlamed: true });
+  await peer.close();
+  expect(startNode(directory, 'corrected').state()).toBe('open');
+  const { connect, state } = startNode(directory);
+  expect(state()).toBe('refused');
+  connect().send({ running: null, died: [running] });
+  expect(state()).toBe('refused');
+  connect().send({ running: null, died: [] });
+  expect([state(), startNode(directory).state()]).toEqual(['open', 'open']);
+});
+
+test('malformed notices refuse nothing, and an endless one ends its connection', () => {
+  const { connect, state } = startNode();
+  const notice = fc.dictionary(fc.constantFrom('running', 'isBlamed', 'died'), fc.jsonValue({ maxDepth: 1 }));
+  fc.assert(
+    fc.property(notice, fc.uint8Array(), (value, bytes) => {
+      connect().send(value);
+      connect().socket.emit('data', Buffer.from([...bytes, 10]));
+      expect(state()).toBe('open');
+    }),
+    { seed: 1 },
+  );
+  const { socket } = connect();
+  socket.emit('data', Buffer.alloc(2_000_000, 'x'));
+  expect(socket.destroyed).toBe(true);
+});
