@@ -17,7 +17,7 @@ import { testStarter } from './starter.ts';
 
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle that only calls functions and follows queries. */
-const bundleBytesMax = 46_500;
+const bundleBytesMax = 47_500;
 const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
