@@ -20,5 +20,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason:
         'It pins the same fault, which cut admitted downloads. A stream that calls after the expiry is still cut.',
     },
+    {
+      file: 'test/e2e/backup/restore-cluster.test.ts',
+      test: 'a restore to before protocol 5 leaves out later sign-outs, and warns',
+      failsWith: 'Object.is equality',
+      reason: 'It pins a fault: ended sessions returned. With `--protocol-version-max 4`, the result is as before.',
+    },
   ],
 };
