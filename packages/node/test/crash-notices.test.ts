@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
 import { Owner } from '../src/containment/application-code.ts';
 import { Refusals } from '../src/containment/refusals.ts';
@@ -23,7 +23,7 @@ function startNode(directory: string | null = null, hash = 'hash') {
     return { socket, send, close: () => once(socket.destroy(), 'close') };
   };
   const state = () => (refusals.isHeld(owner) ? 'held' : refusals.reason(owner) === null ? 'open' : 'refused');
-  return { connect, state };
+  return { connect, state, reload: () => refusals.clear() };
 }
 
 test('a function waits while a peer is in danger, and runs once the peer has survived', async () => {
@@ -36,6 +36,23 @@ test('a function waits while a peer is in danger, and runs once the peer has sur
   peer.send({ running, isBlamed: false });
   await peer.close();
   expect(state()).toBe('open');
+});
+
+test('a peer that hangs in a function, or falls silent, holds it only for a while', () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { connect, state, reload } = startNode();
+  const stateAfter = (ms: number) => vi.advanceTimersByTime(ms) && state();
+  const peer = connect();
+  peer.send({ running, isBlamed: false });
+  expect([1000, 4000].map(stateAfter)).toEqual(['held', 'open']);
+  for (const lift of [() => peer.send({ running: null }), reload]) {
+    peer.send({ running, isBlamed: false });
+    peer.send({ running, isBlamed: true });
+    expect([5000, 60_000].map(stateAfter)).toEqual(['held', 'refused']);
+    lift();
+    expect(state()).toBe('open');
+  }
 });
 
 test('a refusal outlasts a restart, but neither a new module nor the return of a peer that has survived', async () => {

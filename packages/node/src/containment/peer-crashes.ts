@@ -6,6 +6,20 @@ import type { CrashNotice } from './notice-thread.ts';
 /** Each line has a replica's id and a function. A node that restarts before that replica does must still refuse the function. */
 const peerCrashFile = 'crashed-peers';
 
+/**
+ * How long a peer's run holds its function, because a peer that hangs or loses power closes no connection. A run that is still not blamed
+ * by then is only blocked, so its function runs again. The function of a blamed run is refused, which `status` shows and a reload ends.
+ */
+const holdMsMax = { unblamed: 3_000, blamed: 30_000 } as const;
+
+interface PeerRun {
+  readonly line: string;
+  readonly isBlamed: boolean;
+  readonly timer: NodeJS.Timeout;
+  /** Whether it has outlasted `holdMsMax`. */
+  isOverdue: boolean;
+}
+
 export function readLines(path: string | null): readonly string[] {
   try {
     return path === null ? [] : readFileSync(path, 'utf8').split('\n');
@@ -19,7 +33,7 @@ export class PeerCrashes {
   private readonly path: string | null;
   private readonly logger: Logger;
   private readonly changed: () => void;
-  private readonly runs = new Map<number, { readonly line: string; readonly isBlamed: boolean }>();
+  private readonly runs = new Map<number, PeerRun>();
   private deaths: readonly { readonly peer: number; readonly line: string }[];
 
   constructor(directory: string | null, logger: Logger, changed: () => void) {
@@ -34,18 +48,19 @@ export class PeerCrashes {
 
   /** Whether a peer is in a run of this function that it may not survive. */
   isRunning(line: string): boolean {
-    return [...this.runs.values()].some((run) => run.line === line);
+    return [...this.runs.values()].some((run) => run.line === line && !run.isOverdue);
   }
 
-  /** A replica that has died in this function. */
+  /** A replica that has died in this function, or is presumed to have. */
   victimOf(line: string): number | undefined {
+    for (const [peer, run] of this.runs) if (run.line === line && run.isBlamed && run.isOverdue) return peer;
     return this.deaths.find((death) => death.line === line)?.peer;
   }
 
   /** A peer's own list of deaths replaces what was presumed, so a peer that was only cut off clears its function. */
   received(peer: number, { running, isBlamed = false, died }: CrashNotice): void {
-    if (running === null) this.runs.delete(peer);
-    else if (running !== undefined) this.runs.set(peer, { line: running, isBlamed });
+    if (running !== undefined) this.endRun(peer);
+    if (typeof running === 'string') this.beginRun(peer, running, isBlamed);
     if (died !== undefined)
       this.save([...this.deaths.filter((death) => death.peer !== peer), ...died.map((line) => ({ peer, line }))]);
     this.changed();
@@ -54,13 +69,29 @@ export class PeerCrashes {
   /** The connection from a peer's watchdog has ended. After an ordinary crash, no run is blamed. */
   lost(peer: number): void {
     const run = this.runs.get(peer);
-    this.runs.delete(peer);
+    this.endRun(peer);
     if (run?.isBlamed === true) this.save([...this.deaths, { peer, line: run.line }]);
     this.changed();
   }
 
   forgetDeaths(): void {
+    for (const [peer, run] of this.runs) if (run.isOverdue) this.endRun(peer);
     this.save([]);
+  }
+
+  private beginRun(peer: number, line: string, isBlamed: boolean): void {
+    const expire = (): void => {
+      run.isOverdue = true;
+      this.changed();
+    };
+    const timer = setTimeout(expire, isBlamed ? holdMsMax.blamed : holdMsMax.unblamed).unref();
+    const run: PeerRun = { line, isBlamed, timer, isOverdue: false };
+    this.runs.set(peer, run);
+  }
+
+  private endRun(peer: number): void {
+    clearTimeout(this.runs.get(peer)?.timer);
+    this.runs.delete(peer);
   }
 
   private save(deaths: PeerCrashes['deaths']): void {
