@@ -1,7 +1,7 @@
 import type { Prepare, PrepareHeader } from '@kimberlite/base';
 import type { LogHold, TrimmedRead } from '@kimberlite/log';
 import type { HostContext } from '../context/host-context.ts';
-import type { SpareSpace } from '../memory/spare-space.ts';
+import { copies, type SpareSpace } from '../memory/spare-space.ts';
 
 /** Keeps the trimmed log that archivers have yet to fetch, in the space that nothing else needs. */
 export class ArchiveHold<State> implements LogHold {
@@ -21,7 +21,10 @@ export class ArchiveHold<State> implements LogHold {
   /** The guards count held files as free space, so the files must go well before a write or a checkpoint needs it. */
   get bytesMax(): number {
     const { bytes = Infinity, forCheckpoints, lowBytes } = this.space;
-    const spareBytes = Math.min(bytes, forCheckpoints?.bytes ?? Infinity) - 2 * lowBytes;
+    const replica = this.context.replica();
+    // That figure counts one copy of each segment.
+    const besideCheckpoints = (forCheckpoints?.bytes ?? Infinity) * (replica === undefined ? 1 : copies(replica));
+    const spareBytes = Math.min(bytes, besideCheckpoints) - 2 * lowBytes;
     return Math.max(0, Math.min(this.context.host.archives?.bytesMax ?? 0, Math.floor(spareBytes)));
   }
 
