@@ -25,13 +25,16 @@ export function peerEndpoints(config: NodeConfig): readonly string[] {
 /** The endpoints of the cluster that a node's configuration describes, unless a flag or a variable names them. */
 export function endpointsFor({ env, directory }: Context, flags: EndpointFlags, config: NodeConfig): Endpoints {
   const urls = peerEndpoints(config);
+  // Only `--ca` excludes the public authorities. Deployments set KIMBERLITE_CA to the cluster's own for every command.
+  const trusting = (found: Endpoints): Endpoints =>
+    flags.ca === undefined ? withPublicAuthorities(found, config) : found;
   if (hasGivenEndpoints(flags, env) || urls.length === 0 || devClusterIdIn(directory) === config.clusterId)
-    return withPublicAuthorities(resolveEndpoints(flags, env, directory), config);
+    return trusting(resolveEndpoints(flags, env, directory));
   const ca = flags.ca ?? (env['KIMBERLITE_CA']?.trim() || config.tlsCa);
   const endpoints = resolveEndpoints(
     { ...flags, endpoints: urls.join(), ...(ca !== undefined && { ca }) },
     env,
     directory,
   );
-  return withPublicAuthorities(endpoints, config);
+  return trusting(endpoints);
 }

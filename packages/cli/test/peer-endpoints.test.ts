@@ -1,6 +1,10 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { checkConfig } from '@kimberlite/node';
 import { expect, test } from 'vitest';
-import { peerEndpoints } from '../src/peer-endpoints.ts';
+import { directoryForTest } from '../../../test/support/files.ts';
+import { endpointsFor, peerEndpoints } from '../src/peer-endpoints.ts';
 
 const tls = { tlsCert: 'a.pem', tlsKey: 'a-key.pem', tlsCa: 'ca.pem' };
 
@@ -13,4 +17,20 @@ test.each([
 ])('the client endpoints of the other nodes of %j', (values, expected) => {
   const { value } = checkConfig({ clusterId: 'a'.repeat(32), replica: '2', dataDir: '/d', ...values });
   expect(peerEndpoints(value.config)).toEqual(expected);
+});
+
+test('--ca is the only authority, also for a node with a public certificate', () => {
+  const directory = directoryForTest();
+  writeFileSync(join(directory, 'ca.pem'), rootCertificates[0]);
+  const config = {
+    clusterId: 'a'.repeat(32),
+    replica: 0,
+    replicas: [{ host: 'a' }, { host: 'b' }],
+    client: { port: 7001 },
+    tlsPeerCert: 'peer.pem',
+    ...tls,
+  };
+  const trustsOthers = (flags) =>
+    String(endpointsFor({ env: {}, directory }, flags, config).tls.ca()).match(/BEGIN CERT/g).length > 1;
+  expect([{}, { ca: 'ca.pem' }].map(trustsOthers)).toEqual([true, false]);
 });
