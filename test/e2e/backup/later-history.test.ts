@@ -113,7 +113,7 @@ it.each([
 
 it("an export keeps revocations with their times, and one tenant's file names no other user", async () => {
   const space = workspace();
-  const source = await nodeIn(5, space);
+  const source = await nodeIn(6, space);
   for (const members of [{ tokenId: 'stolen' }, { subject: 'mallory' }, { subject: 'eve', forTenant: 2 }])
     await source.db.exec({ type: 'RevokeTokens', ...members });
   for (const page of ['a', 'b'])

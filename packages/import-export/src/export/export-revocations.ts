@@ -8,6 +8,7 @@ interface Scope {
   readonly tenantIds: readonly number[];
   /** Whether those are all tenants of the cluster. */
   readonly isCluster: boolean;
+  readonly isBackup: boolean;
   readonly grant: Grant | null;
 }
 
@@ -37,7 +38,7 @@ async function* pagesOf(
  * The commands that keep revoked tokens revoked, and the ids of discarded tables issued. They come from the newest state instead
  * of the export's snapshot, because a later revocation must hold too.
  */
-export async function* carryOverCommands(
+async function* allCommands(
   reader: Reader,
   { tenantIds, isCluster, grant }: Scope,
   reporter: Reporter,
@@ -71,5 +72,29 @@ export async function* carryOverCommands(
         .filter((cells) => cells !== undefined);
       if (revocations.length > 0) yield { type, tenantId, revocations };
     }
+  }
+}
+
+/** Whether protocol version 6 is in force, which adds this column. A cluster without tenants counts as upgraded. */
+async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise<boolean> {
+  try {
+    if (tenantId !== undefined) await ask(reader, { tenantId, table: '$timers', select: ['failedDueAt'], limit: 1 });
+    return true;
+  } catch (error) {
+    if (reportOf(error).code === 'ColumnNotFound') return false;
+    throw error;
+  }
+}
+
+/** A cluster that holds an older version must be able to run its own export, also after going back to that version's release. */
+export async function* carryOverCommands(reader: Reader, scope: Scope, reporter: Reporter): AsyncGenerator<Row> {
+  let mayWrite = scope.isBackup;
+  for await (const command of allCommands(reader, scope, reporter)) {
+    mayWrite ||= await isUpgraded(reader, scope.tenantIds[0]);
+    if (!mayWrite)
+      return reporter.note(
+        'Warning: revocations are left out, because the cluster does not run protocol version 6 yet. An export with --backup has them.',
+      );
+    yield command;
   }
 }

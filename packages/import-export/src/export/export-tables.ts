@@ -106,7 +106,7 @@ function csvStart(tables: readonly ExportedTable[], { bom }: ExportFlags): strin
 async function begin(
   reader: Reader,
   grant: Grant | null,
-  { tables: names, flags, reporter }: ExportOptions,
+  { tables: names, flags, reporter, ...source }: ExportOptions,
   sink: Sink,
 ): Promise<ExportProgress> {
   const isCsv = flags.format === 'csv';
@@ -141,7 +141,7 @@ async function begin(
     const tenantIds = [...new Set(schema.tenants.map(({ tenantId }) => Number(tenantId)))];
     for await (const command of carryOverCommands(
       reader,
-      { tenantIds, isCluster: flags.tenant === undefined, grant },
+      { tenantIds, isCluster: flags.tenant === undefined, isBackup: 'state' in source, grant },
       reporter,
     )) {
       if (sink.isClosed()) break;
