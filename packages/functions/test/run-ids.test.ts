@@ -1,22 +1,26 @@
-import { findAction, idempotencyAgeMaxUs } from '@kimberlite/kernel';
-import { systemClient } from '@kimberlite/vsr';
+import { derivedRunId, idempotencyAgeMaxUs } from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
 import { action, defineTable, mutation, z } from '../src/index.ts';
 import { CallKeys, runCaller } from '../src/runtime/index.ts';
 import { call, Primary } from './primary.ts';
 
 const cards = defineTable('cards', { columns: { id: 'int' }, primaryKey: ['id'] });
+const lists = defineTable('lists', { columns: { id: 'int', due: 'json' }, primaryKey: ['id'] });
 
 const functions = {
+  mail: action(z.any(), () => {}),
   charge: action(z.any(), () => {}),
   set: mutation(z.any(), ({ tx }, [timer, timing, name]) => void tx.schedule(timer, timing, name)),
   renew: mutation(z.any(), ({ tx, now }) => {
     if (tx.table(cards).get({ id: 1 }) === null) throw new Error('no card');
-    for (let i = 0; i < 2; i++) z.uuid().parse(tx.start('charge', now).runId);
+    for (const name of ['charge', 'mail']) z.uuid().parse(tx.start(name, now).runId);
   }),
   later: mutation(z.any(), ({ tx, now }) => void tx.schedule(`at ${+now}`, { afterMs: 500 }, 'renew')),
   byQuery: mutation(z.any(), ({ tx }) => {
     for (const { id } of tx.table(cards).query().rows) tx.start('charge', id);
+  }),
+  byList: mutation(z.any(), ({ tx }) => {
+    for (const id of tx.table(lists).get({ id: 1 }).due) tx.start('charge', id);
   }),
   byKeys: mutation(z.any(), ({ tx }) => {
     for (const id of [1, 2, 3]) if (tx.table(cards).get({ id })) tx.start('charge', id);
@@ -28,10 +32,15 @@ const removeCard = { type: 'Delete', tenantId: 1, table: 'cards', key: { id: 1 }
 const set = (timing, name = 'renew', timer = 'a') => call('set', [timer, timing, name]);
 const start = { type: 'StartAction', tenantId: 1, name: 'charge', input: '' };
 const idsOf = (node) => node.rows('$actions').map(({ runId }) => runId);
+const charges = (node) =>
+  node
+    .rows('$actions')
+    .map(({ input, runId }) => `${input} ${runId}`)
+    .sort();
 
 /** A cluster, and a copy that continues from the same state at another time and position. */
 function withCopy(...commands) {
-  const nodes = [0, 1].map(() => new Primary(functions, [cards]));
+  const nodes = [0, 1].map(() => new Primary(functions, [cards, lists]));
   for (const node of nodes) node.send([...[1, 2, 3].map(addCard), ...commands]);
   nodes[1].timestamp += 123_456;
   nodes[1].send([{ type: 'Checkpoint' }]);
@@ -58,11 +67,6 @@ test.each(['byQuery', 'byKeys'])('each row keeps its id if %s finds other rows',
   const [original, copy] = withCopy(set({ afterMs: 1 }, name));
   copy.send([removeCard]);
   for (const node of [original, copy]) afterSeconds(node, 1);
-  const charges = (node) =>
-    node
-      .rows('$actions')
-      .map(({ input, runId }) => `${input} ${runId}`)
-      .sort();
   expect(charges(copy)).toEqual(charges(original).slice(1));
 });
 
@@ -84,39 +88,42 @@ test('setting a timer again is the same work while it is pending, and new work o
 });
 
 test.each([
-  [undefined, 3],
-  ['first', 3],
-  ['weekly', 5],
-])('an action whose mutation has the key %s leads to %i ids in both clusters together', (given, count) => {
-  const job = { tenantId: 1, runId: 'first', mayRepeat: true, caller: { id: 'timer', role: 'timer', issuer: null } };
-  const ids = withCopy({ ...start, runId: job.runId }).flatMap((node) => {
-    const lease = {
-      runId: job.runId,
-      version: findAction(node.state, 1, job.runId).version,
-      event: { type: 'lease', holder: 'h' },
-    };
-    node.commit([{ client: systemClient, body: node.kernel.actions.encode(new Map([[1, [lease]]])), checksum: '' }]);
-    node.send(
-      [call('renew', undefined, { idempotencyId: new CallKeys(job).take('renew', '', given) })],
-      runCaller({ job }),
-    );
-    return idsOf(node);
-  });
-  expect(new Set(ids).size).toBe(count);
+  [
+    ['a', 'b', 'c'],
+    ['b', 'c'],
+  ],
+  ['abc', 'ac'],
+])("each customer keeps its id if one row's list changes from %j to %j", (before, after) => {
+  const list = (due) => ({ type: 'Upsert', tenantId: 1, table: 'lists', row: { id: 1, due } });
+  const [original, copy] = withCopy(list(before), set({ afterMs: 1 }, 'byList'));
+  copy.send([list(after)]);
+  for (const node of [original, copy]) afterSeconds(node, 1);
+  expect(charges(copy).filter((each) => charges(original).includes(each))).toHaveLength(2);
 });
 
+/** Calls `renew` as a node does for a run. */
+function callFrom(node, run, given) {
+  const job = { tenantId: 1, mayRepeat: true, caller: { id: 'timer', role: 'timer', issuer: null }, ...run };
+  const idempotencyId = new CallKeys(job).take('renew', '', given);
+  const forget = node.runner.startedCalls?.add(job, 'renew', idempotencyId);
+  node.send([call('renew', undefined, { idempotencyId })], runCaller({ job }));
+  forget?.();
+  return idsOf(node);
+}
+
 test.each([
-  ['reminder:2', 4],
-  ['01b8dac5-b400-7000-8000-000000000001', 2],
-])('a run with the id %s that calls again after its keys are forgotten leaves %i actions', (runId, count) => {
-  const job = { tenantId: 1, runId, mayRepeat: true, caller: { id: 'timer', role: 'timer', issuer: null } };
-  const [node] = withCopy({ ...start, runId });
-  for (let run = 0; run < 2; run++) {
-    const lease = { runId, version: findAction(node.state, 1, runId).version, event: { type: 'lease', holder: 'h' } };
-    node.commit([{ client: systemClient, body: node.kernel.actions.encode(new Map([[1, [lease]]])), checksum: '' }]);
-    const idempotencyId = new CallKeys(job).take('renew', '', undefined);
-    node.send([call('renew', undefined, { idempotencyId })], runCaller({ job }));
-    node.timestamp += idempotencyAgeMaxUs + 1;
-  }
-  expect(idsOf(node).filter((id) => id !== runId)).toHaveLength(count);
+  ['one start', 'first', [1, 1], undefined, 2],
+  ['one start with its id as the key', 'first', [1, 1], 'first', 2],
+  ['one start with another key', 'first', [1, 1], 'weekly', 4],
+  ['two starts with a derived id', derivedRunId('a'.repeat(32), 0), [1, 2], undefined, 2],
+  ['two starts with a name', 'renew:42', [1, 2], undefined, 4],
+  ['two starts with a uuid', '01b8dac5-b400-8000-8000-000000000001', [1, 2], undefined, 4],
+  ['an awaited action', 'first', [], undefined, 4],
+])('two runs share the ids of their actions only for the same work: %s', (_, runId, starts, given, count) => {
+  const [original, copy] = withCopy();
+  const run = (node, i) => callFrom(node, { runId, startedAt: starts[i] }, given);
+  expect(new Set([...run(original, 0), ...run(copy, 1)]).size).toBe(count);
+  original.timestamp += idempotencyAgeMaxUs + 1;
+  original.send([{ type: 'Checkpoint' }]);
+  expect(run(original, 1)).toHaveLength(count);
 });

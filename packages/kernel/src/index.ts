@@ -123,7 +123,7 @@ export { beginRestore, finishRestore } from './checkpoint/restore/restore.ts';
 export { withLeavingFrozen, withoutMoves } from './checkpoint/restore/restored-moves.ts';
 export { countWork, withWorkHeld, type WorkCount } from './checkpoint/restore/restored-work.ts';
 export * from './commands/due/action-queue.ts';
-export { derivedRunId, dueTimeId, leasedRunIds } from './commands/due/run-ids.ts';
+export { derivedRunId, dueTimeId, isDerivedRunId } from './commands/due/run-ids.ts';
 export { findAction, type StartedAction } from './commands/due/action-rows.ts';
 export { HeldTimers, holdTimersQuery } from './commands/due/held-timers.ts';
 export { heldTables } from './rows/internal-tables.ts';

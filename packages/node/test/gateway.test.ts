@@ -1,6 +1,6 @@
 import { ok, randomChance, randomFloat, seedRandom, visitorAt } from '@kimberlite/base';
 import { Flights } from '@kimberlite/client/embedded';
-import { runCaller } from '@kimberlite/functions/runtime';
+import { FunctionRunner, runCaller, vmSandbox } from '@kimberlite/functions/runtime';
 import { holdTimersQuery } from '@kimberlite/kernel';
 import { encodeCommand, encodeQuery } from '@kimberlite/wire/client';
 import fc from 'fast-check';
@@ -259,6 +259,15 @@ test("a run's calls keep their order, and those of one kind go together", async 
   const run = { job: { tenantId: 1, caller: { id: 'ada', role: 'call', issuer: null } } };
   await Promise.all(['m1', 'm2', 'm3', 'q1', 'q2', 'm4'].map((name) => calls.answer(run, { type: 'call', name })));
   expect(rounds).toEqual([['m1'], ['m2', 'm3'], ['q1', 'q2'], ['m4']]);
+});
+
+test("a started action's mutation has an identity until it is answered", async () => {
+  const { startedCalls } = new FunctionRunner({ sandbox: vmSandbox() });
+  const job = { tenantId: 1, runId: 'a', startedAt: 1, caller: { id: 'ada', role: 'call', issuer: null } };
+  const call = async () => startedCalls.identityOf(1, job.caller, 'key:0') !== undefined;
+  const calls = new RunCalls({ startedCalls, gateway: () => ({ call, isMutation: () => true }) });
+  const { value } = await calls.answer({ job }, { type: 'call', name: 'renew', idempotencyKey: 'key:0' });
+  expect([value, await call()]).toEqual([true, false]);
 });
 
 test("a link keeps a caller's whole identity, and takes any bytes without throwing", () => {

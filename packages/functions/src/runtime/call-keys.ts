@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto';
-import { type KernelState, leasedRunIds } from '@kimberlite/kernel';
 
 interface Job {
   readonly runId: string;
   /** Whether another run may have the same `runId`. */
   readonly mayRepeat: boolean;
 }
-
-const uuidForm = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 
@@ -50,35 +47,6 @@ export class CallKeys {
   }
 }
 
-/**
- * Recognises the keys that belong to one run: its default keys, and its `runId`. An application may use any other key again for new
- * work, once the tenant has forgotten it.
- */
-export class RunKeys {
-  private readonly state: KernelState;
-  private readonly nowUs: number;
-  /** By tenant and mutation, the key that each running action's `runId` would give. */
-  private readonly ofRunIds = new Map<string, ReadonlySet<string>>();
-
-  constructor(state: KernelState, nowUs: number) {
-    this.state = state;
-    this.nowUs = nowUs;
-  }
-
-  /** `key` is a result of `CallKeys.take`. */
-  has(tenantId: number, name: string, key: string): boolean {
-    if (key.includes(':')) return true;
-    const keys =
-      this.ofRunIds.get(`${tenantId} ${name}`) ??
-      new Set(leasedRunIds(this.state, tenantId, this.nowUs).map((runId) => hashOf(name, runId)));
-    this.ofRunIds.set(`${tenantId} ${name}`, keys);
-    return keys.has(key);
-  }
-
-  /** Whether the key is that of a started action with a uuid. An id such as `reminder:2`, or a caller's key, may return for new work. */
-  isUnique(tenantId: number, name: string, input: string, key: string): boolean {
-    return leasedRunIds(this.state, tenantId, this.nowUs).some(
-      (runId) => uuidForm.test(runId) && (key === hashOf(name, runId) || key.startsWith(hashOf(runId, name, input))),
-    );
-  }
-}
+/** Whether a result of `CallKeys.take` belongs to one run: a default key, or the `runId`. Other runs may use any other key too. */
+export const isKeyOfRun = (key: string, name: string, runId: string): boolean =>
+  key.includes(':') || key === hashOf(name, runId);

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { derivedRunId } from '@kimberlite/kernel';
 
-export interface CallIdentity {
-  /** Identifies the call in every cluster that repeats it, or returns undefined if no cluster would. */
-  id(): string | undefined;
-  /** Whether an earlier call with this id was certainly the same work. */
-  isUnique(): boolean;
+/** Identifies a call in every cluster that repeats it. Calls that do different work never have the same identity. */
+export type CallIdentity = () => string;
+
+function hasList(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return false;
+  return Array.isArray(value) || Object.values(value).some(hasList);
 }
 
 /**
@@ -13,11 +14,12 @@ export interface CallIdentity {
  *
  * Neither order nor input alone identifies them. A mutation that renews one subscription may pass the time or a new invoice's id,
  * which differ in the second run, so only the order counts. A mutation that charges each row of a query may find other rows, and the
- * order would give one customer another's id. So the input counts too, once the mutation has looked at several rows of a table.
+ * order would give one customer another's id. So the input counts too, once the mutation may be going through stored work: it
+ * has looked at several rows of a table or at a row with a list, or it has read a row and starts one function again.
  */
 export class DerivedIds {
   private readonly identity: CallIdentity;
-  private isUnique: boolean | undefined;
+  private readonly names = new Set<string>();
   private readonly counts = new Map<string, number>();
   /** The first key that was read in each table. */
   private readonly firstKeys = new Map<string, string>();
@@ -25,11 +27,6 @@ export class DerivedIds {
 
   constructor(identity: CallIdentity) {
     this.identity = identity;
-  }
-
-  /** Whether an existing action with one of these ids may belong to other work. */
-  mayBeReused(): boolean {
-    return !(this.isUnique ??= this.identity.isUnique());
   }
 
   /** Call it for a query, and for a write by a condition that returns its rows. */
@@ -44,12 +41,16 @@ export class DerivedIds {
     else this.hasSearched = true;
   }
 
+  noteRow(row: object | null): void {
+    this.hasSearched ||= hasList(row);
+  }
+
   /** The id of the next action or timer that calls this function. */
-  next(name: string, ...input: readonly string[]): string | undefined {
-    const call = this.identity.id();
-    if (call === undefined) return undefined;
+  next(name: string, ...input: readonly string[]): string {
+    const usesInput = this.hasSearched || (this.firstKeys.size > 0 && this.names.has(name));
+    this.names.add(name);
     const hash = createHash('sha256')
-      .update(JSON.stringify([call, name, this.hasSearched ? input : null]))
+      .update(JSON.stringify([this.identity(), name, usesInput ? input : null]))
       .digest('hex');
     const count = this.counts.get(hash) ?? 0;
     this.counts.set(hash, count + 1);

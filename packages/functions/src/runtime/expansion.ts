@@ -5,7 +5,6 @@ import { dueTimeId } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { needsVersion } from '@kimberlite/wire/client';
-import { RunKeys } from './call-keys.ts';
 import {
   callerOf,
   isInternal,
@@ -87,7 +86,6 @@ export class Expansion {
   /** Null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
-  private runKeys: RunKeys | undefined;
   private readonly machine: KernelStateMachine;
   /** The tenants that the op calls functions of. */
   private readonly tenants = new Set<number>();
@@ -124,7 +122,10 @@ export class Expansion {
       isRevoked: isRevokedIn(this.state, holder),
       signIn: holder?.signIn,
       listsFields: isInForce('callers', this.op.version),
-      identity: key !== undefined && isInternal(holder) ? this.identifyByKey(tenantId, name, input, key) : undefined,
+      identity:
+        key !== undefined && isInternal(holder) && isInForce('stable-run-ids', this.op.version)
+          ? this.runner.startedCalls.identityOf(tenantId, callerOf(holder), key)
+          : undefined,
     };
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
@@ -147,16 +148,6 @@ export class Expansion {
     if (separate !== null) return { ...ran, key: { id: hash(...separate, key), fingerprint }, formerKey: ran.key };
     const coarse = isInternal(holder) ? input : withoutMicroseconds(input);
     return coarse === input ? ran : { coarseFingerprint: hash(name, coarse), ...ran };
-  }
-
-  /** An action that runs again calls its mutations with the same keys, so the actions that those start can keep their ids too. */
-  private identifyByKey(tenantId: number, name: string, input: string, key: string): Call['identity'] {
-    if (!isInForce('stable-run-ids', this.op.version)) return undefined;
-    const keys = (this.runKeys ??= new RunKeys(this.state, this.op.timestamp));
-    return {
-      id: () => (keys.has(tenantId, name, key) ? `${tenantId} ${key}` : undefined),
-      isUnique: () => keys.isUnique(tenantId, name, input, key),
-    };
   }
 
   /** Without `mayRunTimers`, due mutations stay due. */
@@ -298,9 +289,7 @@ export class Expansion {
       call: { name, input, notes },
     } = due;
     const { version } = this.op;
-    const identity = isInForce('stable-run-ids', version)
-      ? { id: () => dueTimeId(due, notes?.origin), isUnique: () => true }
-      : undefined;
+    const identity = isInForce('stable-run-ids', version) ? () => dueTimeId(due, notes?.origin) : undefined;
     const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true, identity };
     const ran = new RanTimer(call, due, this.cronProgress(due));
     ran.retriesFailure = this.runner.retriesTimers && isInForce('failed-timers', version);

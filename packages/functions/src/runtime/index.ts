@@ -14,5 +14,6 @@ export { parseInput } from './parse-input.ts';
 export type * from './ports.ts';
 export { runCaller } from './run-caller.ts';
 export { encodeReturned, FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
+export type { StartedCalls } from './started-calls.ts';
 export { vmSandbox } from './vm-sandbox.ts';
 export { withFunctions } from './with-functions.ts';

@@ -25,6 +25,7 @@ import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
 import type { FunctionRun, Sandbox, SegmentReads } from './ports.ts';
 import { type Problem, Session } from './session.ts';
+import { StartedCalls } from './started-calls.ts';
 import { Transaction } from './transaction.ts';
 
 export interface FunctionRunnerOptions {
@@ -155,6 +156,7 @@ export class FunctionRunner {
   readonly inlineWorkMax: number;
   readonly coldReads: ColdReads;
   readonly meter: UsageMeter | undefined;
+  readonly startedCalls = new StartedCalls();
   /** The number of modules that have been loaded. */
   loads = 0;
   /** Whether the module's edition retries a timer whose mutation fails. */

@@ -47,7 +47,9 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   get(key: object, options?: { readonly select?: readonly string[] }): Row | null {
-    return this.#session.step(() => this.#get(key, options?.select));
+    const row = this.#session.step(() => this.#get(key, options?.select));
+    this.#session.ids?.noteRow(row);
+    return row;
   }
 
   query(given: object = {}): Page<Row> {

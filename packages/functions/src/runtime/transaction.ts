@@ -80,16 +80,10 @@ export class Transaction {
       const input = encodeValue(given);
       const parsed = parseInput(target.input, input);
       if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error.message}`);
-      const write = (runId?: string): unknown => {
-        const command = { ...options, type: 'StartAction', name, input, caller: this.#caller, runId };
-        return this.#writeSince('actions', 'start', convertInput(command, untyped));
-      };
-      const { ids } = this.#session;
-      const runId = ids?.next(name, input);
-      if (ids === null || runId === undefined) return write();
-      // The kernel skips an action whose id exists. If earlier work may have left that one, this action needs a new id.
-      const { skipped } = write(runId) as { readonly skipped: boolean };
-      return skipped && ids.mayBeReused() ? write() : { runId };
+      const runId = this.#session.ids?.next(name, input);
+      const command = { ...options, type: 'StartAction', name, input, caller: this.#caller, runId };
+      const result = this.#writeSince('actions', 'start', convertInput(command, untyped));
+      return runId === undefined ? result : { runId };
     });
   }
 

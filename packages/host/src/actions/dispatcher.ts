@@ -136,8 +136,9 @@ export class Dispatcher<State> {
     if (action?.row.holder !== lease.holder) return this.drop(lease);
     lease.expiresAt = action.expiresAt ?? 0;
     if (lease.abort !== null || lease.expiresAt <= nowUs) return;
-    const { action: name, input, runId, attempt, caller } = action.row;
-    lease.abort = this.options.port.run({ tenantId: lease.tenantId, name, input, runId, attempt, caller }, (end) => {
+    const { action: name, input, runId, attempt, caller, startedAt } = action.row;
+    const run = { tenantId: lease.tenantId, name, input, runId, attempt, caller, startedAt };
+    lease.abort = this.options.port.run(run, (end) => {
       lease.end ??= end;
       if (this.leases.all.has(lease)) this.options.tickWithin(0);
     });

@@ -10,6 +10,8 @@ export interface ActionAttempt {
   readonly input: string;
   /** The same for all attempts. */
   readonly runId: string;
+  /** The log time of the start, which tells it from other starts with this `runId`. */
+  readonly startedAt?: number;
   /** Counts from 1. */
   readonly attempt: number;
   /** The caller of the mutation that started it. */

@@ -2,7 +2,7 @@ import { err, ok, tokenLengthMax, visitorAt } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import { failure, type Sender } from '@kimberlite/client/embedded';
 import type { SignTokenOptions } from '@kimberlite/functions';
-import { runCaller } from '@kimberlite/functions/runtime';
+import { runCaller, type StartedCalls } from '@kimberlite/functions/runtime';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
 import { type Gateway, linearizable } from '../gateway/gateway.ts';
@@ -13,6 +13,7 @@ import type { TokenSigner } from './token-signer.ts';
 export interface RunCallsOptions {
   readonly gateway: () => Pick<Gateway, 'call' | 'isMutation'>;
   readonly signer: TokenSigner;
+  readonly startedCalls?: StartedCalls | undefined;
 }
 
 type Call = Omit<Extract<Question, { type: 'call' }>, 'type'>;
@@ -71,8 +72,9 @@ export class RunCalls {
     const send = (): Promise<CallReply> =>
       gateway.call(to, { name, input, idempotencyKey, retryRejected, level: linearizable });
     const { begins, results } = this.stageFor(run, gateway.isMutation(name), token);
+    const forget = this.options.startedCalls?.add(run.job, name, idempotencyKey) ?? ignore;
     const result = begins === null ? send() : begins.then(send);
-    results.push(result.then(ignore, ignore));
+    results.push(result.then(forget, forget));
     return result;
   }
 

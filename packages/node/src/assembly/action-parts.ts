@@ -16,7 +16,7 @@ export function createAppActions(node: NodeAssembly, { issuedTokens, inMemory }:
       return login.ok ? null : login.error.message;
     },
   });
-  const calls = new RunCalls({ signer, gateway: () => node.gateway });
+  const calls = new RunCalls({ signer, gateway: () => node.gateway, startedCalls: functions?.runner.startedCalls });
   const spoolDirectory = inMemory === true ? undefined : resolve(node.directory.path);
   return new NodeActions({
     spoolDirectory,

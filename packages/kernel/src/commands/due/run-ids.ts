@@ -1,8 +1,5 @@
-import { actionLeaseMs, type Transaction } from '@kimberlite/language';
-import { Digest, intKey, namedKey, PackedWriter, zeroDigest } from '@kimberlite/language/packed';
-import { actionsTable } from '../../rows/internal-tables.ts';
-import type { KernelState } from '../../state/state.ts';
-import { textKey } from './action-rows.ts';
+import type { Transaction } from '@kimberlite/language';
+import { Digest, PackedWriter, zeroDigest } from '@kimberlite/language/packed';
 
 // A restored cluster runs a timer again at another time and position. So that a provider recognises the repeated action, its id
 // follows only from what the backup holds: the timer's origin and its due time.
@@ -40,10 +37,15 @@ export function dueTimeId(due: DueTime, origin = defaultOrigin(due)): string {
   return hashOf(due.tenantId, id, String(due.dueAt - (Number(base) || 0)));
 }
 
+/** The middle of every derived id. Its arbitrary digits tell it from an application's own uuids of version 8. */
+const derivedMark = '-8d1e-8c5a-';
+
+export const isDerivedRunId = (runId: string): boolean => runId.length === 36 && runId.startsWith(derivedMark, 13);
+
 /** A uuid of version 8 from a hash in hex. It ends with `count`, below 256, so that the ids of one hash sort in their order. */
 export function derivedRunId(hex: string, count: number): string {
   const tail = hex.slice(18, 28) + count.toString(16).padStart(2, '0');
-  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${tail}`;
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}${derivedMark}${tail}`;
 }
 
 /** A timer's stored transaction, with an id for each action that has none. */
@@ -54,16 +56,4 @@ export function withRunIds(stored: Transaction, due: DueTime, origin: string | u
     part.type === 'StartAction' ? { runId: derivedRunId(id, i), ...part } : part,
   );
   return { ...stored, commands };
-}
-
-/** Several times the attempts that a primary runs at once. */
-const leasedRunsMax = 2_048;
-
-/** The ids of the tenant's running actions, and of some that wait. It reads only their keys, so an id that is not ASCII is garbled. */
-export function leasedRunIds({ tables }: KernelState, tenantId: number, nowUs: number): string[] {
-  const runIds: string[] = [];
-  const endLength = textKey('').length;
-  const at = tables.get(namedKey(tenantId, actionsTable))?.expiries.descend(intKey(nowUs + actionLeaseMs * 1000 + 1));
-  for (; at?.key !== undefined && runIds.length < leasedRunsMax; at.next()) runIds.push(at.value.slice(0, -endLength));
-  return runIds;
 }

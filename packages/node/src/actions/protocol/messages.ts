@@ -31,6 +31,8 @@ export interface Job {
   /** Where the call came from. Absent for a started action. */
   readonly address?: string;
   readonly runId: string;
+  /** Only a started action has it. */
+  readonly startedAt?: number;
   readonly attempt: number;
   /** Whether another run may have the same `runId`. Its mutations then get idempotency keys. */
   readonly mayRepeat: boolean;
