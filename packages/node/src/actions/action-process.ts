@@ -66,13 +66,15 @@ export class ActionChild implements ActionProcess {
       // With a larger heap, garbage alone could pass the limit of the process.
       const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'];
       this.child = spawn(process.execPath, [...flags, mainPath(), String(process.pid), String(memoryBytes)], {
-        stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+        stdio: ['ignore', 'inherit', 'inherit', 'pipe', 'pipe'],
         // In a group of its own, it is spared a terminal's signals, and the programs that it starts end with it.
         detached: hasGroups,
       })
         .on('error', failed)
         .on('exit', (code, signal) => this.end(describeExit(code, signal, memoryBytes)));
       this.channel = new Channel(this.child.stdio[3] as Duplex, (message) => this.receive(message));
+      // The child writes here while a burst of responses keeps it from its event loop.
+      (this.child.stdio[4] as Duplex).on('data', () => this.receive({ type: 'heartbeat' })).on('error', () => {});
       this.send(load);
     } catch (error) {
       setImmediate(failed, error);

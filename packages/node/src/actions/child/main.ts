@@ -1,5 +1,6 @@
 // The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit in bytes.
 import { once } from 'node:events';
+import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -13,6 +14,7 @@ import { type Printed, PrintedSender } from '../protocol/printed.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
 import { usedBytes } from './idle-watch.ts';
+import { spoolLargeBodies } from './large-bodies.ts';
 import { LargeReads, paceLargeReads } from './large-reads.ts';
 import { deferResponseStreams } from './lazy-response.ts';
 import { withFetchPrepared } from './prepare-fetch.ts';
@@ -62,7 +64,13 @@ function heartbeat(): void {
 
 /** A burst of responses can keep the process from its event loop, where V8 would collect them and heartbeats are sent. */
 function freed(): void {
-  heartbeat();
+  channel.flush();
+  // Once the channel's pipe is full, its messages wait for the event loop. This heartbeat therefore has a pipe of its own.
+  try {
+    writeSync(4, '.');
+  } catch {
+    // The node has gone, or has earlier heartbeats to read.
+  }
   if (usedBytes() < collectFromShare * memoryBytes) return;
   setFlagsFromString('--expose-gc');
   runInNewContext('gc()');
@@ -74,8 +82,10 @@ async function load({ path, texts, spoolDirectory }: Load): Promise<void> {
     deferResponseStreams();
     const { functions } = await withFetchPrepared(() => loadFunctions(path, texts));
     const spool = new Spool({ directory: spoolDirectory, memoryBytes, freed });
-    if (editionHas(functions, 'paced-routes'))
+    if (editionHas(functions, 'paced-routes')) {
+      spoolLargeBodies(spool);
       paceLargeReads(new LargeReads(Math.floor(largeReadsShare * memoryBytes), (bytes) => spool.noteGarbage(bytes)));
+    }
     executor = new Executor(functions, send, spool);
     setInterval(heartbeat, heartbeatMs);
     heartbeat();

@@ -1,5 +1,6 @@
 import { chunkBytesMax } from '../protocol/limits.ts';
 import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../protocol/messages.ts';
+import { takeSpooledBody } from './large-bodies.ts';
 import { RequestSource } from './lazy-request.ts';
 import { unreadTextOf } from './lazy-response.ts';
 import { headOf, isTestedEncoding, mayBeEncoded } from './response-head.ts';
@@ -100,6 +101,7 @@ export class RouteExchange {
     const text = unreadTextOf(response);
     if (text === undefined) this.reader = (this.untested = response.body)?.getReader();
     else this.keep({ done: false, value: text });
+    this.adoptSpooledBody();
     this.head = headOf(response);
     if (this.isCancelled) this.cancel();
     return this.pump();
@@ -153,7 +155,20 @@ export class RouteExchange {
     const bytes = typeof value === 'string' || (!isOwn && value.length <= copiedBytesMax) ? Buffer.from(value) : value;
     this.isBorrowed = bytes === value && !isOwn;
     this.chunksRead += 1;
-    if (this.unsent.add(bytes)) return;
+    if (!this.unsent.add(bytes)) this.drop();
+  }
+
+  /** A body that its constructor has moved to disk is sent from that file, so it keeps its length. */
+  private adoptSpooledBody(): void {
+    const file = takeSpooledBody(this.untested);
+    if (file === undefined) return;
+    if (file === null) return this.drop();
+    this.unsent.adopt(file);
+    this.chunksRead = 1;
+    this.reader = undefined;
+  }
+
+  private drop(): void {
     this.send({ type: 'dropped', run: this.run });
     this.cancel();
   }

@@ -28,8 +28,9 @@ interface Body {
  * hold back handlers that have already begun: each would otherwise add its response before the first had left.
  */
 export class Spool {
+  /** The memory for unread responses, in bytes. */
+  readonly capacity: number;
   private readonly options: SpoolOptions;
-  private readonly capacity: number;
   /** Oldest first. */
   private readonly held = new Map<Body, { readonly bytes: number; readonly sinceMs: number }>();
   private heldBytes = 0;

@@ -39,6 +39,12 @@ export class UnsentBytes {
     return this.spool.hold(this, this.length - (this.file?.unreadBytes ?? 0));
   }
 
+  /** Begins with a body that is already on disk. */
+  adopt(file: SpoolFile): void {
+    this.file = file;
+    this.length = file.bytes;
+  }
+
   /** Removes the payload of one part. Throws if the disk fails. */
   take(): Uint8Array {
     const payload = this.file === null ? this.takeFromMemory() : this.takeFromFile(this.file);

@@ -1,0 +1,108 @@
+import { chunkBytesMax } from '../protocol/limits.ts';
+import type { Spool } from './spool.ts';
+import type { SpoolFile } from './spool-file.ts';
+
+// Handlers that wake on one promise all construct their responses before the first is returned, which is too late for the spool.
+// The constructor therefore writes the bodies of such a burst to disk, and gives each response a stream that reads its file.
+
+/** Parts of the spool's capacity in new bodies: above which further ones move, and those that cannot move are dropped. */
+const level = { full: 1 / 4, fatal: 3 / 4 } as const;
+/** Calls of `Response.json` between two returned responses that are left to the runtime, because measuring one takes time. */
+const unmeasuredMax = 2;
+
+type Body = string | ArrayBuffer | ArrayBufferView;
+
+/** Each function gives away its stream's file, unless something has read from it. */
+const unread = new WeakMap<ReadableStream, () => SpoolFile | null | undefined>();
+const abandoned = new FinalizationRegistry<() => void>((close) => close());
+let jsonCalls = 0;
+
+/** Takes over the file of a returned response. Returns null if its body was dropped, and undefined for any ordinary body. */
+export function takeSpooledBody(stream: ReadableStream | null): SpoolFile | null | undefined {
+  jsonCalls = 0;
+  return stream === null ? undefined : unread.get(stream)?.();
+}
+
+/** A text counts its UTF-16 units. */
+function sizeOf(body: unknown): number {
+  if (typeof body === 'string') return body.length;
+  return ArrayBuffer.isView(body) || body instanceof ArrayBuffer ? body.byteLength : 0;
+}
+
+function bytesOf(body: Body): Uint8Array {
+  if (typeof body === 'string') return Buffer.from(body);
+  return ArrayBuffer.isView(body)
+    ? new Uint8Array(body.buffer, body.byteOffset, body.byteLength)
+    : new Uint8Array(body);
+}
+
+/** No function in here may refer to the stream, or an abandoned one would never be collected. */
+function streamOf(given: SpoolFile | null, spool: Spool): ReadableStream {
+  let file = given;
+  const close = (): void => {
+    if (file !== null) spool.close(file);
+    file = null;
+  };
+  const pull = (controller: ReadableByteStreamController): void => {
+    if (file === null) throw new Error("the response's body fits neither in memory nor on disk; try again shortly");
+    controller.enqueue(new Uint8Array(file.read(Math.min(chunkBytesMax, file.unreadBytes))));
+    if (file.unreadBytes > 0) return;
+    close();
+    controller.close();
+    controller.byobRequest?.respond(0);
+  };
+  const stream = new ReadableStream({ type: 'bytes', pull, cancel: close });
+  abandoned.register(stream, close);
+  unread.set(stream, () => {
+    if (file !== given || file?.unreadBytes !== file?.bytes) return undefined;
+    file = null;
+    return given;
+  });
+  return stream;
+}
+
+/** Changes the global `Response`, so only the child may call it. */
+export function spoolLargeBodies(spool: Spool): void {
+  const Native = Response;
+  /** The large bodies that the current run of microtasks has left in memory. */
+  let newBytes = 0;
+  const reset = (): void => void (newBytes = 0);
+
+  /** Returns null if the body stays in memory. */
+  function move(body: unknown): ReadableStream | null {
+    const size = sizeOf(body);
+    if (size <= 2 * chunkBytesMax) return null;
+    if (newBytes === 0) process.nextTick(reset);
+    const file = newBytes > level.full * spool.capacity ? spool.write([bytesOf(body as Body)], null) : null;
+    if (file === null && newBytes <= level.fatal * spool.capacity) {
+      newBytes += size;
+      return null;
+    }
+    spool.noteGarbage(size);
+    return streamOf(file, spool);
+  }
+
+  function withType(response: Response, type: string, init: ResponseInit | undefined): Response {
+    if (init?.headers === undefined || !new Headers(init.headers).has('content-type'))
+      response.headers.set('content-type', type);
+    return response;
+  }
+
+  const Spooling: typeof Response = new Proxy(Native, {
+    construct(_, args: ConstructorParameters<typeof Response>, target) {
+      if (target !== Spooling) return Reflect.construct(Native, args, target);
+      const stream = move(args[0]);
+      if (stream === null) return new Native(args[0], args[1]);
+      const response = new Native(stream, args[1]);
+      return typeof args[0] === 'string' ? withType(response, 'text/plain;charset=UTF-8', args[1]) : response;
+    },
+  });
+  const { json } = Native;
+  Native.json = (data, init) => {
+    const text: string | undefined = ++jsonCalls > unmeasuredMax ? JSON.stringify(data) : undefined;
+    return text === undefined
+      ? json(data, init)
+      : withType(new Native(move(text) ?? text, init), 'application/json', init);
+  };
+  if (Reflect.set(globalThis, 'Response', Spooling)) Native.prototype.constructor = Spooling;
+}
