@@ -88,6 +88,7 @@ describe.each(spoken)('version %i', (version) => {
     const sampled = { seed: 1, numRuns: 2000 };
     const wanted = [
       'peer-hello hello',
+      'peer ping with a summary',
       ...fc.sample(peerMessage, sampled).map(({ type }) => `peer ${type}`),
       ...fc.sample(clientMessage, sampled).map(({ type }) => `client ${type}`),
       ...fc.sample(serverMessage, sampled).map((message) => `server ${kindOfServer(message)}`),
