@@ -41,8 +41,11 @@ test('a node that cannot load its release gives up a primary role that it gets b
 
 test('a node that allows deploys leaves memory to the actions of a release that it has yet to load', () => {
   const metrics = { count: () => {}, watchGauge: () => {} };
-  const bytesWith = (deploys) => new NodeActions({ config: { deploys, actionMemoryBytes: 1000 }, metrics }).memoryBytes;
-  expect(['deny', 'allow'].map(bytesWith)).toEqual([0, 1000]);
+  const bytesWith = (deploys, startedActionsProcess) =>
+    new NodeActions({ config: { deploys, startedActionsProcess, actionMemoryBytes: 1000 }, metrics }).memoryBytes;
+  expect([bytesWith('deny'), bytesWith('allow', 'shared')]).toEqual([0, 1000]);
+  // The release may name an edition, whose started actions have their own process.
+  expect(bytesWith('allow')).toBe(2000);
 });
 
 test('the files of an earlier process make space before a release is unpacked', async () => {
