@@ -34,3 +34,15 @@ test.each(['primary', 'backup'])('in version 2, the access policy of a %s sees t
   expect(isRevoked(state, { tokenId: 'a', subject: null } as Caller)).toBe(true);
   expect(revocationsVersion(state)).not.toBe(revocationsVersion(machine.initial()));
 });
+
+test('a sign-out that needs a newer version is reported as not run if its request was halted', () => {
+  const body = encodeCommands([
+    { type: 'CreateTenant', tenantId: 1, name: 'one' },
+    { type: 'SignOut', tenantId: 1, sessions: ['a'], ttlMs: 1000 },
+  ]);
+  const from = { client: clientId('1'.repeat(32)), session: sessionNumber(1), checksum: sha256Hasher(body) };
+  expect(machine.admit(body, from.checksum).ok).toBe(true);
+  const request = { ...from, op: op(1), timestamp: timestamp(1), body, version: 4, isHalted: true };
+  const notRun = { error: { code: 'QuotaExceeded', scope: 'batch' } };
+  expect(decodeOutcomes(machine.apply(machine.initial(), request).reply)).toMatchObject({ value: [notRun, notRun] });
+});

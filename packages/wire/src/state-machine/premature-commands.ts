@@ -1,6 +1,7 @@
 import { isInForce, releaseOfVersion, type Result } from '@kimberlite/base';
 import {
   type ClientCommand,
+  isCrowdedOut,
   type KernelError,
   type Outcome,
   plainCommand,
@@ -36,7 +37,9 @@ export function explainedReply(
 ): Uint8Array {
   const explained = outcomes.map((outcome, i): Outcome => {
     const [command, checked] = [admitted[i], inVersion[i]];
-    if (command === undefined || checked?.ok !== false)
+    // A command that was not run keeps that outcome, as in the stored reply, so that the client sends it again in order.
+    const isNotRun = !outcome.ok && isCrowdedOut(outcome.error);
+    if (command === undefined || checked?.ok !== false || isNotRun)
       return isInForce('stable-replies', version) ? outcome : withVersion1Wording(outcome);
     const { at } = checked.error;
     const path = 'path' in checked.error ? checked.error.path : '';
