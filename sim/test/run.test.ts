@@ -76,11 +76,12 @@ test('a log that was upgraded to a newer protocol version replays as the newest 
 });
 
 test.each([
-  { startVersion: 1, upgradesVia: [], inForce: [1, 5] },
-  { startVersion: 2, upgradesVia: [], inForce: [1, 2, 5] },
-  { startVersion: 3, upgradesVia: [], inForce: [1, 3, 5] },
-  { startVersion: 4, upgradesVia: [], inForce: [1, 4, 5] },
-  { startVersion: 1, upgradesVia: [2], inForce: [1, 2, 5] },
+  { startVersion: 1, upgradesVia: [], inForce: [1, 6] },
+  { startVersion: 2, upgradesVia: [], inForce: [1, 2, 6] },
+  { startVersion: 3, upgradesVia: [], inForce: [1, 3, 6] },
+  { startVersion: 4, upgradesVia: [], inForce: [1, 4, 6] },
+  { startVersion: 5, upgradesVia: [], inForce: [1, 5, 6] },
+  { startVersion: 1, upgradesVia: [2], inForce: [1, 2, 6] },
 ])('a cluster at version $startVersion is upgraded under load via $upgradesVia', ({ inForce, ...path }) => {
   const upgrades = Array.from(
     { length: 3 * (1 + path.upgradesVia.length) },
@@ -100,11 +101,12 @@ test.each([
 });
 
 test('the seed chooses among all upgrade paths', () => {
-  const paths = Array.from({ length: 200 }, (_, seed) =>
+  const paths = Array.from({ length: 1000 }, (_, seed) =>
     drawUpgradePath(new Scheduler(seed).random('releases')).join(),
   );
-  const earlier = ['1', '1,2', '1,3', '1,2,3', '2', '2,3', '3'];
-  expect(new Set(paths)).toEqual(new Set([...earlier, ...earlier.map((path) => `${path},4`), '4']));
+  const all: string[] = [];
+  for (const version of ['1', '2', '3', '4', '5']) all.push(version, ...all.map((path) => `${path},${version}`));
+  expect(new Set(paths)).toEqual(new Set(all));
 });
 
 test('a machine that joins after an upgrade runs a release that supports the new version', () => {

@@ -23,5 +23,8 @@ test.each([
   ['is told of one again on coming back', watchesTwice],
   ['is told how far the log has come without its changes', watchesWithoutChanges],
 ])('the checker notices when a watcher %s', (_, plants) => {
-  expect([4, 5, 6, 7, 8].some((seed) => run(seed, plants).failure?.kind === 'watch')).toBe(true);
+  // A watcher that resumes one position off shows it only if that position holds a change of its feed, which is so in
+  // under half of the runs. The search stops at the first.
+  const seeds = Array.from({ length: 20 }, (_, i) => 4 + i);
+  expect(seeds.some((seed) => run(seed, plants).failure?.kind === 'watch')).toBe(true);
 });
