@@ -60,6 +60,7 @@ groups:
           runbook_url: deploy/runbook.md#old-copy
       - alert: KimberliteLogConflict
         expr: kimberlite_warning{code="log-conflict"} == 1
+        for: 1m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} and a peer have conflicting logs, so acknowledged writes may be missing"
