@@ -12,6 +12,8 @@ interface Scope {
   readonly grant: Grant | null;
 }
 
+const needsAdmin = "Only an admin token for all tenants reads the cluster's revocations, so any are left out.";
+
 /** The pages of a system table, with each row as a list of the selected cells. Calls `onUnknown` if the cluster's release lacks it. */
 async function* pagesOf(
   reader: Reader,
@@ -62,8 +64,7 @@ async function* allCommands(
     reporter.note(
       'Nodes before release 0.6.0 do not list sign-outs, so any are left out. An export with --backup has them.',
     );
-  if (grant !== null && (grant.role !== 'admin' || grant.tenantId !== 'all'))
-    return reporter.note("Only an admin token for all tenants reads the cluster's revocations, so any are left out.");
+  if (grant !== null && (grant.role !== 'admin' || grant.tenantId !== 'all')) return reporter.note(needsAdmin);
   for await (const page of pagesOf(reader, 0, '$revocations', ['kind', 'value', 'revokedAt', 'expiresAt'])) {
     for (const tenantId of isCluster ? [0] : tenantIds) {
       // As in a move, one tenant's file must not name the users of others.
@@ -89,12 +90,18 @@ async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise
 /** A cluster that holds an older version must be able to run its own export, also after going back to that version's release. */
 export async function* carryOverCommands(reader: Reader, scope: Scope, reporter: Reporter): AsyncGenerator<Row> {
   let mayWrite = scope.isBackup;
-  for await (const command of allCommands(reader, scope, reporter)) {
-    mayWrite ||= await isUpgraded(reader, scope.tenantIds[0]);
-    if (!mayWrite)
-      return reporter.note(
-        'Warning: revocations are left out, because the cluster does not run protocol version 6 yet. An export with --backup has them.',
-      );
-    yield command;
+  try {
+    for await (const command of allCommands(reader, scope, reporter)) {
+      mayWrite ||= await isUpgraded(reader, scope.tenantIds[0]);
+      if (!mayWrite)
+        return reporter.note(
+          'Warning: revocations are left out, because the cluster does not run protocol version 6 yet. An export with --backup has them.',
+        );
+      yield command;
+    }
+  } catch (error) {
+    // Only the nodes know the rights of an identity provider's token.
+    if (reportOf(error).code !== 'PermissionDenied') throw error;
+    reporter.note(needsAdmin);
   }
 }
