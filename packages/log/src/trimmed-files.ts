@@ -4,7 +4,7 @@ import { blockBytes, type FileKind, fileName, type Geometry, type LogIdentity, s
 import { decodeFrame } from './format/record.ts';
 import { attempt, call, type Job, Jobs, removeFile } from './packs/jobs.ts';
 
-/** The caller's request to keep trimmed ops readable. The log reads it anew for each decision. */
+/** The caller's request to keep trimmed ops readable. The log reads it again for each decision. */
 export interface LogHold {
   /** The ops after this one are wanted. Null if none is. */
   readonly afterOp: number | null;
