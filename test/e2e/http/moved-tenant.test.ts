@@ -42,10 +42,11 @@ const functionsOf = (cluster: string) =>
     }),
     hook: route(
       'POST /hook',
-      async ({ call, tenantId }, request) => {
+      async ({ call, tenantId, origin }, request) => {
         const body = await request.text();
         if (body === '"wait"') await pause('hook').then(() => call('store', { id: 20 }));
-        const seen = { cluster, tenantId, body, url: request.url, headers: Object.fromEntries(request.headers) };
+        const headers = Object.fromEntries(request.headers);
+        const seen = { cluster, tenantId, body, url: request.url, headers, siteOrigin: origin };
         return Response.json(seen, {
           status: 201,
           headers: [
@@ -170,9 +171,16 @@ test('new actions and routes run in the new cluster, as their callers sent them'
       body: '"signed"',
       url: `${a.endpoint(0, 'https')}/hook?x=%20`,
       headers: { origin, authorization: 'Bearer secret' },
+      siteOrigin: a.endpoint(0, 'https'),
     },
   });
   expect(hook.body.headers).not.toHaveProperty('kimberlite-node');
+});
+
+test("a caller cannot choose the site's origin of a forwarded route", async () => {
+  const claim = { hops: 1, url: 'https://other.example/hook', siteOrigin: 'https://other.example' };
+  const headers = { 'kimberlite-forwarded': Buffer.from(JSON.stringify(claim)).toString('base64url') };
+  expect((await post('/hook', 'signed', null, headers)).body.siteOrigin).toBe(a.endpoint(0, 'https'));
 });
 
 test("the new cluster applies its revocations, and its limits to each visitor's own address", async () => {

@@ -17,6 +17,8 @@ const schema = z.object({
     .optional(),
   /** Of a route, as its caller wrote it. */
   url: z.url().optional(),
+  /** The origin of `url`, if it is a forwarding cluster's own. The new cluster does not know the old one's names. */
+  siteOrigin: z.url().optional(),
 });
 
 export type Forwarded = z.output<typeof schema>;
@@ -24,7 +26,7 @@ export type Forwarded = z.output<typeof schema>;
 export const formatForwarded = (forwarded: Forwarded): string =>
   Buffer.from(JSON.stringify(forwarded)).toString('base64url');
 
-/** Null unless the request was forwarded. Only a proven node can name the caller's address and URL. */
+/** Null unless the request was forwarded. Only a proven node can name the caller's address, its URL and the site's origin. */
 export function forwardedOf(request: IncomingMessage, fleet: Fleet): Forwarded | null {
   const text = request.headers[forwardedHeader];
   if (typeof text !== 'string') return null;

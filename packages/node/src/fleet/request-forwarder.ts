@@ -30,6 +30,7 @@ export interface MovedRequest {
   readonly timeoutMs: number;
   /** Set for a route. */
   readonly url?: string;
+  readonly siteOrigin?: string | undefined;
 }
 
 interface Failure {
@@ -148,7 +149,7 @@ export class RequestForwarder {
     return err({ why: [...reasons].join('; '), mayHaveRun: false });
   }
 
-  private headersOf({ request, body, moved, url }: MovedRequest): IncomingHttpHeaders {
+  private headersOf({ request, body, moved, url, siteOrigin }: MovedRequest): IncomingHttpHeaders {
     const { fleet, visitors } = this.options;
     const before = forwardedOf(request, fleet);
     const { origin = before?.origin, ...headers } = endToEnd(request.headers);
@@ -158,7 +159,7 @@ export class RequestForwarder {
       'content-length': String(body.length),
       'kimberlite-tenant': String(moved['tenantId']),
       'x-forwarded-for': [headers['x-forwarded-for'] ?? [], request.socket.remoteAddress].flat().join(', '),
-      [forwardedHeader]: formatForwarded({ hops, origin, url, address: visitors.addressOf(request) }),
+      [forwardedHeader]: formatForwarded({ hops, origin, url, siteOrigin, address: visitors.addressOf(request) }),
       [proofHeader]: fleet.proof,
     };
   }

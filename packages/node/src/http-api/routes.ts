@@ -40,8 +40,12 @@ function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
   }
 }
 
-/** The URL and headers that the caller has sent, also if another cluster has forwarded them. */
-function asSent(request: IncomingMessage, url: URL, fleet: Fleet): Pick<RouteRequest, 'url' | 'headers'> {
+/** The URL, its origin if links may point there, and the headers that the caller has sent, also if another cluster has forwarded them. */
+function asSent(
+  request: IncomingMessage,
+  url: URL,
+  { fleet, access }: RoutesOptions,
+): Pick<RouteRequest, 'url' | 'origin' | 'headers'> {
   const forwarded = forwardedOf(request, fleet);
   const own = forwarded === null ? request.headers : { origin: forwarded.origin, ...request.headers };
   if (forwarded?.url !== undefined) own.host = new URL(forwarded.url).host;
@@ -50,7 +54,9 @@ function asSent(request: IncomingMessage, url: URL, fleet: Fleet): Pick<RouteReq
     const values = name === proofHeader || name === forwardedHeader ? [] : (own[name] ?? []);
     for (const value of typeof values === 'string' ? [values] : values) headers.push([name, value]);
   }
-  return { url: forwarded?.url ?? url.href, headers };
+  const sentUrl = forwarded?.url === undefined ? url : new URL(forwarded.url);
+  const origin = forwarded?.siteOrigin ?? access.ownOrigin(sentUrl, request.socket.localPort);
+  return { url: sentUrl.href, origin, headers };
 }
 
 function find(method: string, url: URL, { actions }: ActionCallers): Result<Target, Answer> {
@@ -171,7 +177,7 @@ export async function serveRoute(
     const streams = takesBody && moved === undefined && isLarge;
     const body = streams || length === 0 ? ok(noBytes) : await readBody(request, reserve, bytesMax);
     if (!body.ok) return body.error;
-    const sent = asSent(request, url, options.fleet);
+    const sent = asSent(request, url, options);
     if (moved !== undefined)
       return await forwarder.forward({
         request,
@@ -181,12 +187,13 @@ export async function serveRoute(
         timeoutMs,
         body: body.value,
         url: sent.url,
+        siteOrigin: sent.origin,
       });
     const input: RouteRequest = {
       method,
       params,
       url: sent.url,
-      origin: options.access.ownOrigin(sent.url === url.href ? url : new URL(sent.url), request.socket.localPort),
+      origin: sent.origin,
       headers: sent.headers,
       streamedBytes: streams ? (length ?? bytesMax) : 0,
       trustsLength: route.exactLength === true || method === 'HEAD',
