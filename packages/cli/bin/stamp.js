@@ -30,10 +30,11 @@ function walk(root, from, found) {
 
 function workspaceFiles(root) {
   const files = readdirSync(root).filter((name) => /^(package\.json|pnpm-.*\.yaml|tsconfig.*\.json)$/.test(name));
-  for (const room of ['packages', 'sim', 'test']) {
+  for (const room of ['packages', 'sim', 'test/src']) {
     if (existsSync(join(root, room))) walk(root, room, files);
   }
   // `test` itself is a package (its manifest and src count); the `test` folders of packages are not built.
+  files.push(...['test/package.json', 'test/tsconfig.json'].filter((file) => existsSync(join(root, file))));
   return files.sort();
 }
 

@@ -49,6 +49,8 @@ describe('the stamp', () => {
     ['pnpm-lock.yaml', 'a: 2\n', { install: true, build: true }],
     ['packages/cli/package.json', '{ }', { install: true, build: true }],
     ['packages/cli/test/some.test.ts', 'x', { install: false, build: false }],
+    ['test/e2e/some.test.ts', 'x', { install: false, build: false }],
+    ['test/src/index.ts', 'x', { install: false, build: true }],
     ['packages/cli/dist/other.js', 'x', { install: false, build: false }],
     ['.kimberlite/cluster.json', '{}', { install: false, build: false }],
   ])('after a change of %s', (path, text, wanted) => {
