@@ -7,7 +7,7 @@ import { followHere, metricOf, singleNode, statusOf, workspace } from './fixture
 
 test.skipIf(whyNoMounts() !== null)(
   'the log that is held for an archiver gives way to writes',
-  { timeout: 240_000 },
+  { timeout: 600_000 },
   async () => {
     const mounts = new Mounts();
     cleanUp(() => mounts.remove());
@@ -30,6 +30,8 @@ test.skipIf(whyNoMounts() !== null)(
     fill(disk, 400 * 2 ** 20);
     await fillLogFile();
     await until('the held files are deleted', async () => (await metricOf(node, 'archive_held_bytes')) === 0);
+    // Together, these are more than the disk has free.
+    for (let file = 0; file < 5; file++) await fillLogFile();
     expect(await statusOf(node)).toMatchObject({ diskRoom: 'enough', warnings: [{ code: 'archiver-stopped' }] });
     expect(await metricOf(node, 'disk_refusals_total')).toBeFalsy();
   },
