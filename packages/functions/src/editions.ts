@@ -17,6 +17,7 @@ export interface ModuleOptions {
 export const editionChanges = {
   'own-actions-process': { since: '0.6', summary: 'Started actions have their own process' },
   'paced-routes': { since: '0.6', summary: "No burst of downloads ends the routes' process" },
+  'binding-tenant-header': { since: '0.6', summary: "A parameter cannot contradict the proxy's tenant" },
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
