@@ -1,4 +1,5 @@
 import { type Database, KimberliteError, type MigrateOptions, type Migration, type Schema } from '@kimberlite/client';
+import { ofModule } from '@kimberlite/client/internal';
 import type { LoadedFunctions } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 
@@ -20,7 +21,9 @@ export function schemaOf({ exports: { tables, migration = {} } }: Pick<LoadedFun
     const fix = `Export an object with any of ${optionNames.join(', ')}.`;
     throw fail('FunctionsInvalid', "The module's export `migration` is invalid.", fix);
   }
-  return { tables: tables as Schema, options: migration };
+  const { steps } = migration as MigrateOptions;
+  const marked = Array.isArray(steps) && { steps: steps.map((step) => ({ ...step, [ofModule]: true })) };
+  return { tables: tables as Schema, options: { ...migration, ...marked } };
 }
 
 /** Creates the tenant if it is missing, and brings its tables to their definitions. */

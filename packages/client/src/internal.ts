@@ -18,7 +18,15 @@ export type { None } from './schema/columns.ts';
 export type { Computing } from './schema/computed-types.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';
 export { checkDefinition, defineTable, type TableDefinition } from './schema/define-table.ts';
+export {
+  type ExportedSchema,
+  ofModule,
+  type RecordedRename,
+  recordedRenames,
+  storedNames,
+} from './schema/former-names.ts';
 export { json, type JsonColumn } from './schema/json-column.ts';
+export { type Entry as LogEntry, logTable } from './schema/migration-log.ts';
 export { creationCommands } from './schema/plan-migration.ts';
 export type * from './schema/query-types.ts';
 export type * from './schema/row-types.ts';

@@ -1,6 +1,7 @@
 import type { AlterTable, CommandInput, Row } from '@kimberlite/language';
 import type { WriteOptions } from '../calls/call-types.ts';
 import { decodeValue, encodeValue } from '../functions/values.ts';
+import { parseRenameNote } from '../schema/former-names.ts';
 import {
   type Entry,
   type EntryKey,
@@ -98,10 +99,10 @@ export class StageRunner {
    * Returns whether this client is the one that finished the stage.
    * @param found The stage's entry at the time of planning.
    */
-  async run({ works, entry }: Stage, found: Entry | undefined): Promise<boolean> {
+  async run({ works, entry, note = null }: Stage, found: Entry | undefined): Promise<boolean> {
     const { migrating } = this;
     this.mayBeReplay = false;
-    const claim = entry && (await this.claim(entry, found, works));
+    const claim = entry && (await this.claim(entry, found, works, note));
     for (const work of works) {
       if (work.kind === 'require') await requireColumn(migrating, work);
       else if (work.kind === 'backfill') {
@@ -112,18 +113,26 @@ export class StageRunner {
     if (entry === undefined) return true;
     const { database, tenantId, call } = migrating;
     const isStarted = { table: logTable, key: keyOf(entry), where: { state: 'started' } };
-    const commands = [writeEntry(tenantId, entry, { state: 'done' })];
+    const commands = [writeEntry(tenantId, entry, { state: 'done', progress: note })];
     await database.exec({ type: 'Transaction', tenantId, if: [isStarted], commands } as CommandInput, call);
     return true;
   }
 
   /** Joins the entry's claim, or makes a new one if there is none or it has had its outcome. */
-  private async claim(key: EntryKey, found: Entry | undefined, works: readonly Work[]): Promise<string> {
+  private async claim(
+    key: EntryKey,
+    found: Entry | undefined,
+    works: readonly Work[],
+    note: string | null,
+  ): Promise<string> {
     const { database, tenantId, call } = this.migrating;
-    const { claim = null, progress = null } = found?.state === 'started' ? found : {};
+    const { claim = null, progress: recorded = null } = found?.state === 'started' ? found : {};
+    // A step that has failed may have been edited since.
+    const progress = note ?? (parseRenameNote(recorded) === undefined ? recorded : null);
     const isSpent = (work: Work): boolean => work.kind === 'command' && this.spent.has(keyFor(claim, work.command));
-    if (claim !== null && !works.some(isSpent)) return claim;
-    const started = { state: 'started', claim: randomClientId(), progress } as const;
+    const joins = claim !== null && !works.some(isSpent);
+    if (joins && progress === recorded) return claim;
+    const started = { state: 'started', claim: joins ? claim : randomClientId(), progress } as const;
     await database.exec(writeEntry(tenantId, key, started, found?.$version ?? 0), call);
     return started.claim;
   }

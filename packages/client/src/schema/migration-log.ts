@@ -21,7 +21,7 @@ export interface Entry extends EntryKey {
    * the table's columns.
    */
   readonly claim: string | null;
-  /** The last primary key that a backfill has passed, as `encodeValue` writes it. */
+  /** The last primary key that a backfill has passed, as `encodeValue` writes it. For a rename, see `former-names.ts`. */
   readonly progress: string | null;
   readonly $version: number;
 }

@@ -2,6 +2,7 @@ import type { CommandInput, CreateTable, Row } from '@kimberlite/language';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { TableDefinition } from './define-table.ts';
+import { renameNote } from './former-names.ts';
 import {
   createLog,
   type Entry,
@@ -72,7 +73,12 @@ function pendingSteps(planning: Planning, shape: TableShape, steps: readonly Ste
     if (entry?.state !== 'creating') return entry?.state !== 'done';
     // The verdict is recorded at once, because steps can lead an older table to the same columns.
     const isFinal = entry.$version < shape.created && entry.claim === columnsFingerprint(shape.columns);
-    record(planning, entry, { state: isFinal ? 'done' : 'pending' }, entry.$version);
+    record(
+      planning,
+      entry,
+      isFinal ? { state: 'done', progress: entry.progress } : { state: 'pending' },
+      entry.$version,
+    );
     return !isFinal;
   });
 }
@@ -165,13 +171,15 @@ function planCreation(planning: Planning, comparison: Comparison): void {
     plan.stages.push(commandStage(null, { type: 'Delete', tenantId, table: logTable, key, ifVersion: entry.$version }));
   }
   const claim = columnsFingerprint(columnShapes(create.columns));
-  const unrecorded = steps.map(stepKey).filter((key) => findEntry(log, key)?.state !== 'done');
-  for (const key of unrecorded) {
+  const unrecorded = steps
+    .map((step) => ({ key: stepKey(step), progress: renameNote(log, steps, step, planning.version) }))
+    .filter(({ key }) => findEntry(log, key)?.state !== 'done');
+  for (const { key, progress } of unrecorded) {
     const entry = findEntry(log, key);
-    if (entry?.claim !== claim) record(planning, key, { state: 'creating', claim }, entry?.$version ?? 0);
+    if (entry?.claim !== claim) record(planning, key, { state: 'creating', claim, progress }, entry?.$version ?? 0);
   }
   plan.stages.push(commandStage(`create table ${create.table}`, create));
-  for (const key of unrecorded) record(planning, key, { state: 'done' });
+  for (const { key, progress } of unrecorded) record(planning, key, { state: 'done', progress });
   for (const [name, reference] of Object.entries(create.references ?? {})) shape.references.set(name, reference);
   for (const [name, where] of Object.entries(create.checks ?? {})) shape.checks.set(name, where);
   planning.present.add(create.table);
@@ -206,7 +214,7 @@ export function planMigration(goal: Goal, catalogue: Catalogue): Plan {
   const tables = goal.wanted.map((wanted) => beginTable(planning, wanted, rows.get(wanted.create.table)));
   for (const step of goal.steps) {
     const table = tables.find(({ pending }) => pending.includes(step));
-    if (table !== undefined) planStep(table.comparison, step);
+    if (table !== undefined) planStep(table.comparison, step, goal.version);
   }
   for (const table of tables) {
     const name = table.wanted.create.table;

@@ -1,6 +1,7 @@
 import type { AlterTable, Column, ColumnType, CommandInput, Where } from '@kimberlite/language';
 import { conversions } from '@kimberlite/language/values';
 import { validated } from './wanted-tables.ts';
+import { renameNote } from './former-names.ts';
 import { findEntry } from './migration-log.ts';
 import { filledBy, nameAfter, nameBefore, type Step } from './migration-steps.ts';
 import { type Alterations, alteration, changeProblem, columnChange, fillsOf, tableNow } from './plan-table.ts';
@@ -222,10 +223,11 @@ function planDrops(planning: StepPlanning): void {
 }
 
 /** Adds the step's stage to the plan. */
-export function planStep(table: TablePlanning, step: Step): void {
+export function planStep(table: TablePlanning, step: Step, version?: number): void {
   const { steps } = table;
   const at = steps.indexOf(step);
-  const stage: Stage = { texts: [], works: [], entry: { table: step.table, kind: 'step', name: step.name } };
+  const note = renameNote(table.log, steps, step, version);
+  const stage: Stage = { texts: [], works: [], note, entry: { table: step.table, kind: 'step', name: step.name } };
   const planning = { ...table, step, earlier: steps.slice(0, at), later: steps.slice(at + 1), stage };
   const { rename, backfill, convert, require, add } = step;
   if (rename !== undefined) planRename(planning, rename);

@@ -39,6 +39,8 @@ export interface Stage {
   readonly works: Work[];
   /** The log entry that is started before the work and finished after it. */
   readonly entry?: EntryKey;
+  /** What the entry records about a rename, from before the work starts. */
+  readonly note?: string | null;
   /** If the cluster rejects the work, it is reported as kept, and the migration goes on. */
   readonly isOptional?: true;
 }

@@ -1,0 +1,121 @@
+import type { ColumnType } from '@kimberlite/language';
+import { conversions, isRecord } from '@kimberlite/language/values';
+import { typeOf } from './columns.ts';
+import type { TableDefinition } from './define-table.ts';
+import type { Entry } from './migration-log.ts';
+import type { Step } from './migration-steps.ts';
+
+// Code that is older than a rename step still uses the column's former name. The name alone cannot say which column is meant,
+// because a later step may give it to another one. So the step's entry in the migration log records the rename, and a module's
+// names are those from before the steps that it lacks.
+
+/** A rename step that has begun, or that its table was created without needing. */
+export interface RecordedRename {
+  readonly step: string;
+  /** Maps former names to new ones. */
+  readonly names: Readonly<Record<string, string>>;
+  /** Until the step is done, only some of its columns may have their new names. */
+  readonly isDone: boolean;
+  /** The `version` of the migration that ran it. */
+  readonly version?: number | undefined;
+  /** Whether a module exported the step. If a server passed it to `migrate`, even the newest module lacks it. */
+  readonly isOfModule: boolean;
+}
+
+/** What a module's exports `tables` and `migration` say about its age. */
+export interface ExportedSchema {
+  readonly tables: readonly TableDefinition[];
+  /** The names of its steps. */
+  readonly steps: readonly string[];
+  readonly version?: number | undefined;
+}
+
+/** The `progress` of a rename's entry, as JSON. `order` sorts a table's renames, because an import changes each `$version`. */
+interface Note extends Omit<RecordedRename, 'step' | 'isDone'> {
+  readonly order: number;
+}
+
+type Log = readonly Omit<Entry, '$version'>[];
+type StoredColumns = ReadonlyMap<string, { readonly type: string }>;
+
+/** Marks a step that a module exports. */
+export const ofModule = Symbol.for('kimberlite.step');
+
+/** Undefined for any other text, such as the progress of a backfill. */
+export function parseRenameNote(text: string | null): Note | undefined {
+  try {
+    const { names, order, version, isOfModule } = JSON.parse(String(text));
+    const areNames = isRecord(names) && Object.values(names).every((name) => typeof name === 'string');
+    if (!areNames || typeof order !== 'number' || typeof isOfModule !== 'boolean') return undefined;
+    return { names: names as Note['names'], order, isOfModule, ...(typeof version === 'number' && { version }) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** The renames of a table, oldest first. */
+export const recordedRenames = (log: Log, table: string): (RecordedRename & Note)[] =>
+  log
+    .flatMap((entry) => {
+      const note = entry.table === table && entry.kind === 'step' ? parseRenameNote(entry.progress) : undefined;
+      return note === undefined ? [] : { ...note, step: entry.name, isDone: entry.state === 'done' };
+    })
+    .sort((a, b) => a.order - b.order);
+
+/** What to record for one of a table's `steps`, or null if it renames nothing. */
+export function renameNote(log: Log, steps: readonly Step[], step: Step, version: number | undefined): string | null {
+  if (step.rename === undefined) return null;
+  const last = recordedRenames(log, step.table).findLast(({ isDone }) => isDone);
+  const order = (last?.order ?? 0) + 1 + steps.indexOf(step);
+  return JSON.stringify({ names: step.rename, order, version, isOfModule: ofModule in step } satisfies Note);
+}
+
+/** The names before a rename, given those after it. Each pair is exchanged, so that no two names ever lead to one column. */
+function undo(
+  after: ReadonlyMap<string, string>,
+  { names, isDone }: RecordedRename,
+  stored: StoredColumns,
+): ReadonlyMap<string, string> {
+  const before = new Map(after);
+  for (const [from, to] of Object.entries(names)) {
+    const [renamed, successor] = [before.get(to) ?? to, before.get(from) ?? from];
+    if (stored.has(renamed) && (isDone || !stored.has(successor))) before.set(from, renamed).set(to, successor);
+  }
+  return new Map([...before].filter(([name, storedName]) => name !== storedName));
+}
+
+/** How many defined columns are missing under these names, or have a type that no migration could have given them. */
+const misfits = ({ columns }: TableDefinition, names: ReadonlyMap<string, string>, stored: StoredColumns): number =>
+  Object.entries(columns).filter(([name, column]) => {
+    const [defined, type] = [typeOf(column) as ColumnType, stored.get(names.get(name) ?? name)?.type];
+    return type !== defined && !conversions[defined]?.includes(type as ColumnType);
+  }).length;
+
+/** A module that lacks a step is older than it, unless its `version` shows that it has removed the step. */
+const predates = ({ steps, version }: ExportedSchema, rename: RecordedRename): boolean =>
+  rename.isOfModule && !steps.includes(rename.step) && (version === undefined || version < (rename.version ?? 0));
+
+/**
+ * Maps the names that a definition uses to the stored ones, where they differ.
+ *
+ * Undoing the latest renames one by one gives each naming that the table has had. The one that fits the definition best is chosen.
+ * If several fit, as after a swap, the module's steps and version decide, and without them the newest is taken.
+ */
+export function storedNames(
+  renames: readonly RecordedRename[],
+  stored: StoredColumns,
+  definition: TableDefinition,
+  module?: ExportedSchema,
+): ReadonlyMap<string, string> {
+  let names: ReadonlyMap<string, string> = new Map();
+  const namings = [names];
+  for (const rename of [...renames].reverse())
+    if (!module?.steps.includes(rename.step)) namings.push((names = undo(names, rename, stored)));
+  const bestFor = (defined: TableDefinition, expected: number): number => {
+    const costs = namings.map((each, i) => misfits(defined, each, stored) * namings.length + Math.abs(i - expected));
+    return costs.indexOf(Math.min(...costs));
+  };
+  const exported = module?.tables.find(({ name }) => name === definition.name);
+  const known = module ? renames.findLastIndex((rename) => !predates(module, rename)) + 1 : renames.length;
+  return namings[bestFor(definition, exported ? bestFor(exported, renames.length - known) : 0)] ?? names;
+}
