@@ -148,6 +148,8 @@ export const features = {
   'stable-run-ids': 6,
   /** An operator can hold a tenant's timers and started actions. */
   'held-work': 6,
+  /** A transaction that revokes tokens may use the space that it has freed, even beyond a quota or the budget. */
+  'full-sign-outs': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

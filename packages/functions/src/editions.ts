@@ -18,6 +18,8 @@ export const editionChanges = {
   'own-actions-process': { since: '0.6', summary: 'Started actions have their own process' },
   'paced-routes': { since: '0.6', summary: "No burst of downloads ends the routes' process" },
   'binding-tenant-header': { since: '0.6', summary: "A parameter cannot contradict the proxy's tenant" },
+  'derived-secret': { since: '0.6', summary: "The tables do not reveal sign-in's secret" },
+  'swept-sessions': { since: '0.6', summary: 'Expired sessions are removed' },
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 

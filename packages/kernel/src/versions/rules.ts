@@ -42,6 +42,7 @@ function rulesOf(version: number) {
     hasKeyShares: since('key-shares'),
     // Protocol 6
     keepsFailedTimers: since('failed-timers'),
+    signsOutWhenFull: since('full-sign-outs'),
     hasStableRunIds: since('stable-run-ids'),
   });
 }
