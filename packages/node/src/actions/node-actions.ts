@@ -40,6 +40,8 @@ export class NodeActions {
   readonly runs: ActionRuns;
   readonly port: StartedRuns;
   router = new Router([]);
+  /** Whether routes refuse a `?tenantId=` that contradicts the header `Kimberlite-Tenant`. */
+  isTenantHeaderBinding = false;
   private readonly options: NodeActionsOptions;
   private definitions: ReadonlyMap<string, Action | Route> = new Map();
   private readonly processBytes: number;
@@ -149,6 +151,7 @@ export class NodeActions {
       { hasDrives: process.platform === 'win32' },
     );
     const launch = this.launchOf(source);
+    this.isTenantHeaderBinding = editionHas(functions, 'binding-tenant-header');
     this.runs.memory.pacesByDefault = editionHas(functions, 'paced-routes');
     this.runs.supervisor.replace(launch);
     const actions = own.filter((entry): entry is [string, Action] => entry[1].kind === 'action');

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Route, RouteHttpOptions } from '@kimberlite/functions';
+import type { Logger } from '@kimberlite/host';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
 import { chunkBytesMax } from '../actions/protocol/limits.ts';
 import type { HeaderList, RouteRequest } from '../actions/protocol/messages.ts';
@@ -14,6 +15,7 @@ import { type Answer, refusal } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { noBytes, readBody, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';
+import { routeTenant } from './route-tenant.ts';
 import { RouteTransfer } from './route-transfer.ts';
 import { notInSite, type SiteOptions, SiteTransfer } from './site-transfer.ts';
 
@@ -23,6 +25,7 @@ export interface RoutesOptions extends SiteOptions {
   readonly actionCallers: ActionCallers;
   readonly fleet: Fleet;
   readonly access: OriginCheck;
+  readonly logger: Logger;
 }
 
 interface Target {
@@ -129,13 +132,11 @@ async function admit(
     login = await callers.identify(undefined, address);
   if (!login.ok) return login;
   const own = login.value?.caller.tenantId ?? 'all';
-  const inUrl = route.tenantParameter === false || url.search === '' ? null : url.searchParams.get('tenantId');
-  const named = inUrl ?? headers['kimberlite-tenant'];
-  const tenant = String(named ?? (own === 'all' ? (visitors.defaultTenant ?? 1) : own));
-  if (!/^[1-9]\d{0,14}$/.test(tenant))
-    return err(refusal(400, 'WrongUsage', 'select the tenant with a positive integer, such as ?tenantId=1'));
+  const parameter = route.tenantParameter === false || url.search === '' ? null : url.searchParams.get('tenantId');
+  const tenant = routeTenant({ parameter, headers }, own === 'all' ? (visitors.defaultTenant ?? 1) : own, options);
+  if (!tenant.ok) return tenant;
   const onlyReads = method === 'GET' || method === 'HEAD';
-  return callers.admit({ kind: 'route', name, tenantId: Number(tenant), credentials: login.value, address, onlyReads });
+  return callers.admit({ kind: 'route', name, tenantId: tenant.value, credentials: login.value, address, onlyReads });
 }
 
 /** Resolves with the node's own answer, or with null once the handler has responded. */

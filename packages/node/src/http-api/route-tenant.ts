@@ -1,0 +1,31 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { err, ok, type Result } from '@kimberlite/base';
+import type { Logger } from '@kimberlite/host';
+import type { ActionCallers } from '../actions/action-callers.ts';
+import { type Answer, refusal } from '../callers/answers.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
+
+const overridden =
+  "?tenantId= overrode a request's Kimberlite-Tenant header, so a link such as a password reset can lead to another tenant's host; name the edition 0.6 in defineFunctions to refuse such requests";
+const throttle = new LogThrottle();
+
+/**
+ * The tenant that a route's request names, or else `fallback`. A proxy sets the header for each host name, and handlers build links
+ * from that name. A parameter that overrode the header would therefore send one tenant's links to the host of another.
+ */
+export function routeTenant(
+  { parameter, headers }: { readonly parameter: string | null; readonly headers: IncomingHttpHeaders },
+  fallback: number,
+  { actionCallers, logger }: { readonly actionCallers: ActionCallers; readonly logger: Logger },
+): Result<number, Answer> {
+  const header = headers['kimberlite-tenant'];
+  const tenant = String(parameter ?? header ?? fallback);
+  if (!/^[1-9]\d{0,14}$/.test(tenant))
+    return err(refusal(400, 'WrongUsage', 'select the tenant with a positive integer, such as ?tenantId=1'));
+  if (header !== undefined && header !== tenant) {
+    const why = `?tenantId=${tenant} contradicts the header Kimberlite-Tenant; remove the parameter`;
+    if (actionCallers.actions.isTenantHeaderBinding) return err(refusal(400, 'WrongUsage', why));
+    if (throttle.shouldLog(overridden)) logger.write('warn', overridden, {});
+  }
+  return ok(Number(tenant));
+}
