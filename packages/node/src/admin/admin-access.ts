@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Caller, Role } from '@kimberlite/base';
 import { type Host, revokedMessage } from '@kimberlite/host';
 import { type Authenticator, bearerToken, type Login } from '../security/authenticator.ts';
+import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 
 /** Why an admin request was not run. It has the shape of an action's refusal. */
 export interface AccessRefusal {
@@ -60,7 +61,7 @@ export function adminGuard<State>(authenticator: Authenticator, host: () => Host
   };
   const authorize: AdminAccess = async (request, route, role) => {
     const { headers, socket } = request;
-    const login = await authenticator.login(bearerToken(headers), socket.remoteAddress);
+    const login = await authenticator.login(bearerToken(headers), remoteAddressOf(socket));
     if (!login.ok) {
       return refusal(login.error.code === 'unauthenticated' ? 'Unauthenticated' : 'Unavailable', login.error.message);
     }

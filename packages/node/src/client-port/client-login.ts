@@ -5,6 +5,7 @@ import type { Authenticator, Login, LoginResult } from '../security/authenticato
 import { relayCaller } from '../fleet/relay.ts';
 import type { Visitors } from '../security/visitors.ts';
 import { unauthenticatedBytesMax } from '../network/socket-limits.ts';
+import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { Source } from '../network/client/source.ts';
 
 export interface ClientLoginOptions {
@@ -63,7 +64,7 @@ export class ClientLogin {
     const { authenticator, socket, source, visitors } = this.options;
     if (source.relayKey !== undefined) return ok({ credentials: { caller: relayCaller, isVerified: true } });
     const credentials = token === undefined ? visitors.credentialsOf(source.address) : undefined;
-    return credentials === undefined ? authenticator.login(token, socket.remoteAddress) : ok({ credentials });
+    return credentials === undefined ? authenticator.login(token, remoteAddressOf(socket)) : ok({ credentials });
   }
 
   private finish(result: LoginResult): void {

@@ -31,6 +31,7 @@ import type { Visitors } from '../security/visitors.ts';
 import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
 import { inputAccountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
 import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
+import { ProxyProtocol } from '../network/client/proxy-protocol.ts';
 import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
 import { listenOn } from '../network/listen.ts';
@@ -107,6 +108,7 @@ const isActionUpgrade = (upgrade: Upgrade): boolean => [actionPath, logsPath].in
 export class ClientNetwork implements Clients {
   private readonly options: ClientNetworkOptions;
   private readonly server: Server;
+  private readonly proxyProtocol: ProxyProtocol;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
   private readonly links = new Map<ConnectionId, ClientLink>();
   /** The sockets that count towards `connectionsMax`. Where tokens are required, that starts with the login. */
@@ -130,9 +132,10 @@ export class ClientNetwork implements Clients {
     this.options = options;
     this.callTokens = new CallTokenChecker(options.authenticator, options.fleet);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
-    const { inputs, visitors, congested } = options;
+    const { inputs, visitors, congested, logger } = options;
     const intake = new HttpIntake(server, { inputs, callerOf: (socket) => visitors.peerOf(socket), read: congested });
     options.tls?.protect(server, 'client', options.budget);
+    this.proxyProtocol = new ProxyProtocol(server, { isFromProxy: (socket) => visitors.isFromProxy(socket), logger });
     options.budget.guard(server);
     server.on('connection', () => options.accepted?.());
     server.on('request', options.request);
@@ -203,6 +206,7 @@ export class ClientNetwork implements Clients {
     clearInterval(this.liveness);
     clearTimeout(this.nextPings);
     for (const link of this.links.values()) this.disconnect(link, 'stopping', 'this node is stopping; use another one');
+    this.proxyProtocol.close();
     for (const socket of this.tunnels) socket.destroy();
     for (const socket of this.actions) socket.terminate();
     await new Promise<void>((resolve) => {

@@ -329,7 +329,7 @@ const definitions = {
     report: asIs,
   }),
   trustedProxies: optional(type.list(type.subnet, 'addresses'), {
-    help: 'addresses or subnets of the proxies whose X-Forwarded-For header names a visitor (default: none)',
+    help: 'addresses or subnets of the proxies whose PROXY or X-Forwarded-For header names a visitor (default: none)',
     defaultText: 'None',
     reloads: true,
     report: asIs,

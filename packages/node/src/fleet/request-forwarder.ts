@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { type Answer, errorAnswer, type ErrorReport, nameEndpoints } from '../callers/answers.ts';
+import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import type { Visitors } from '../security/visitors.ts';
 import { type Fleet, proofHeader } from './fleet.ts';
@@ -158,7 +159,7 @@ export class RequestForwarder {
       ...headers,
       'content-length': String(body.length),
       'kimberlite-tenant': String(moved['tenantId']),
-      'x-forwarded-for': [headers['x-forwarded-for'] ?? [], request.socket.remoteAddress].flat().join(', '),
+      'x-forwarded-for': [headers['x-forwarded-for'] ?? [], remoteAddressOf(request.socket)].flat().join(', '),
       [forwardedHeader]: formatForwarded({ hops, origin, url, siteOrigin, address: visitors.addressOf(request) }),
       [proofHeader]: fleet.proof,
     };

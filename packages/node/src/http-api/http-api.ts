@@ -15,6 +15,7 @@ import {
   type Steps,
 } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
+import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
@@ -227,7 +228,7 @@ export class HttpApi {
     const token = bearerToken(headers);
     const { visitors, isPublic } = this.options;
     // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
-    const address = token === undefined ? visitors.addressOf(request) : String(socket.remoteAddress);
+    const address = token === undefined ? visitors.addressOf(request) : String(remoteAddressOf(socket));
     // The `await` also lets the parser deliver a body that came with the headers.
     const login = await this.callers.identify(token, address);
     if (!login.ok) return refuse(login.error);

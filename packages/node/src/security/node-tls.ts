@@ -8,6 +8,7 @@ import type { Logger } from '@kimberlite/host';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { PortKey } from '../config/address.ts';
+import { inheritAddress, remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { refuseUpgrade } from '../network/websocket-upgrade.ts';
 import { type Certificates, hasName } from './certificates.ts';
@@ -71,7 +72,7 @@ export function handshakeTurns(start: (socket: Socket) => void): (socket: Socket
     work();
   };
   return (socket) => {
-    queue.open({ tenant: null, caller: socket.remoteAddress }).work.push(socket);
+    queue.open({ tenant: null, caller: remoteAddressOf(socket) }).work.push(socket);
     work();
   };
 }
@@ -100,6 +101,7 @@ export class NodeTls {
       if (pending === undefined) return void secured.destroy();
       pending.done();
       wrapped.set(secured, pending.socket);
+      inheritAddress(pending.socket, secured);
       budget.replace(pending.socket, secured);
       serveHttp(secured);
     });
@@ -194,7 +196,7 @@ export class NodeTls {
 
   private refusePlainText(port: PortKey, socket: Socket): void {
     const why = `the ${port} port requires TLS; ${plainTextAdvice[port]}`;
-    this.warn(`refused a plain-text connection from ${socket.remoteAddress}: ${why}`, why);
+    this.warn(`refused a plain-text connection from ${remoteAddressOf(socket)}: ${why}`, why);
     refuseUpgrade(socket, 400, why);
   }
 

@@ -6,7 +6,7 @@ import type { Credentials, Metrics } from '@kimberlite/host';
 import type { WebSocket } from 'ws';
 import type { NodeConfig } from '../config/config.ts';
 import type { AuthMode } from '../config/security-config.ts';
-import { addressOf, proxyList } from '../network/client/source.ts';
+import { addressOf, isProxy, proxyList } from '../network/client/source.ts';
 
 export type VisitorConfig = Pick<NodeConfig, 'publicTenants' | 'trustedProxies' | 'visitorConnections' | 'clientsMax'>;
 
@@ -91,7 +91,11 @@ export class Visitors {
     return last.address;
   }
 
-  /** The address of a connection before any header is known. Each connection of a trusted proxy counts as one. */
+  isFromProxy(socket: Socket): boolean {
+    return this.config.trustedProxies !== undefined && isProxy(socket.remoteAddress, this.proxies);
+  }
+
+  /** The address of a connection before its first request. Without a PROXY header, each connection of a trusted proxy counts as one. */
   peerOf(socket: Socket): string {
     return addressOf({ socket, headers: {} } as IncomingMessage, this.proxies);
   }

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP, isIPv4 } from 'node:net';
+import { remoteAddressOf } from './proxy-protocol.ts';
 
 /** Where a client connection comes from, as the node that accepted it has found. */
 export interface Source {
@@ -54,6 +55,11 @@ function plainAddress(text: string): string | null {
   return isIP(address) === 0 ? null : address;
 }
 
+export function isProxy(remoteAddress: string | undefined, proxies: BlockList): boolean {
+  const address = plainAddress(remoteAddress ?? '');
+  return address !== null && proxies.check(address, familyOf(address));
+}
+
 /** One subscriber has a whole /64 of IPv6. */
 function networkOf(address: string): string {
   if (isIPv4(address)) return address;
@@ -72,7 +78,7 @@ const hopsMax = 16;
 export function addressOf(request: IncomingMessage, proxies: BlockList): string {
   const hops = (request.headers['x-forwarded-for']?.toString().split(',') ?? []).slice(-hopsMax);
   let forwarded: string | null = null;
-  let address = plainAddress(request.socket.remoteAddress ?? '');
+  let address = plainAddress(remoteAddressOf(request.socket) ?? '');
   while (address !== null && proxies.check(address, familyOf(address))) {
     address = plainAddress(hops.pop()?.trim() ?? '');
     forwarded = address ?? forwarded;
