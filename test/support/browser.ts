@@ -35,10 +35,11 @@ const flags = [
   '--disable-sync',
 ];
 
-/** The flag that makes the browser accept this certificate. */
-export function trustFlag(pem: string): string {
-  const key = new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' });
-  return `--ignore-certificate-errors-spki-list=${createHash('sha256').update(key).digest('base64')}`;
+/** The flag that makes the browser accept these certificates. */
+export function trustFlag(...pems: readonly string[]): string {
+  const keys = pems.map((pem) => new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' }));
+  const hashes = keys.map((key) => createHash('sha256').update(key).digest('base64'));
+  return `--ignore-certificate-errors-spki-list=${hashes.join()}`;
 }
 
 /** Saves a picture of the page if SCREENSHOTS names a directory. */

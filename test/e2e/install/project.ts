@@ -18,14 +18,22 @@ export class Project {
   }
 
   start(command: string, ...args: readonly string[]): TestProcess {
-    const started = new TestProcess(command, args, { cwd: this.path });
+    return this.startIn(this.path, command, args);
+  }
+
+  private startIn(cwd: string, command: string, args: readonly string[]): TestProcess {
+    const started = new TestProcess(command, args, { cwd });
     this.processes.push(started);
     return started;
   }
 
   /** Returns the command's standard output; throws unless it exits with 0. */
-  async run(command: string, ...args: readonly string[]): Promise<string> {
-    const started = this.start(command, ...args);
+  run(command: string, ...args: readonly string[]): Promise<string> {
+    return this.runIn(this.path, command, ...args);
+  }
+
+  async runIn(cwd: string, command: string, ...args: readonly string[]): Promise<string> {
+    const started = this.startIn(cwd, command, args);
     const { code } = await started.ended;
     if (code !== 0) throw new Error(`${command} ${args.join(' ')} exited with ${code}\n${started.out}${started.err}`);
     return started.out;
