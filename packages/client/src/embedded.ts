@@ -26,10 +26,15 @@ import { rejection } from './session/rejection.ts';
 import { nodePlatform } from './transport/node-platform.ts';
 import { type Platform, safely } from './transport/socket.ts';
 
+export { definitionsOf, readCatalogue, refusalOf, type Survey, TenantMigration } from './api/migrate.ts';
 export { awaitTimestamp } from './calls/await-timestamp.ts';
 export { answerOf } from './calls/read-results.ts';
 export { retryableWithKey } from './calls/retryable.ts';
 export { failedReport, successText } from './functions/json-call.ts';
+export type { Step } from './schema/migration-steps.ts';
+export type { Catalogue, Stage, Work } from './schema/plan-types.ts';
+export * from './schema/table-shape.ts';
+export { type WantedTable, wantedTables } from './schema/wanted-tables.ts';
 export { closedFailure } from './session/failure.ts';
 export type { Deliver, Delivery, DeliveryEnd, Sender } from './session/flights/delivery.ts';
 export type { Call } from './session/flights/flight.ts';

@@ -88,7 +88,7 @@ async function readReplaced(migrating: Migrating): Promise<Row[]> {
 }
 
 /** The log is read before and after the system tables, because a plan needs both from the same stage of a migration. */
-async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
+export async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
   const read = (table: string): Promise<Row[]> => readAll(migrating, table);
   const stageOf = (log: readonly Entry[]): string =>
     fingerprintOf(log.map(({ name, state, claim }) => [name, state, claim]));
@@ -109,7 +109,8 @@ const summaryOf = ({ stages, refused, kept }: Plan): Migration => ({
   ...(kept.length > 0 && { kept }),
 });
 
-function refusal({ changes, refused }: Migration): KimberliteError {
+export function refusalOf(whole: Plan): KimberliteError {
+  const { changes, refused } = summaryOf(whole);
   const list = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : [`\n${title}:`, ...lines].join('\n  - ');
   const plan = list('Refused', refused) + list('Not applied', changes);
@@ -117,7 +118,7 @@ function refusal({ changes, refused }: Migration): KimberliteError {
   return new KimberliteError({ ...invalidOption(message), details: { changes, refused } });
 }
 
-function definitionsOf(schema: Schema): readonly TableDefinition[] {
+export function definitionsOf(schema: Schema): readonly TableDefinition[] {
   const isSingle =
     typeof schema !== 'object' || schema === null || ('name' in schema && typeof schema.name === 'string');
   return (isSingle ? [schema] : Object.values(schema)).map((each) =>
@@ -178,6 +179,7 @@ class Migrator {
   private readonly migrating: Migrating;
   private readonly runner: StageRunner;
   private readonly attempts = new Map<string, number>();
+  private readonly doneOnce = new Set<string>();
 
   constructor(migrating: Migrating) {
     this.migrating = migrating;
@@ -185,10 +187,10 @@ class Migrator {
   }
 
   /** Returns false if the rest must be planned again: after a lost race, and after each stage with an entry. */
-  async apply({ stages }: Plan, { log }: Catalogue): Promise<boolean> {
+  async apply(stages: readonly Stage[], { log }: Catalogue): Promise<boolean> {
     for (const stage of stages) {
-      const id = fingerprintOf(stage.entry ?? stage.works);
-      if (this.left.has(id)) continue;
+      const id = stage.onceAs ?? fingerprintOf(stage.entry ?? stage.works);
+      if (this.left.has(id) || this.doneOnce.has(id)) continue;
       const attempts = (this.attempts.get(id) ?? 0) + 1;
       this.attempts.set(id, attempts);
       if (attempts > attemptsPerStageMax) {
@@ -197,6 +199,7 @@ class Migrator {
       }
       try {
         if (await this.runner.run(stage, stage.entry && findEntry(log, stage.entry))) this.changes.push(...stage.texts);
+        if (stage.onceAs !== undefined) this.doneOnce.add(id);
       } catch (error) {
         if (attempts < attemptsPerStageMax && (await this.hasLostRace(stage, error))) return false;
         if (stage.isOptional !== true || !isRefusal(error)) throw error;
@@ -216,39 +219,76 @@ class Migrator {
   }
 }
 
+/** A plan, and what it was made from. */
+export interface Survey {
+  readonly goal: Goal;
+  readonly catalogue: Catalogue;
+  readonly plan: Plan;
+}
+
+const indexesCreatedBy = ({ works }: Stage): string[] =>
+  works.flatMap((work) => (work.kind === 'command' && work.command.type === 'CreateIndex' ? work.command.index : []));
+
 /**
  * Needs no lock: a command that creates something fails if its target exists, and other work is claimed in the log. A client
  * that loses a race plans again, and so compares the winner's change with its own definition.
  */
-export async function migrate(
+export class TenantMigration {
+  private readonly goal: Goal;
+  private readonly migrating: Migrating;
+  private readonly migrator: Migrator;
+  private readonly isDryRun: boolean;
+
+  constructor(database: Executor, tenantId: number, schema: Schema, options: MigrateOptions) {
+    checkOptions(options);
+    const { dryRun, extraColumns, steps: given = [], version, ...call } = options;
+    const wanted = wantedTables(tenantId, definitionsOf(schema));
+    const steps = checkSteps(
+      given,
+      wanted.map(({ create }) => create.table),
+    );
+    this.goal = { tenantId, wanted, steps, version, keepsNewer: extraColumns === 'keep' };
+    this.migrating = { database, tenantId, call };
+    this.migrator = new Migrator(this.migrating);
+    this.isDryRun = dryRun === true;
+  }
+
+  async survey(): Promise<Survey> {
+    const { goal, migrating } = this;
+    for (;;) {
+      const catalogue = await readCatalogue(migrating);
+      if (!this.isDryRun && (await awaitAlterations(migrating, goal, catalogue))) continue;
+      return { goal, catalogue, plan: await withinVersion(migrating.database, planMigration(goal, catalogue)) };
+    }
+  }
+
+  /** Applies the stages that `choose` takes from each plan. A deploy calls it once for each of its phases. */
+  async run(choose = ({ plan }: Survey): readonly Stage[] => plan.stages): Promise<Migration> {
+    const { migrator } = this;
+    const { database, tenantId, call } = this.migrating;
+    for (;;) {
+      const survey = await this.survey();
+      const { goal, catalogue, plan } = survey;
+      if (this.isDryRun) return summaryOf(plan);
+      if (plan.refused.length > 0) throw refusalOf(plan);
+      const stages = choose(survey);
+      if (!(await migrator.apply(stages, catalogue))) continue;
+      // An index may still be building, whichever client created it.
+      const ready = catalogue.indexes.filter(({ state }) => state === 'ready').map(({ index }) => index);
+      const postponed = plan.stages.filter((stage) => !stages.includes(stage)).flatMap(indexesCreatedBy);
+      const skipped = new Set([...ready, ...postponed]);
+      const builds = goal.wanted.flatMap(({ indexes }) => indexes).filter(({ index }) => !skipped.has(index));
+      for (const { index } of builds)
+        await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, deadlineOf(call));
+      const kept = [...plan.kept, ...migrator.left.values()];
+      return { ...summaryOf({ ...plan, kept }), changes: migrator.changes.splice(0) };
+    }
+  }
+}
+
+export const migrate = async (
   database: Executor,
   tenantId: number,
   schema: Schema,
   options: MigrateOptions,
-): Promise<Migration> {
-  checkOptions(options);
-  const { dryRun, extraColumns, steps: given = [], version, ...call } = options;
-  const wanted = wantedTables(tenantId, definitionsOf(schema));
-  const steps = checkSteps(
-    given,
-    wanted.map(({ create }) => create.table),
-  );
-  const goal = { tenantId, wanted, steps, version, keepsNewer: extraColumns === 'keep' };
-  const migrating = { database, tenantId, call };
-  const migrator = new Migrator(migrating);
-  for (;;) {
-    const catalogue = await readCatalogue(migrating);
-    if (dryRun !== true && (await awaitAlterations(migrating, goal, catalogue))) continue;
-    const plan = await withinVersion(database, planMigration(goal, catalogue));
-    if (dryRun === true) return summaryOf(plan);
-    if (plan.refused.length > 0) throw refusal(summaryOf(plan));
-    if (!(await migrator.apply(plan, catalogue))) continue;
-    // An index may still be building, whichever client created it.
-    const ready = new Set(catalogue.indexes.filter(({ state }) => state === 'ready').map(({ index }) => index));
-    const builds = wanted.flatMap(({ indexes }) => indexes).filter(({ index }) => !ready.has(index));
-    for (const { index } of builds)
-      await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, deadlineOf(call));
-    const kept = [...plan.kept, ...migrator.left.values()];
-    return { ...summaryOf({ ...plan, kept }), changes: migrator.changes };
-  }
-}
+): Promise<Migration> => new TenantMigration(database, tenantId, schema, options).run();

@@ -106,7 +106,8 @@ export class StageRunner {
     for (const work of works) {
       if (work.kind === 'require') await requireColumn(migrating, work);
       else if (work.kind === 'backfill') {
-        if (!(await runBackfill(migrating, entry as EntryKey, work))) return false;
+        if (entry === undefined) await new Backfill(migrating, work.table, work.fill).fillTable();
+        else if (!(await runBackfill(migrating, entry, work))) return false;
       } else if (claim === undefined) await execute(migrating, work.command, migrating.call);
       else await this.executeOnce(work.command, claim, claim === found?.claim);
     }

@@ -43,6 +43,8 @@ export interface Stage {
   readonly note?: string | null;
   /** If the cluster rejects the work, it is reported as kept, and the migration goes on. */
   readonly isOptional?: true;
+  /** Names work that no later plan would show to be done, so that one migration runs it only once. */
+  readonly onceAs?: string;
 }
 
 export interface Plan {
