@@ -21,6 +21,7 @@ export const editionChanges = {
   'derived-secret': { since: '0.6', summary: "The tables do not reveal sign-in's secret" },
   'swept-sessions': { since: '0.6', summary: 'Expired sessions are removed' },
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
+  'guarded-deploys': { since: '0.6', summary: 'A deploy or rollback that breaks a release needs `--force`' },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
 /** @internal */

@@ -2,16 +2,18 @@ import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
-import { decodeSchemaExports, type LoadedFunctions, scheduleCrons } from '@kimberlite/node';
+import { decodeSchemaExports, type LoadedFunctions } from '@kimberlite/node';
 import { listTenants, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, examples, printJson, wholeNumber, withCluster } from '../context.ts';
 import { buildRelease, type Project } from '../deploy/build-release.ts';
 import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
-import { switchRelease } from '../deploy/switch-release.ts';
+import type { Loaded } from '../deploy/ask-nodes.ts';
+import { DeployPlan } from '../deploy/deploy-plan.ts';
+import { printPlan } from '../deploy/print-plan.ts';
+import { switchRelease, tryRelease } from '../deploy/switch-release.ts';
 import { requireFunctions } from '../machine-option.ts';
-import { migrateModule, schemaOf } from '../migrate-module.ts';
 import { listOf } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
@@ -21,6 +23,8 @@ interface Flags extends ClusterAccessFlags {
   readonly external?: readonly string[];
   readonly tenant?: readonly number[] | 'all';
   readonly rollback?: boolean;
+  readonly dryRun?: boolean;
+  readonly force?: boolean;
 }
 
 const defaults = { module: 'server/app.ts', web: 'web', site: 'web/dist' } as const;
@@ -56,6 +60,8 @@ export function addDeploy(program: Command, context: Context): void {
         'external',
       ]),
     )
+    .option('--dry-run', 'load the release on trial, print the plan and change nothing')
+    .option('--force', 'go on although the tables cannot fit both releases')
     .option(...clusterOption)
     .action((module: string | undefined, flags: Flags) => besideModule(context, () => deploy(context, module, flags)));
   examples(withCluster(command), [
@@ -85,6 +91,30 @@ async function tenantsOf(client: Database, { tenant, rollback }: Flags): Promise
   return tenant === 'all' ? (await listTenants(client)).rows.map((row) => Number(row['tenantId'])) : (tenant ?? [1]);
 }
 
+/** `load` runs the module on this machine, for its backfill functions. */
+async function planOf(
+  client: Database,
+  { schema, changes }: Loaded,
+  flags: Flags,
+  load: () => Promise<LoadedFunctions>,
+): Promise<DeployPlan> {
+  let local: Promise<LoadedFunctions> | undefined;
+  const decode = (encoded: string) => decodeSchemaExports(encoded, async () => (await (local ??= load())).exports);
+  const isRollback = flags.rollback === true;
+  const areCurrent = !changes.includes(undefined);
+  const running = changes.findLast((change) => change?.outgoingSchema)?.outgoingSchema;
+  const isGuarded = changes.some((change) => change?.isGuarded.incoming || (isRollback && change?.isGuarded.outgoing));
+  return DeployPlan.read({
+    client,
+    tenants: await tenantsOf(client, flags),
+    incoming: decode(schema),
+    outgoing: running ? decode(running) : areCurrent ? null : {},
+    hasFormerNames: areCurrent,
+    isRollback,
+    stopsAtConflict: isGuarded && flags.force !== true,
+  });
+}
+
 async function deploy(context: Context, given: string | undefined, flags: Flags): Promise<void> {
   if (flags.rollback === true && given !== undefined) throw new UsageFailure('--rollback takes no module.');
   const module = given ?? defaults.module;
@@ -93,27 +123,23 @@ async function deploy(context: Context, given: string | undefined, flags: Flags)
   const release = flags.rollback === true ? null : await buildRelease(projectOf(context, module, flags));
   if (release?.onHosts.length) report(`Left to the hosts: ${release.onHosts.join(', ')}.`);
 
-  let local: Promise<LoadedFunctions> | undefined;
-  const migrate = async (client: Database, encoded: string): Promise<() => Promise<void>> => {
-    const exports = decodeSchemaExports(
-      encoded,
-      async () => (await (local ??= requireFunctions(context, module))).exports,
-    );
-    const tenants = await tenantsOf(client, flags);
-    const schema = schemaOf({ exports: { ...exports, tables: exports['tables'] ?? [] } });
-    for (const tenantId of release === null ? [] : tenants) {
-      const { changes, kept = [] } = await migrateModule(client, tenantId, schema);
-      for (const text of [...changes, ...kept.map((each) => `left out: ${each}`)])
-        report(`Tenant ${tenantId}: ${text}`);
-    }
-    return async () => {
-      for (const tenantId of tenants)
-        for (const text of await scheduleCrons(client, tenantId, exports['crons']))
-          report(`Tenant ${tenantId}: ${text}`);
-    };
-  };
+  const plan = (client: Database, trial: Loaded) =>
+    planOf(client, trial, flags, () => requireFunctions(context, module));
+  if (flags.dryRun === true) {
+    process.exitCode = await withClient(endpoints, async (client) => {
+      const trial = await tryRelease({ client, endpoints, release, report }, flags.force === true);
+      return printPlan(context, await plan(client, trial), flags.json === true);
+    });
+    return;
+  }
   const switched = await withClient(endpoints, (client) =>
-    switchRelease({ client, endpoints, release, report, migrate: (encoded) => migrate(client, encoded) }),
+    switchRelease({
+      client,
+      endpoints,
+      release,
+      report,
+      migrate: async (trial, confirm) => (await plan(client, trial)).start(report, confirm),
+    }),
   );
   for (const replica of switched.down)
     report(`warning: node ${replica} is down. It loads the release before it serves again.`);

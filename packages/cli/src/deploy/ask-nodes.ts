@@ -12,6 +12,8 @@ export interface Loaded {
   readonly schema: string;
   /** Known only after a trial. */
   readonly editions: NodeEditions;
+  /** By node, after a trial. Undefined for one of release 0.5.0. */
+  readonly changes: readonly Extract<ReleaseAnswer, { ok: true }>['change'][];
   /** The replicas that did not answer. Each loads the release in force before it serves again. */
   readonly down: readonly number[];
 }
@@ -40,13 +42,15 @@ export async function awaitLoaded(endpoints: Endpoints, id: string, position: nu
   if (up.filter(({ replica }) => voters.includes(replica)).length <= voters.length / 2)
     throw fail('Unavailable', 'Fewer than a majority of the nodes answer.', 'See `kimberlite status`.');
   let schema = '';
+  const changes: Loaded['changes'][number][] = [];
   const editions = new Map<number, string | null | undefined>();
   for (const row of up.sort((a, b) => Number(a.replica === primary) - Number(b.replica === primary))) {
     const answer = await askNode(endpoints, row, `/releases/${id}/${position}`);
     if (!answer.ok)
       throw fail('ReleaseFailed', `Node ${row.replica} cannot load release ${shortId(id)}: ${answer.reason}`);
     schema = answer.schema ?? schema;
+    changes.push(answer.change);
     editions.set(row.replica, answer.edition);
   }
-  return { schema, editions, down: replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) };
+  return { schema, editions, changes, down: replicas.flatMap(({ reachable, replica }) => (reachable ? [] : replica)) };
 }

@@ -1,7 +1,7 @@
 import type { Database } from '@kimberlite/client';
 import { type Head, type PackedRelease, releasesKept, shortId } from '@kimberlite/node';
 import { CliFailure, type Endpoints, fail, reportOf } from '@kimberlite/tooling';
-import { awaitLoaded } from './ask-nodes.ts';
+import { awaitLoaded, type Loaded } from './ask-nodes.ts';
 import { editionWarnings } from './edition-warnings.ts';
 import { ReleaseStore } from './release-store.ts';
 
@@ -10,8 +10,8 @@ export interface SwitchOptions {
   readonly endpoints: Endpoints;
   /** Null rolls back. */
   readonly release: (PackedRelease & { readonly guessedEdition?: string | undefined }) | null;
-  /** Runs once the nodes have loaded the release on trial. Its result runs after the switch. */
-  readonly migrate: (schema: string) => Promise<() => Promise<void>>;
+  /** Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. Its result runs after the switch. */
+  readonly migrate: (trial: Loaded, confirm: () => Promise<void>) => Promise<() => Promise<void>>;
   readonly report: (text: string) => void;
 }
 
@@ -28,26 +28,61 @@ function headWith(id: string, head: Head, isRollback: boolean): Head {
   return { kept, earlier: earlier.filter((each) => each !== id && kept.includes(each)), pending: null };
 }
 
+function targetOf(release: PackedRelease | null, head: Head): string {
+  const id = release?.id ?? head.earlier[0];
+  if (id !== undefined) return id;
+  throw fail('NoEarlierRelease', 'The cluster has no earlier release.', 'Deploy the version that you want.');
+}
+
+/** Loads a release on trial, and ends the trial. The nodes try one release at a time, so it fails during another's deploy. */
+export async function tryRelease(
+  { client, endpoints, release, report }: Omit<SwitchOptions, 'migrate'>,
+  takesOver: boolean,
+): Promise<Loaded> {
+  const store = new ReleaseStore(client);
+  const before = await store.readHead();
+  const id = targetOf(release, before);
+  const isShared = before.pending === id;
+  if (before.pending !== null && !isShared && !takesOver)
+    throw fail(
+      'DeployConflict',
+      'Another deploy is running, or was interrupted.',
+      'Let it finish, or pass --force to end it.',
+    );
+  await (isShared ? store.confirm() : store.writeHead({ ...before, pending: id }));
+  try {
+    if (release !== null) await store.upload(release);
+    const trial = await awaitLoaded(endpoints, id, store.position);
+    for (const warning of editionWarnings(trial.editions, release?.guessedEdition)) report(warning);
+    return trial;
+  } finally {
+    // The chunks stay, because the deploy that follows needs them.
+    if (!isShared) await store.writeHead({ ...before, pending: null }).catch(() => {});
+  }
+}
+
 /** Puts a release in force. One write of the head does that, so this may be interrupted anywhere. */
 export async function switchRelease({ client, endpoints, release, migrate, report }: SwitchOptions): Promise<Switched> {
   const store = new ReleaseStore(client);
   const before = await store.readHead();
-  const id = release?.id ?? before.earlier[0];
-  if (id === undefined)
-    throw fail('NoEarlierRelease', 'The cluster has no earlier release.', 'Deploy the version that you want.');
+  const id = targetOf(release, before);
   await store.writeHead({ ...before, pending: id });
   let outcome = 'This deploy has changed nothing.';
   try {
     const uploadedBytes = release === null ? 0 : await store.upload(release);
     if (release !== null) report(`Uploaded ${Math.ceil(uploadedBytes / 1024)} KiB that the cluster lacked.`);
     const { position } = store;
-    const { schema, editions } = await awaitLoaded(endpoints, id, position);
+    const trial = await awaitLoaded(endpoints, id, position);
     report(`The nodes have loaded release ${shortId(id)} on trial.`);
-    for (const warning of editionWarnings(editions, release?.guessedEdition)) report(warning);
+    for (const warning of editionWarnings(trial.editions, release?.guessedEdition)) report(warning);
     await store.confirm();
-    if (release !== null)
+    const finish = await migrate(trial, async () => {
+      await store.confirm();
+      if (store.head.pending === null) return;
+      // A long phase outlasts the trial, and the next one may leave little time to repeat it.
+      await awaitLoaded(endpoints, id, position);
       outcome = 'The release is not in force. What its migration has done stays, and the next deploy continues it.';
-    const finish = await migrate(schema);
+    });
     // A node may have started during the migration.
     await awaitLoaded(endpoints, id, position);
     outcome = '`kimberlite status` shows which release is in force.';

@@ -115,7 +115,7 @@ export class NodeFunctions {
     metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
   }
 
-  private get module(): Module | null {
+  get module(): Module | null {
     return 'path' in this.source ? this.source : null;
   }
 

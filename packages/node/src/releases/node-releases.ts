@@ -9,6 +9,7 @@ import { loadFunctions } from '../functions/load-functions.ts';
 import { type FunctionSource, type NodeFunctions, problemBytesMax } from '../functions/node-functions.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { SiteDirectory } from '../site/site.ts';
+import { describeChange } from './release-change.ts';
 import { moduleOf, ReleaseFiles } from './release-files.ts';
 import { type Head, type ReleaseAnswer, shortId } from './release-format.ts';
 import { ReleaseState } from './release-state.ts';
@@ -175,7 +176,8 @@ export class NodeReleases {
     try {
       const source = await this.stage(trial.id);
       const edition = editionOf(source.functions ?? {})?.toString() ?? null;
-      trial.answer = { ok: true, edition, schema: encodeSchemaExports('exports' in source ? source.exports : {}) };
+      const schema = encodeSchemaExports('exports' in source ? source.exports : {});
+      trial.answer = { ok: true, edition, schema, change: describeChange(this.options.functions.module, source) };
       trial.source = source;
       this.useSites(head);
     } catch (error) {

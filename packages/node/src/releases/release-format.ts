@@ -48,10 +48,18 @@ export type Head = z.output<typeof headSchema>;
 export type Manifest = z.output<typeof manifestSchema>;
 export type ReadChunk = (name: string) => Promise<Uint8Array>;
 
+/** What a deploy needs to compare the release on trial with the running module. A node of release 0.5.0 does not send it. */
+export interface ReleaseChange {
+  /** The running module's `schema`, or null if the node runs none. */
+  readonly outgoingSchema: string | null;
+  /** Whether each module's edition makes a conflict between the two need `--force`. */
+  readonly isGuarded: { readonly outgoing: boolean; readonly incoming: boolean };
+}
+
 /** A node's answer about one release. `schema` holds the exports that a migration needs. */
 export type ReleaseAnswer =
   /** After a trial, `edition` is that of the module, or null. A node of release 0.5.0 ignores editions, and leaves it out. */
-  | { readonly ok: true; readonly schema?: string; readonly edition?: string | null }
+  | { readonly ok: true; readonly schema?: string; readonly edition?: string | null; readonly change?: ReleaseChange }
   | { readonly ok: false; readonly reason: string; readonly again: boolean };
 
 /** As `status` and the logs show it. */

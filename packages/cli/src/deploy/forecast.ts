@@ -1,0 +1,163 @@
+import { type Catalogue, definitionsOf, type WantedTable, wantedTables, type Work } from '@kimberlite/client/embedded';
+import {
+  type ExportedSchema,
+  type RecordedRename,
+  recordedRenames,
+  storedNames,
+  type TableDefinition,
+} from '@kimberlite/client/internal';
+import type { ModuleSchema } from '../migrate-module.ts';
+import { droppedSources, type TimedStage } from './order-stages.ts';
+import { commandOf, PlannedTables } from './planned-tables.ts';
+import { type Binding, conflict, type Misfit, misfitsOf, type Role } from './release-fit.ts';
+import { phases } from './stage-timing.ts';
+
+// Plays a deploy through without any I/O, and finds what each of the two releases could not do while it is in force.
+
+/** A release's definitions. */
+export interface Defined extends ExportedSchema {
+  readonly wanted: ReadonlyMap<string, WantedTable>;
+}
+
+export function definedBy({ tables: schema, options: { steps = [], version } }: ModuleSchema): Defined {
+  const tables = definitionsOf(schema);
+  const wanted = new Map(wantedTables(1, tables).map((each) => [each.create.table, each]));
+  return { tables, wanted, version, steps: steps.map(({ name }) => name) };
+}
+
+/** A release whose definitions are unknown is taken to use the tables as they are. */
+function definedAs({ shapes, indexes }: PlannedTables): Defined {
+  const tables: TableDefinition[] = [];
+  const wanted = new Map<string, WantedTable>();
+  for (const [table, { columns, primaryKey, references, checks }] of shapes) {
+    const listed = [...columns.values()].map((column) => ({ ...column, values: column.values ?? undefined }));
+    const create = {
+      table,
+      primaryKey,
+      columns: listed,
+      references: Object.fromEntries(references),
+      checks: Object.fromEntries(checks),
+    };
+    const own = [...indexes.values()].filter((index) => index.table === table);
+    wanted.set(table, { create, indexes: own } as unknown as WantedTable);
+    const types = Object.fromEntries(listed.map(({ name, type }) => [name, type]));
+    tables.push({ name: table, columns: types, primaryKey, indexes: {} });
+  }
+  return { tables, wanted, steps: [] };
+}
+
+export interface Releases {
+  /** Null if the nodes run no module. */
+  readonly outgoing: Defined | 'unknown' | null;
+  readonly incoming: Defined;
+  /** Whether every node lets code reach a renamed column by its former name. */
+  readonly hasFormerNames: boolean;
+}
+
+/** The tables as the releases see them while the stages are applied. */
+class Rehearsal {
+  readonly tables: PlannedTables;
+  private readonly releases: Releases;
+  private readonly log: Catalogue['log'];
+  /** A step lists the work of its head starts too. */
+  private readonly applied = new Set<Work>();
+  private readonly renames = new Map<string, readonly RecordedRename[]>();
+
+  constructor(releases: Releases, catalogue: Catalogue) {
+    this.tables = new PlannedTables(catalogue);
+    this.releases = releases;
+    this.log = catalogue.log;
+  }
+
+  apply({ stage, step }: TimedStage): void {
+    for (const work of stage.works) {
+      if (!this.applied.has(work)) this.tables.apply(work);
+      this.applied.add(work);
+    }
+    if (step?.rename === undefined) return;
+    const { version } = this.releases.incoming;
+    const others = this.renamesOf(step.table).filter((each) => each.step !== step.name);
+    this.renames.set(step.table, [
+      ...others,
+      { step: step.name, names: step.rename, isDone: true, isOfModule: true, version },
+    ]);
+  }
+
+  /** Resolves names as the nodes do. */
+  bind(release: Defined, table: string): Binding {
+    const definition = release.tables.find(({ name }) => name === table) as TableDefinition;
+    const stored = this.tables.shapes.get(table)?.columns ?? new Map();
+    const names = storedNames(this.releases.hasFormerNames ? this.renamesOf(table) : [], stored, definition, release);
+    return new Map(Object.keys(definition.columns).map((name) => [name, names.get(name) ?? name]));
+  }
+
+  misfits(release: Defined, role: Role): Misfit[] {
+    return [...release.wanted].flatMap(([table, wanted]) => [
+      ...misfitsOf(wanted, this.bind(release, table), this.tables, role),
+    ]);
+  }
+
+  private renamesOf(table: string): readonly RecordedRename[] {
+    return this.renames.get(table) ?? recordedRenames(this.log, table);
+  }
+}
+
+/** A backfill passes each row once, and the outgoing release goes on writing. */
+function* missedWrites(timed: TimedStage, later: readonly TimedStage[], binding: Binding): Iterable<Misfit> {
+  const { table, backfill = {}, overwrite } = timed.step ?? {};
+  const known = new Set(binding.values());
+  for (const target of Object.keys(backfill)) {
+    if (known.has(target) && overwrite)
+      yield conflict(`still uses ${table}.${target} while its values are overwritten`);
+    for (const source of known.has(target) ? [] : droppedSources(timed, later))
+      if (known.has(source)) yield conflict(`may update ${table}.${source} too late for the backfill of ${target}`);
+  }
+}
+
+/** Where the data of each column is after a stage. */
+const followed = (binding: Binding, { stage }: TimedStage): Binding =>
+  stage.works.map(commandOf).reduce((before, command) => {
+    if (command?.type !== 'AlterTable') return before;
+    const renamed = new Map(Object.entries(command.rename ?? {}));
+    const kept = [...before].filter(([, stored]) => !command.drop?.includes(stored));
+    return new Map(kept.map(([name, stored]) => [name, renamed.get(stored) ?? stored]));
+  }, binding);
+
+function tableOf({ stage, step }: TimedStage): string {
+  const command = stage.works.map(commandOf).at(-1);
+  return step?.table ?? (command && 'table' in command ? String(command.table) : '');
+}
+
+const noRelease: Defined = { tables: [], steps: [], wanted: new Map() };
+const textsOf = (misfits: readonly Misfit[]): Set<string> => new Set(misfits.map(({ text }) => text));
+
+/** A rollback has no stages. What is wrong already is no conflict, so that it cannot hold up the deploy that ends it. */
+export function forecast(
+  releases: Releases,
+  catalogue: Catalogue,
+  ordered: readonly TimedStage[],
+): Record<Role, Misfit[]> {
+  const rehearsal = new Rehearsal(releases, catalogue);
+  const running = releases.outgoing === 'unknown' ? definedAs(rehearsal.tables) : (releases.outgoing ?? noRelease);
+  const present = textsOf(rehearsal.misfits(running, 'incoming'));
+  const data = new Map([...running.wanted.keys()].map((table) => [table, rehearsal.bind(running, table)]));
+  const outgoing: Misfit[] = [];
+  for (const [i, timed] of ordered.entries()) {
+    rehearsal.apply(timed);
+    const table = tableOf(timed);
+    const [wanted, before] = [running.wanted.get(table), data.get(table)];
+    if (wanted === undefined || before === undefined || timed.phase === phases.afterSwitch) continue;
+    const after = followed(before, timed);
+    data.set(table, after);
+    const reached = new Map([...rehearsal.bind(running, table)].filter(([name, stored]) => after.get(name) === stored));
+    outgoing.push(
+      ...misfitsOf(wanted, reached, rehearsal.tables, 'outgoing'),
+      ...missedWrites(timed, ordered.slice(i), after),
+    );
+  }
+  const incoming = rehearsal.misfits(releases.incoming, 'incoming').flatMap((misfit) => {
+    if (!present.has(misfit.text)) return misfit;
+    return misfit.isConflict ? { ...misfit, isConflict: false } : [];
+  });
+  return { outgoing: outgoing.filter(({ text }) => !present.has(text)), incoming };
+}

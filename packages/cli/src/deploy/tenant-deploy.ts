@@ -1,0 +1,72 @@
+import { type Database, KimberliteError, type Migration } from '@kimberlite/client';
+import { readCatalogue, refusalOf, TenantMigration } from '@kimberlite/client/embedded';
+import { migrateModule, type ModuleSchema } from '../migrate-module.ts';
+import { forecast, type Releases } from './forecast.ts';
+import { lastPasses, orderStages } from './order-stages.ts';
+import type { Misfit, Role } from './release-fit.ts';
+import { phases } from './stage-timing.ts';
+
+/** What a deploy or a rollback does to one tenant's tables. */
+export interface TenantDeploy {
+  readonly tenantId: number;
+  /** The changes before and after the switch, and those that the migration leaves out or refuses. */
+  readonly texts: Readonly<Record<'before' | 'after' | 'kept' | 'refused', readonly string[]>>;
+  readonly refusal?: Error | undefined;
+  readonly misfits: Readonly<Record<Role, readonly Misfit[]>>;
+  /** The phases in which it has work. */
+  readonly phases: ReadonlySet<number>;
+  readonly run: (phase: number) => Promise<Migration>;
+}
+
+const unchanged = (tenantId: number): TenantDeploy => ({
+  tenantId,
+  texts: { before: [], after: [], kept: [], refused: [] },
+  misfits: { outgoing: [], incoming: [] },
+  phases: new Set(),
+  run: async () => ({ changes: [], refused: [] }),
+});
+
+function nullIfNoTenant(error: unknown): null {
+  if (error instanceof KimberliteError && error.code === 'TenantNotFound') return null;
+  throw error;
+}
+
+export async function planRollback(client: Database, tenantId: number, releases: Releases): Promise<TenantDeploy> {
+  const catalogue = await readCatalogue({ database: client, tenantId, call: {} }).catch(nullIfNoTenant);
+  return { ...unchanged(tenantId), ...(catalogue && { misfits: forecast(releases, catalogue, []) }) };
+}
+
+export async function planDeploy(
+  client: Database,
+  tenantId: number,
+  schema: ModuleSchema,
+  releases: Releases,
+): Promise<TenantDeploy> {
+  const idle = unchanged(tenantId);
+  const migration = new TenantMigration(client, tenantId, schema.tables, schema.options);
+  const survey = await migration.survey().catch(nullIfNoTenant);
+  if (survey === null) {
+    const texts = { ...idle.texts, before: [`create tenant ${tenantId} and all its tables`] };
+    return { ...idle, texts, phases: new Set([phases.add]), run: () => migrateModule(client, tenantId, schema) };
+  }
+  const { kept, refused } = survey.plan;
+  if (refused.length > 0) return { ...idle, texts: { ...idle.texts, refused }, refusal: refusalOf(survey.plan) };
+  const ordered = orderStages(survey);
+  const passes = lastPasses(ordered);
+  const listed = (isAfter: boolean): string[] => [
+    ...new Set(ordered.flatMap(({ stage, phase }) => ((phase === phases.afterSwitch) === isAfter ? stage.texts : []))),
+  ];
+  return {
+    tenantId,
+    texts: { before: listed(false), after: listed(true), kept, refused },
+    misfits: forecast(releases, survey.catalogue, ordered),
+    // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever remains.
+    phases: new Set([phases.add, ...ordered.flatMap(({ phase }) => [phase, phases.handOver])]),
+    run: (now) =>
+      migration.run((current) => {
+        if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
+        const due = orderStages(current).filter(({ phase }) => phase <= now);
+        return due.flatMap(({ stage, isHeadStart }) => (isHeadStart && now >= phases.convert ? [] : stage));
+      }),
+  };
+}

@@ -1,0 +1,22 @@
+import { editionHas } from '@kimberlite/functions/runtime';
+import type { LoadedFunctions } from '../functions/load-functions.ts';
+import type { FunctionSource } from '../functions/node-functions.ts';
+import type { ReleaseChange } from './release-format.ts';
+import { encodeSchemaExports } from './schema-exports.ts';
+
+/** A module from the node's configuration has had no trial, so its exports may not be data. They then count as unknown. */
+function schemaOf({ exports }: LoadedFunctions): string {
+  try {
+    return encodeSchemaExports(exports);
+  } catch {
+    return encodeSchemaExports({});
+  }
+}
+
+export const describeChange = (outgoing: LoadedFunctions | null, incoming: FunctionSource): ReleaseChange => ({
+  outgoingSchema: outgoing && schemaOf(outgoing),
+  isGuarded: {
+    outgoing: editionHas(outgoing?.functions ?? {}, 'guarded-deploys'),
+    incoming: editionHas(incoming.functions ?? {}, 'guarded-deploys'),
+  },
+});
