@@ -22,6 +22,7 @@ export const editionChanges = {
   'swept-sessions': { since: '0.6', summary: 'Expired sessions are removed' },
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
   'guarded-deploys': { since: '0.6', summary: 'A deploy or rollback that breaks a release needs `--force`' },
+  'upsert-keeps-columns': { since: '0.6', summary: 'An upsert keeps columns that its definition lacks' },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
 /** @internal */

@@ -30,10 +30,12 @@ export {
   writeRun,
 } from '@kimberlite/language/mutations';
 export {
+  afterPrefix,
   ColumnList,
   Digest,
   type Fields,
   hashSlackBytes,
+  keyPart,
   namedKey,
   PackedFields,
   PackedWriter,
@@ -142,7 +144,7 @@ export { commandHash, hasFingerprint, windowTenant } from './draft/idempotency.t
 export { findMove } from './draft/move-record.ts';
 export { beforeRequest } from './draft/write-limits.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
-export { catchUpTenant, PresentQuery, type Reader, type Source, StateReader } from './fork/reader.ts';
+export { catchUpTenant, PresentQuery, type Reader, type ReadState, type Source, StateReader } from './fork/reader.ts';
 export type { Recording } from './fork/recording.ts';
 export { TableCalls } from './fork/table-calls.ts';
 export { changesOf } from './history/change-log.ts';
@@ -156,10 +158,11 @@ export { revocationForTenant } from './move/copy-revocations.ts';
 export * from './mover/index.ts';
 export { answerTypes } from './query/answer-types.ts';
 export { outlineQuery, outlineTable } from './query/outline.ts';
-export { rankedLike } from './query/plan/cursor.ts';
+export { carryCursor, rankedLike } from './query/plan/cursor.ts';
 export { queryMemoryBytesMax } from './query/plan/effort.ts';
 export type { QueryState } from './query/plan/prepare-query.ts';
 export { hasRelations, queryTables, relatedTablesOf } from './query/plan/query-tables.ts';
+export { followPath } from './query/plan/reference-path.ts';
 export { type Answered, answerColumns, query, QueryRun } from './query/query.ts';
 export { moveStatus } from './query/system/move-status.ts';
 export { type QueryTrace, type Tracer, tracing } from './query/tracing.ts';
@@ -168,7 +171,7 @@ export { queryTooSlow } from './rejections/reject-query.ts';
 export { clusterTableBytes } from './schema/cluster-tables.ts';
 export { leavingTenants } from './schema/move-tables.ts';
 export { findReleaseRows, readReleaseRow } from './schema/release-rows.ts';
-export { cascadeTables, connectedTables } from './schema/relations.ts';
+export { cascadeTables, connectedTables, findRelation } from './schema/relations.ts';
 export { heldUntil, isAway, isWorkHeld, movedProblem } from './state/gates.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { isShare, isTokenOwner, shareLength, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
@@ -183,6 +186,7 @@ export {
   type KernelState,
   reclaimableBytes,
   spentIn,
+  type TableState,
   type TenantState,
 } from './state/state.ts';
 export { OrderedMap } from './storage/collections/ordered-map.ts';

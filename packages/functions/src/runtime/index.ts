@@ -8,6 +8,7 @@ export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export { withClaims } from './claims.ts';
 export { nextCronTime } from './cron.ts';
 export { isCrons, scheduleCrons } from './declared-crons.ts';
+export { withSchemaExports } from './exported-schema.ts';
 export * from './limits.ts';
 export { noteRandomDraw } from './live-observed.ts';
 export { parseInput } from './parse-input.ts';

@@ -21,6 +21,7 @@ import {
   resultLengthMax,
   shortened,
 } from './limits.ts';
+import { ModuleTables } from './module-tables.ts';
 import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
 import type { FunctionRun, Sandbox, SegmentReads } from './ports.ts';
@@ -176,6 +177,7 @@ export class FunctionRunner {
   /** The call whose handler is running, or was when it was terminated. */
   private running: Running | null = null;
   private now: { readonly timestamp: number; readonly date: Date } | null = null;
+  private tables = new ModuleTables({});
 
   constructor({
     sandbox,
@@ -200,6 +202,7 @@ export class FunctionRunner {
   /** Replaces the module for all later calls. `problemOfFunctions` must have accepted it. */
   load(functions: Functions): void {
     this.functions = new Map(Object.entries(functions));
+    this.tables = new ModuleTables(functions);
     this.loads += 1;
     this.retriesTimers = editionHas(functions, 'retried-timers');
   }
@@ -310,7 +313,7 @@ export class FunctionRunner {
       return { isTerminated: true, ...this.failed(call, { message: refusal, site: definition.site }, 0) };
     }
     const startedMs = this.sandbox.nowMs();
-    const session = new Session(reader, recording, this.sandbox.nowMs);
+    const session = new Session(reader, recording, this.sandbox.nowMs, this.tables);
     if (call.identity !== undefined) session.ids = new DerivedIds(call.identity);
     const work = call.work ?? new Work(call.caller === timerCaller ? 'timer' : 'function', tenantId);
     work.name = name;

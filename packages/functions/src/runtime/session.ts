@@ -15,6 +15,7 @@ import {
   transactionReadsMax,
 } from '@kimberlite/kernel';
 import type { DerivedIds } from './derived-ids.ts';
+import type { ModuleTables } from './module-tables.ts';
 
 /** Why a run cannot go on. */
 export interface Problem {
@@ -28,6 +29,7 @@ export class Session {
   readonly reader: Reader;
   /** Null for a query. */
   readonly recording: Recording | null;
+  readonly tables: ModuleTables;
   problem: Problem | null = null;
   isOpen = true;
   /** Null unless a timer or an action makes the call. */
@@ -38,7 +40,8 @@ export class Session {
   private spentMs = 0;
   private enteredMs: number | null = null;
 
-  constructor(reader: Reader, recording: Recording | null, nowMs: () => number) {
+  constructor(reader: Reader, recording: Recording | null, nowMs: () => number, tables: ModuleTables) {
+    this.tables = tables;
     this.nowMs = nowMs;
     this.reader = reader;
     this.recording = recording;
@@ -99,12 +102,16 @@ export class Session {
     );
   }
 
-  /** Validates and applies a write. It takes a copy, because the handler could change its objects before they are logged. */
   write(command: object): CommandResult | undefined {
+    return this.apply(parseCommand(this.check(command)));
+  }
+
+  /** Validates a write. It returns a copy, because the handler could change its objects before they are logged. */
+  check(command: object): TransactionPart {
     const { tenantId } = this.writable();
     const mistake = checkCommand(command);
     if (mistake !== null) throw new KimberliteError(mistake);
-    return this.apply(parseCommand(this.take(checkPart(copyInput(command), tenantId, protocolVersion, false))));
+    return this.take(checkPart(copyInput(command), tenantId, protocolVersion, false));
   }
 
   apply(part: Parsed<TransactionPart['type']>): CommandResult | undefined {

@@ -16,9 +16,11 @@ import {
 } from '@kimberlite/client/internal';
 import {
   checkRow,
+  type CommandResult,
   type ExpectedTypes,
   hasRelations,
   type Query,
+  type QueryAnswer,
   rankedLike,
   type Row,
   rowOfFields,
@@ -28,8 +30,11 @@ import { keyQuery, needsVersion } from '@kimberlite/wire';
 import { reject } from '../define-functions.ts';
 import { ofPage } from '../paginate.ts';
 import type { Page } from '../table-types.ts';
+import { sameNames } from './module-tables.ts';
 import type { PreparedTable } from './prepared-table.ts';
+import { RenamedCall } from './renamed-call.ts';
 import { type Session, unknownVersion } from './session.ts';
+import { unknownColumns, withKeptColumns } from './unknown-columns.ts';
 
 type Options = object | undefined;
 
@@ -87,10 +92,11 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       return rows[0] ?? null;
     }
     session.countRead();
-    const row = session.take(reader.get(name, key));
-    if (table.matches(stored)) return row && table.withDates(row);
-    this.#expect(mapping.queryTypes());
-    return row && mapping.output(undefined, this.#checkLoose.bind(this))(row);
+    const renamed = this.#renamed(false);
+    const row = session.take(reader.get(name, renamed?.fields(rowOfFields(key)) ?? key));
+    if (renamed === null && table.matches(stored)) return row && table.withDates(row);
+    this.#expect(mapping.queryTypes(), renamed);
+    return row && mapping.output(undefined, this.#checkLoose.bind(this))(renamed?.shown(row) ?? row);
   }
 
   #read(given: object, until?: unknown): Page<Row> {
@@ -108,13 +114,40 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       throw new TypeError(`a mutation cannot read the system table "${name}"; read it in a query`);
     if (query.select?.includes('$version') === true && session.hasWritten(name)) throw unknownVersion();
     session.countRead();
-    const { rows: found, cursor } = session.take(session.reader.query(query));
-    const isAsDefined = this.#isAsDefined(true);
-    if (!isAsDefined) this.#expect(mapping.queryTypes(query));
+    const renamed = this.#renamed(true);
+    const { rows: found, cursor } =
+      renamed === null ? session.take(session.reader.query(query)) : this.#readRenamed(query, renamed);
+    const isAsDefined = renamed === null && this.#isAsDefined(true);
+    if (!isAsDefined) this.#expect(mapping.queryTypes(query), renamed);
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
     const areWhole = (query.select ?? query.groupBy ?? query.aggregates ?? query.computed) === undefined;
     const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query, this.#checkLoose.bind(this)));
     return cursor === undefined ? { rows } : { rows, cursor };
+  }
+
+  #readRenamed(written: Query, renamed: RenamedCall): Pick<QueryAnswer, 'rows' | 'cursor'> {
+    const session = this.#session;
+    const rewritten = renamed.call(written);
+    if (!renamed.hasFormerNames) return session.take(session.reader.query(written));
+    const stored = session.take(validateQuery(rewritten));
+    const after = written.cursor && { cursor: renamed.cursor(written.cursor, written, stored, 'in') };
+    const { rows, cursor } = session.take(session.reader.query({ ...stored, ...after }));
+    const next = cursor && { cursor: renamed.cursor(cursor, written, stored, 'out') };
+    return { rows: rows.map((row) => renamed.shown(row)), ...next };
+  }
+
+  /** Null unless the call may use a former name. A search can also use those of related tables. */
+  #renamed(isSearch: boolean): RenamedCall | null {
+    const { reader, tables } = this.#session;
+    const { state } = reader;
+    const stored = reader.table?.(this.#table.name);
+    if (state === undefined || stored === undefined) return null;
+    const definition = this.#table.layout?.definition;
+    const mayJoin = isSearch && hasRelations(stored);
+    const isRenamed = mayJoin
+      ? tables.lacksRenames(state, reader.tenantId)
+      : tables.namesOf(state, stored, definition) !== sameNames;
+    return isRenamed ? new RenamedCall(tables, state, stored, definition) : null;
   }
 
   /** Whether a call can only meet columns that are as the definition says. A search can also reach those of related tables. */
@@ -126,8 +159,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
-  #expect(types: ExpectedTypes | undefined): void {
-    const problem = types && this.#session.reader.typesProblem?.(types);
+  #expect(types: ExpectedTypes | undefined, renamed: RenamedCall | null = null): void {
+    const problem = types && this.#session.reader.typesProblem?.(renamed?.types(types) ?? types);
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
@@ -136,21 +169,44 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   #write(draft: Draft, options: Options): object {
-    const session = this.#session;
-    const { mapping, calls } = this.#table;
+    const { mapping } = this.#table;
     const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);
     for (const name in others) {
       if (others[name] !== undefined)
         throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
     }
     returnGeneratedKey(draft, mapping);
-    const isAsDefined = this.#isAsDefined(draft.type === 'UpdateWhere' || draft.type === 'DeleteWhere');
-    const prepared = isAsDefined ? calls.write(draft, session.reader.tenantId) : null;
-    const result = prepared === null ? session.write(this.#commandOf(draft, isAsDefined)) : session.apply(prepared);
+    const result = this.#apply(draft);
     if (result === undefined) return noResult;
     const convert = mapping.output(returnedShape(draft['returning']), this.#checkLoose.bind(this));
     if ('row' in result) return { row: convert(result.row) };
     return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
+  }
+
+  #apply(draft: Draft): CommandResult | undefined {
+    const session = this.#session;
+    const isSearch = draft.type === 'UpdateWhere' || draft.type === 'DeleteWhere';
+    const renamed = this.#renamed(isSearch);
+    const kept = draft.type === 'Upsert' && draft['merge'] !== true ? unknownColumns(session, this.#table) : null;
+    if (renamed !== null || kept !== null) return this.#applyOutdated(draft, renamed, kept);
+    const isAsDefined = this.#isAsDefined(isSearch);
+    const prepared = isAsDefined ? this.#table.calls.write(draft, session.reader.tenantId) : null;
+    return prepared === null ? session.write(this.#commandOf(draft, isAsDefined)) : session.apply(prepared);
+  }
+
+  /** Applies a write of code that is older than the table. */
+  #applyOutdated(draft: Draft, renamed: RenamedCall | null, kept: readonly string[] | null): CommandResult | undefined {
+    const session = this.#session;
+    const command = this.#commandOf(draft, true);
+    const written = session.check(command);
+    const stored = renamed?.call(written) ?? written;
+    this.#expect(this.#table.mapping.writeTypes(command), renamed);
+    const result = session.write(
+      kept !== null && stored.type === 'Upsert' ? withKeptColumns(session, stored, kept) : stored,
+    );
+    if (result === undefined || renamed === null) return result;
+    if ('row' in result) return { ...result, row: renamed.shown(result.row) };
+    return 'rows' in result ? { ...result, rows: result.rows.map((row) => renamed.shown(row)) } : result;
   }
 
   #commandOf(draft: Draft, isAsDefined: boolean): Draft {

@@ -12,9 +12,13 @@ import { isUnaltered } from '../schema/replaced-settings.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import type { RecordMap } from '../storage/pages/record-map.ts';
 
+export type ReadState = Pick<KernelState, 'tables' | 'tenants' | 'restored'>;
+
 /** How a function reads one tenant's tables. Without `table`, every read is a query. */
 export interface Reader {
   readonly tenantId: number;
+  /** For resolving a call's names. Using it does not count as a read. */
+  readonly state?: ReadState;
   /** Whether `get` can read from this name. */
   isTable(name: string): boolean;
   /** Undefined also for a projection or a system table, which need `query`. It is valid until the next write. */
@@ -95,7 +99,7 @@ export class StateReader implements Reader {
   readonly tenantId: number;
   /** What has been read, in order. Reads that failed are included. */
   readonly sources: Source[] = [];
-  protected readonly state: KernelState;
+  readonly state: KernelState;
   private last: TableState | undefined;
 
   constructor(state: KernelState, tenantId: number) {

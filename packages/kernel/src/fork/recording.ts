@@ -24,7 +24,7 @@ import { typesProblem } from '../schema/expected-types.ts';
 import { isUnaltered } from '../schema/replaced-settings.ts';
 import { isSignedOut } from '../state/sign-outs.ts';
 import type { TableState } from '../state/state.ts';
-import type { Reader } from './reader.ts';
+import type { Reader, ReadState } from './reader.ts';
 
 /** No command has the position 0. */
 const staleRun: LoggedMutation = { position: 0, digest: null, changes: null };
@@ -83,6 +83,10 @@ export class Recording implements Reader {
    */
   isSignedOut(signIn: SignIn | undefined): boolean {
     return isSignedOut(this.draft, signIn);
+  }
+
+  get state(): ReadState {
+    return this.draft;
   }
 
   isTable(name: string): boolean {

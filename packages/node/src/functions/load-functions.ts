@@ -1,4 +1,4 @@
-import { type Functions, problemOfFunctions } from '@kimberlite/functions/runtime';
+import { type Functions, problemOfFunctions, withSchemaExports } from '@kimberlite/functions/runtime';
 import { type LoadedModule, loadModule, ModuleError, type ModuleTexts } from '../modules/load-module.ts';
 
 /** A module of functions, loaded and checked. */
@@ -12,7 +12,7 @@ export async function loadFunctions(path: string, texts?: ModuleTexts): Promise<
   const module = await loadModule(path, 'the functions module', texts);
   const functions = module.exports['default'];
   const problem = problemOfFunctions(functions);
-  if (problem === null) return { functions: functions as Functions, ...module };
+  if (problem === null) return { functions: withSchemaExports(functions as Functions, module.exports), ...module };
   const fix = 'write `export default defineFunctions({ … })`';
   throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
 }

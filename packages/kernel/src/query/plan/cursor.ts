@@ -116,6 +116,24 @@ export function rankedLike(query: Query, cursor: string): Query {
   return { ...query, cursor: encodeCursor(shape, { order: [top], key: key.map(() => '') }) };
 }
 
+/**
+ * Turns a cursor of the query `from` into one of `to`, which differs only in the names of columns. Any other cursor stays as it is.
+ * `orderBy` has the table's present names.
+ */
+export function carryCursor(
+  state: Scope['state'],
+  table: QueryTable,
+  orderBy: Query['orderBy'] = [],
+  { cursor, from, to }: { readonly cursor: string; readonly from: Query; readonly to: Query },
+): string {
+  const order = orderBy.map((by) => ({ place: table.places.get(typeof by === 'string' ? by : by.column) ?? -1 }));
+  const [shape, ...lists] = partsOf(cursor);
+  const [sorted, key] = lists.map((list) => byteStrings(list, Array.isArray(list) ? list.length : 0));
+  if (sorted === undefined || key === undefined || shape !== shapeOf({ query: from, table, order, state }))
+    return cursor;
+  return encodeCursor(shapeOf({ query: to, table, order, state }), { order: sorted, key });
+}
+
 /** Whether the query reads its first page, to which `offset` applies. A cursor from `rankedLike` names no row. */
 export const isFirstPage = (query: Query, after: Place | undefined): boolean =>
   after === undefined || (query.search?.match === 'any' && after.key.every((part) => part === ''));

@@ -1,0 +1,132 @@
+import {
+  type ExportedSchema,
+  type LogEntry,
+  logTable,
+  type RecordedRename,
+  recordedRenames,
+  storedNames,
+  type TableDefinition,
+} from '@kimberlite/client/internal';
+import {
+  afterPrefix,
+  type Column,
+  type Digest,
+  keyPart,
+  namedKey,
+  type ReadState,
+  showRow,
+  type TableState,
+} from '@kimberlite/kernel';
+import { editionHas } from '../editions.ts';
+import { exportedSchemaOf } from './exported-schema.ts';
+
+// A termination can interrupt any method, so a cache takes only finished entries. The keys are lists of columns, because a stored
+// table gets a new one whenever it is altered.
+
+/** The names that differ between a module and a stored table. */
+export interface ColumnNames {
+  readonly toStored: ReadonlyMap<string, string>;
+  /** Null hides a column that the module does not know, such as one that has taken a former name. */
+  readonly toShown: ReadonlyMap<string, string | null>;
+}
+
+export const sameNames: ColumnNames = { toStored: new Map(), toShown: new Map() };
+
+/** A table with a rename that the module lacks. */
+interface RenamedTable {
+  readonly renames: readonly RecordedRename[];
+  readonly names: WeakMap<readonly Column[], WeakMap<TableDefinition, ColumnNames>>;
+}
+
+type RenamedTables = ReadonlyMap<string, RenamedTable>;
+
+const noTables: RenamedTables = new Map();
+
+const isSame = (x: Digest, y: Digest): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;
+
+/** The tables that have entries in the log. It ends early in an application's own table of that name. */
+function* loggedTables(log: TableState): Generator<string> {
+  for (let at = log.rows.ascend(); at.key !== undefined; ) {
+    const table = String(showRow(log.columns, at.value)['table']);
+    const prefix = keyPart('text', false, table);
+    if (!at.key.startsWith(prefix)) return;
+    yield table;
+    at = log.rows.ascend(afterPrefix(prefix));
+  }
+}
+
+/** The log also has a row for each version of each table, so only the range of steps is read. */
+function renamesOf(log: TableState, table: string): readonly RecordedRename[] {
+  const prefix = keyPart('text', false, table) + keyPart('text', false, 'step');
+  const entries: LogEntry[] = [];
+  for (const at = log.rows.ascend(prefix, afterPrefix(prefix)); at.key?.startsWith(prefix); at.next())
+    entries.push(showRow(log.columns, at.value) as unknown as LogEntry);
+  return recordedRenames(entries, table);
+}
+
+/** How a loaded module sees tables that a newer one may have migrated. */
+export class ModuleTables {
+  /** Whether an upsert keeps the columns that its definition lacks. */
+  readonly keepsUnknownColumns: boolean;
+  /** The exported definitions, which also stand for tables that a handler uses by name. */
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  private readonly schema: ExportedSchema;
+  /** Tables without a rename that the module lacks. A rename is recorded before it alters its table, so this stays true. */
+  private readonly current = new WeakSet<readonly Column[]>();
+  private readonly byLog = new WeakMap<
+    readonly Column[],
+    { readonly digest: Digest; readonly tables: RenamedTables }
+  >();
+
+  constructor(functions: object) {
+    this.keepsUnknownColumns = editionHas(functions, 'upsert-keeps-columns');
+    this.schema = exportedSchemaOf(functions);
+    this.definitions = new Map(this.schema.tables.map((table) => [table.name, table]));
+  }
+
+  /** Whether any table of the tenant has had a rename that the module lacks. */
+  lacksRenames(state: ReadState, tenantId: number): boolean {
+    return this.renamedTables(state, tenantId).size > 0;
+  }
+
+  namesOf(state: ReadState, table: TableState, given: TableDefinition | undefined): ColumnNames {
+    if (this.current.has(table.columns)) return sameNames;
+    const definition = given ?? this.definitions.get(table.name);
+    const renamed = this.renamedTables(state, table.tenantId).get(table.name);
+    // An import can bring a table before the rows of the log.
+    if (renamed === undefined && Object.keys(definition?.columns ?? {}).every((name) => table.places.has(name)))
+      this.current.add(table.columns);
+    if (renamed === undefined || definition === undefined) return sameNames;
+    let known = renamed.names.get(table.columns);
+    if (known === undefined) renamed.names.set(table.columns, (known = new WeakMap()));
+    let names = known.get(definition);
+    if (names === undefined) known.set(definition, (names = this.compare(table, definition, renamed.renames)));
+    return names;
+  }
+
+  private compare(table: TableState, definition: TableDefinition, renames: readonly RecordedRename[]): ColumnNames {
+    const columns = new Map(table.columns.map((column) => [column.name, column]));
+    const toStored = storedNames(renames, columns, definition, this.schema);
+    if (toStored.size === 0) return sameNames;
+    const known = { ...this.definitions.get(table.name)?.columns, ...definition.columns };
+    return {
+      toStored,
+      toShown: new Map([...toStored].map(([name, stored]) => [stored, Object.hasOwn(known, name) ? name : null])),
+    };
+  }
+
+  private renamedTables(state: ReadState, tenantId: number): RenamedTables {
+    const log = state.tables.get(namedKey(tenantId, logTable));
+    if (log === undefined) return noTables;
+    const known = this.byLog.get(log.columns);
+    if (known !== undefined && isSame(known.digest, log.digest)) return known.tables;
+    const tables = new Map<string, RenamedTable>();
+    for (const table of loggedTables(log)) {
+      const renames = renamesOf(log, table);
+      if (renames.some(({ step }) => !this.schema.steps.includes(step)))
+        tables.set(table, { renames, names: new WeakMap() });
+    }
+    this.byLog.set(log.columns, { digest: log.digest.copy(), tables });
+    return tables;
+  }
+}
