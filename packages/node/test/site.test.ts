@@ -1,8 +1,10 @@
+import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
-import { isImmutable } from '../src/site/file-response.ts';
+import { responseFor } from '../src/site/file-response.ts';
+import { isHashedAsset, isImmutable } from '../src/site/hashed-names.ts';
 import { readPart } from '../src/site/site-file.ts';
 import { Site } from '../src/site/site.ts';
 
@@ -42,4 +44,54 @@ test('only names with a hash are cached for good', () => {
     'assets/a-1920x1080.png',
   ];
   expect([...hashed, ...named].filter(isImmutable)).toEqual(hashed);
+});
+
+test('words and dates are not taken for a hash', () => {
+  const words =
+    'MyAppBar NavBarV2 IE11-fix ES2015v2 QRReader pt-BR-v2 UI-Kit-2 20240101a facade01 v2-final SETTINGS HTML5-UI';
+  expect(words.split(' ').filter((word) => isImmutable(`assets/app-${word}.js`))).toEqual([]);
+});
+
+test('every script of Vite outlives its release, and nearly all are cached', () => {
+  const hashOf = (i: number) => createHash('sha256').update(String(i)).digest('base64url').slice(0, 8);
+  const names = Array.from({ length: 5000 }, (_, i) => `assets/index-${hashOf(i)}.js`);
+  expect(names.every(isHashedAsset)).toBe(true);
+  expect(names.filter(isImmutable).length / names.length).toBeGreaterThan(0.95);
+  expect(['DiwrgTda', 'BPvgi06w', 'C3x9k2qz'].filter((hash) => !isImmutable(`assets/a-${hash}.css`))).toEqual([]);
+});
+
+test('the assets of other bundlers count as hashed, and documents and photos do not', () => {
+  const hashed = [
+    'chunk-QWJXKZMA.js',
+    '_nuxt/B3xK_9aZ.js',
+    '7.12345678.js',
+    'assets/logo-CHdo91hT.svg',
+    'logo.3f9a1c07.png',
+  ];
+  const named = [
+    'robots.txt',
+    'admin-settings.js',
+    'assets/list-B3xK_9aZ.csv',
+    'assets/a-IMG_1234.jpg',
+    'scans/id-B3xK_9aZ.png',
+  ];
+  expect([...hashed, ...named].filter(isHashedAsset)).toEqual(hashed);
+});
+
+test.each([
+  ['bytes=-500', 10, 206, 'bytes 0-9/10'],
+  ['bytes=0-1,-500', 10, 206, 'bytes 0-9/10'],
+  ['Bytes=2-3', 10, 206, 'bytes 2-3/10'],
+  ['bytes=, 2-3 ,', 10, 206, 'bytes 2-3/10'],
+  [`bytes=2-${'9'.repeat(30)}`, 10, 206, 'bytes 2-9/10'],
+  ['bytes=-0', 10, 416, 'bytes */10'],
+  ['bytes=-1', 0, 200, undefined],
+  ['bytes=', 10, 200, undefined],
+])('the range %s of %i bytes', (range, size, ...expected) => {
+  const { status, headers } = responseFor(
+    { method: 'GET', headers: { range } },
+    { name: 'a', size },
+    { hash: '', copies: {} },
+  );
+  expect([status, headers['content-range']]).toEqual(expected);
 });

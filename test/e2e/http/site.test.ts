@@ -19,6 +19,7 @@ const module = `import { defineFunctions, mutation, route, z } from 'kimberlite/
 export default defineFunctions({
   add: mutation(z.object({ id: z.int() }), ({ tx }, { id }) => (tx.table('notes').insert({ id }), id), { public: true }),
   taken: route('GET /taken.txt', () => new Response('route'), { public: true }),
+  members: route('GET /members/*', () => new Response(null, { status: 401 }), { public: true }),
   form: route('POST /form', () => new Response('posted'), { public: true }),
   avatar: route('GET /:user/avatar', () => new Response('route'), { public: true }),
 });`;
@@ -63,6 +64,9 @@ beforeAll(async () => {
   write('video.mp4', video, [0]);
   for (const name of ['taken.txt', 'own/avatar', 'docs/index.html', 'about.html', '.env', '.well-known/id', 'é 1%.txt'])
     write(name, name);
+  write('members/x.pdf', 'private');
+  // The link stands in for a disk that ignores case.
+  if (process.platform === 'linux') symlinkSync('members', cluster.path('site-0/MEMBERS'));
   symlinkSync(cluster.path('ca.pem'), cluster.path('site-0/link.pem'));
   for (const replica of cluster.replicas) {
     cluster.install(replica, identity);
@@ -113,6 +117,21 @@ test('a range counts the bytes of the uncompressed file', async () => {
 test.each([
   ['/', {}, { text: index }],
   ['/users/jane.doe', html, { text: index }],
+  ['/users/jane.doe', {}, { text: index }],
+  ['/users/jane@example.pl', {}, { text: index }],
+  ['/sites/example.com', {}, { text: index }],
+  ['/wiki/.NET', html, { text: index }],
+  ['/tags/node.js', { 'sec-fetch-dest': 'document', ...html }, { text: index }],
+  ['/tags/node.js', { 'upgrade-insecure-requests': '1', ...html }, { text: index }],
+  ['/tags/a%2Fb', html, { text: index }],
+  ['/members/x.pdf', {}, { status: 401 }],
+  ['/%6dembers/x.pdf', {}, { status: 401 }],
+  ['/members%2Fx.pdf', {}, { status: 404 }],
+  ['/members%2fx.pdf', html, { text: index }],
+  ['/members//x.pdf', html, { text: index }],
+  ['/MEMBERS/x.pdf', {}, { status: 404 }],
+  ['/own%2Favatar?q', {}, { status: 307, location: '/own/avatar?q' }],
+  ['/gone.parquet', {}, { status: 404 }],
   ['/posts/7', {}, { text: index }],
   ['/about', {}, { text: 'about.html' }],
   ['/docs?q=1', {}, { status: 307, location: '/docs/?q=1' }],

@@ -71,13 +71,15 @@ function find(method: string, url: URL, { actions }: ActionCallers): Result<Targ
 }
 
 /** A route comes before the site, unless it begins with `*` or a parameter, and so would hide the site's files. */
+const hidesFile = ({ route }: Target): boolean => !/ \/[*:]/.test(route.pattern);
+
 function mayBeFile(
   { method, headers, socket }: IncomingMessage,
   found: Target | null,
   options: RoutesOptions,
 ): boolean {
   if (options.site.isEmpty || (method !== 'GET' && method !== 'HEAD')) return false;
-  if (found !== null && !/ \/[*:]/.test(found.route.pattern)) return false;
+  if (found !== null && hidesFile(found)) return false;
   return options.access.hostAllowed(headers.host, socket.localAddress);
 }
 
@@ -155,7 +157,10 @@ export async function serveRoute(
     const hasRoute = target?.ok !== false || target.error.status !== 404;
     // A page may share its path with the route that takes its form.
     const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
-    const answer = await new SiteTransfer(exchange, options).run(url, hasFallback);
+    const answer = await new SiteTransfer(exchange, options).run(url, hasFallback, (path) => {
+      const guard = find(method, new URL(path, url), options.actionCallers);
+      return guard.ok && hidesFile(guard.value);
+    });
     if (answer !== notInSite || !hasRoute) return answer;
   }
   const early = checkOrigin(exchange, url, found, options);

@@ -7,7 +7,8 @@ import { downloadStallMs } from '../network/socket-limits.ts';
 import type { Visitors } from '../security/visitors.ts';
 import { responseFor } from '../site/file-response.ts';
 import { readPart, type SiteFile } from '../site/site-file.ts';
-import { nameOfPath, type Site, wantsPage } from '../site/site.ts';
+import { nameOfPath, properPath, wantsPage } from '../site/site-paths.ts';
+import type { Site } from '../site/site.ts';
 import type { Exchange } from './exchange.ts';
 
 /** Bytes that a download holds in memory, and encrypts in one turn. */
@@ -40,8 +41,12 @@ export class SiteTransfer {
     exchange.onEnd(() => this.wake());
   }
 
-  /** Resolves with null once it has sent a file, or the caller has left. */
-  async run({ pathname, search }: URL, hasFallback: boolean): Promise<Answer | null> {
+  /** Resolves with null once it has sent a file, or the caller has left. `isGuarded` tells whether a route comes before a path's file. */
+  async run(
+    { pathname, search }: URL,
+    hasFallback: boolean,
+    isGuarded: (path: string) => boolean,
+  ): Promise<Answer | null> {
     const { request, response } = this.exchange;
     const { site, budget } = this.options;
     const name = nameOfPath(pathname);
@@ -50,9 +55,13 @@ export class SiteTransfer {
     if (response.socket === null) await this.until((done) => response.once('socket', done));
     budget.downloading(request.socket);
     let file = await site.find(name, this.isOpen);
-    // Relative links in a directory's page need the slash.
-    if (file?.name === `${name}/index.html`)
-      return { status: 307, chunks: [], headers: { location: `${pathname}/${search}` } };
+    const proper = file && properPath(pathname, name, file.name);
+    if (proper !== null) {
+      // A redirect would reveal that a guarded file exists.
+      if (proper === `${pathname}/` || !isGuarded(proper))
+        return { status: 307, chunks: [], headers: { location: proper + search } };
+      file = null;
+    }
     if (hasFallback && wantsPage(name, request.headers)) file ??= await site.find('', this.isOpen);
     if (!this.isOpen()) return null;
     if (file === null) return notInSite;

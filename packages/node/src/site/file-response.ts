@@ -3,6 +3,7 @@ import fresh from 'fresh';
 import Negotiator from 'negotiator';
 import parseRange from 'range-parser';
 import type { Content } from './content-cache.ts';
+import { isImmutable } from './hashed-names.ts';
 import type { SiteFile } from './site-file.ts';
 
 export interface FileResponse {
@@ -12,12 +13,17 @@ export interface FileResponse {
   readonly body?: { readonly start: number; readonly end: number; readonly copy: Buffer | undefined };
 }
 
-/** Whether a bundler has named the file by its content. In doubt it has not, which only costs a revalidation. */
-export function isImmutable(name: string): boolean {
-  if (/^(_next\/static|_app\/immutable|_astro)\//.test(name)) return true;
-  if (/[.-](?=\d*[a-f])(?=[a-f]*\d)[\da-f]{8,}(\.chunk)?\.(m?js|css)$/.test(name)) return true;
-  const hash = /^assets\/.+-([\w-]{8})\.(m?js|css)$/.exec(name)?.[1] ?? '';
-  return /[A-Z].*[A-Z]/.test(hash) && !/[A-Z][a-z]{3}|^[A-Z_-]+$/.test(hash);
+/** The parser lacks two rules of RFC 9110: a list may have empty elements, and a suffix may be longer than the file. */
+function rangesOf(header: string, size: number): ReturnType<typeof parseRange> | [] {
+  const ranges = header
+    .slice('bytes='.length)
+    .split(',')
+    .map((range) => range.trim())
+    .filter((range) => range !== '');
+  const isLongSuffix = (range: string): boolean => /^-\d+$/.test(range) && -Number(range) > size;
+  if (!ranges.some(isLongSuffix)) return parseRange(size, `bytes=${ranges.join()}`, { combine: true });
+  // `Content-Range` cannot describe an empty file.
+  return size === 0 ? [] : parseRange(size, 'bytes=0-');
 }
 
 /** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
@@ -25,7 +31,7 @@ export function responseFor(request: IncomingMessage, file: SiteFile, { hash, co
   const etag = `"${hash}"`;
   const { range = '', 'if-range': rangeOf = etag, 'if-match': required = '*' } = request.headers;
   if (required !== '*' && !required.includes(etag)) return { status: 412, headers: {} };
-  const hasRange = request.method === 'GET' && range.startsWith('bytes=') && rangeOf === etag;
+  const hasRange = request.method === 'GET' && /^bytes=/i.test(range) && rangeOf === etag;
   const accepted = hasRange ? [] : new Negotiator(request).encodings(Object.keys(copies));
   const [encoding, copy] = Object.entries(copies).find(([name]) => accepted.includes(name)) ?? [];
   const headers: OutgoingHttpHeaders = {
@@ -35,7 +41,7 @@ export function responseFor(request: IncomingMessage, file: SiteFile, { hash, co
     vary: 'accept-encoding',
   };
   if (fresh(request.headers, { etag })) return { status: 304, headers };
-  const ranges = hasRange ? parseRange(file.size, range, { combine: true }) : [];
+  const ranges = hasRange ? rangesOf(range, file.size) : [];
   if (ranges === -1) return { status: 416, headers: { 'content-range': `bytes */${file.size}` } };
   // A server may answer malformed or several ranges with the whole file.
   const part = ranges !== -2 && ranges.length === 1 ? ranges[0] : undefined;

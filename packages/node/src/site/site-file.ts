@@ -8,7 +8,7 @@ import { Slots } from '../platform/slots.ts';
 const operations = new Slots(3);
 
 export interface SiteFile {
-  /** Its path within the site. */
+  /** Its path within the site, in the case that it has on disk. */
   readonly name: string;
   readonly path: string;
   readonly type: string;
@@ -30,7 +30,14 @@ export async function findFile(directory: string, name: string, isWanted: () => 
     const stats = path.startsWith(root + sep) ? await stat(path) : null;
     if (stats?.isFile() !== true) return null;
     const type = contentType(extname(name)) || 'application/octet-stream';
-    return { name, path, type, size: stats.size, version: versionOf(stats) };
+    const stored = path.slice(root.length + 1).replaceAll(sep, '/');
+    return {
+      name: stored.toUpperCase() === name.toUpperCase() ? stored : name,
+      path,
+      type,
+      size: stats.size,
+      version: versionOf(stats),
+    };
   } catch (error) {
     if (absentCodes.includes(String((error as NodeJS.ErrnoException).code))) return null;
     throw error;

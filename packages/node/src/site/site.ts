@@ -1,25 +1,6 @@
-import type { IncomingHttpHeaders } from 'node:http';
-import { extname } from 'node:path';
 import { ContentCache } from './content-cache.ts';
 import { findFile, type SiteFile } from './site-file.ts';
-
-/** The name within the site. Null if the path is malformed, or has an empty or hidden segment. */
-export function nameOfPath(path: string): string | null {
-  try {
-    const decoded = decodeURIComponent(path);
-    return /^[^/]|[\\\0]|\/\/|\/\.(?!well-known\/)/.test(decoded) ? null : decoded.slice(1);
-  } catch {
-    return null;
-  }
-}
-
-/** Whether a request without a file is for a page of a single-page application, and not for a missing asset or API. */
-export function wantsPage(name: string, headers: IncomingHttpHeaders): boolean {
-  if (/^\.well-known\/|\.([cm]?js|css|map|wasm)$/i.test(name)) return false;
-  // Link previews and curl accept anything. So does a page's `fetch`, but the browser marks it.
-  const { accept = '*/*', 'sec-fetch-dest': destination } = headers;
-  return accept.includes('text/html') || (accept === '*/*' && destination === undefined && extname(name) === '');
-}
+import { isFileName } from './site-paths.ts';
 
 export interface SiteDirectory {
   readonly path: string;
@@ -57,7 +38,7 @@ export class Site {
   /** `isWanted` turns false once the caller has left. */
   async find(name: string, isWanted: () => boolean): Promise<SiteFile | null> {
     const { current, released } = this;
-    if (current === undefined) return null;
+    if (current === undefined || !isFileName(name)) return null;
     const findIn = ({ path, names }: SiteDirectory, each: string): Promise<SiteFile | null> | null =>
       names?.has(each) === false ? null : findFile(path, each, isWanted);
     if (name === '' || name.endsWith('/')) return findIn(current, `${name}index.html`);

@@ -1,0 +1,53 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { basename, extname } from 'node:path';
+import { lookup } from 'mime-types';
+import { isImmutable } from './hashed-names.ts';
+
+/** The name within the site, or null if the path is malformed. */
+export function nameOfPath(path: string): string | null {
+  try {
+    const decoded = decodeURIComponent(path);
+    return /^[^/]|\0/.test(decoded) ? null : decoded.slice(1);
+  } catch {
+    return null;
+  }
+}
+
+/** Whether a file may be served under this name: it has no empty or hidden segment. */
+export const isFileName = (name: string): boolean => !/\\|\/\/|\/\.(?!well-known\/)/.test(`/${name}`);
+
+/**
+ * The path under which the file is served, if a request has found it under another. A disk takes `%2F` for a separator and may
+ * ignore case. Routes do neither, so such a spelling would pass a route that guards the file.
+ */
+export function properPath(path: string, name: string, fileName: string): string | null {
+  // Relative links in a directory's page need the slash.
+  const slash = fileName.slice(name.length) === '/index.html' ? '/' : '';
+  if (fileName.startsWith(name) && !/%2f/i.test(path)) return slash === '' ? null : path + slash;
+  return `/${fileName.slice(0, name.length).split('/').map(encodeURIComponent).join('/')}${slash}`;
+}
+
+/** Endings of files that have no registered media type. */
+const otherEnding = /^\.(tsx|parquet|ndjson|jsonl|sqlite3?|db|dat|bak|lock|onnx|whl|tgz|zst|br|sha\d+|md5|env)$/i;
+
+/** Whether the name ends as a file's does, unlike `jane.doe`, `v1.2`, `example.com` and `jane@example.pl`. */
+function hasFileEnding(name: string): boolean {
+  const ending = extname(name);
+  const type = lookup(ending);
+  if (type === false) return otherEnding.test(ending);
+  const isAddress = /^\.(com|org)$/i.test(ending) || /.@[a-z]/i.test(basename(name));
+  return !isAddress || type.startsWith('image/');
+}
+
+/** Whether a request without a file is for a page of a single-page application, and not for a missing asset or API. */
+export function wantsPage(name: string, headers: IncomingHttpHeaders): boolean {
+  if (name.startsWith('.')) return false;
+  const { accept = '*/*', 'sec-fetch-dest': destination } = headers;
+  // A page may have any path, such as /tags/node.js. Without TLS, a browser marks a navigation only with the second header.
+  const isNavigation = destination === 'document' || headers['upgrade-insecure-requests'] === '1';
+  if (isNavigation && !isImmutable(name)) return true;
+  if (/\.([cm]?js|css|map|wasm)$/i.test(name)) return false;
+  if (accept.includes('text/html')) return true;
+  // Link previews and curl accept anything. So does a page's `fetch`, but the browser marks it.
+  return accept === '*/*' && destination === undefined && isFileName(name) && !hasFileEnding(name);
+}
