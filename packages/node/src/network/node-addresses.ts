@@ -3,7 +3,7 @@ import { replicaId, withTls } from '@kimberlite/base';
 import { type Group, membersOf } from '@kimberlite/vsr';
 import type { MemberAddress, PeerHello } from '@kimberlite/wire';
 import { OriginCheck } from './origin-check.ts';
-import { type Address, formatAddress, isWildcard, reachable } from '../config/address.ts';
+import { type Address, formatAddress, isLoopback, isWildcard, reachable } from '../config/address.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
 import { tlsModeOf } from '../config/security-config.ts';
@@ -62,6 +62,12 @@ function siteOrigins(config: NodeConfig): readonly string[] {
   return hosts.map((host) => `${scheme}://${formatAddress({ host, port: config.client.port })}`);
 }
 
+/** A node with a public name has none, because a visitor could otherwise have a user's link lead to loopback. */
+function localOrigins({ client, advertisedClient, allowedHosts, allowedOrigins }: NodeConfig): readonly string[] {
+  const isLocal = advertisedClient === null && [client.host, ...allowedHosts].every(isLoopback);
+  return isLocal ? (allowedOrigins ?? []) : [];
+}
+
 /** The host names and web origins that the client and admin ports accept. */
 export function originCheckOf(
   settings: LiveSettings,
@@ -71,6 +77,7 @@ export function originCheckOf(
 ): OriginCheck {
   const check = new OriginCheck({
     hosts: hostNamesOf(settings.current),
+    localOrigins: () => localOrigins(settings.current),
     routeOrigins: () => {
       if (!hasRoutes() && !hasSite()) return null;
       const advertised = members().flatMap(({ endpoint }) => endpoint?.replace(/^ws/, 'http') ?? []);

@@ -12,6 +12,8 @@ export interface OriginCheckOptions {
   readonly origins: () => readonly string[];
   /** The members' client ports if routes or a site may serve pages there; otherwise null. */
   readonly routeOrigins?: () => readonly string[] | null;
+  /** The allowed origins if only this machine can reach the node, as under `dev`. A server there, such as Vite, may pass requests on. */
+  readonly localOrigins?: () => readonly string[];
 }
 
 export interface OriginProblem {
@@ -49,11 +51,13 @@ export class OriginCheck {
   private lastOwnOrigin: string | undefined;
   private readonly origins: () => readonly string[];
   private readonly routeOrigins: OriginCheckOptions['routeOrigins'];
+  private readonly localOrigins: OriginCheckOptions['localOrigins'];
 
   constructor(options: OriginCheckOptions) {
     this.setHosts(options.hosts);
     this.origins = options.origins;
     this.routeOrigins = options.routeOrigins;
+    this.localOrigins = options.localOrigins;
   }
 
   setHosts(hosts: readonly string[]): void {
@@ -95,7 +99,10 @@ export class OriginCheck {
     const name = hostOf(host) ?? '';
     const isNamed = this.hosts.has(name) && !isLoopback(name) && (port === '' || Number(port) === localPort);
     const isOwn = isNamed || this.routeOrigins?.()?.map(canonicalOrigin).includes(canonicalOrigin(origin));
-    return isOwn ? (this.lastOwnOrigin = origin) : undefined;
+    if (isOwn) return (this.lastOwnOrigin = origin);
+    // The page's server may use another scheme than the node.
+    const local = this.localOrigins?.().map(canonicalOrigin) ?? [];
+    return [origin, `http://${host}`, `https://${host}`].find((each) => local.includes(canonicalOrigin(each)));
   }
 
   /** `localAddress`: where the connection arrived; it counts as a name of this node. */
