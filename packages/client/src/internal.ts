@@ -32,6 +32,7 @@ export type * from './schema/query-types.ts';
 export type * from './schema/row-types.ts';
 export { schemaMapping } from './schema/schema-mapping.ts';
 export { layoutOf } from './schema/table-layout.ts';
+export { columnShape } from './schema/table-shape.ts';
 export { type Defined, performWrite, TableWrites, type Untyped } from './schema/table-writes.ts';
 export { timestampOf } from './schema/time-conditions.ts';
 export { BackupReads, type BackupReadsOption } from './session/backup-reads.ts';

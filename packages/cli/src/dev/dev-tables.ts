@@ -2,9 +2,10 @@ import { escapeControls } from '@kimberlite/base';
 import { type LoadedFunctions, loadFunctions, scheduleCrons } from '@kimberlite/node';
 import { type Endpoints, printableMessage, withClient } from '@kimberlite/tooling';
 import { devEndpoints } from '../endpoints.ts';
-import { migrateModule, schemaOf } from '../migrate-module.ts';
+import { schemaOf } from '../migrate-module.ts';
 import { line, type Terminal } from '../terminal.ts';
 import type { DevCredentials } from './credentials.ts';
+import { migrateCorrecting } from './empty-columns.ts';
 import type { DevModules, DevNode } from './layout.ts';
 
 /** Migrates the tenant of `dev` and prints the result. A failure leaves the cluster running, so that the next save can fix it. */
@@ -24,12 +25,12 @@ export async function updateTables(
     token: credentials === null ? undefined : () => credentials.token,
     tls: credentials === null ? undefined : { ca: () => credentials.ca },
   };
+  const report = (change: string): void => line(err, `${colors.cyan('migrate')} ${escapeControls(change)}`);
   try {
-    const changes = await withClient(endpoints, async (client) => [
-      ...(await migrateModule(client, tenantId, schemaOf(module))).changes,
-      ...(await scheduleCrons(client, tenantId, module.exports['crons'])),
-    ]);
-    for (const change of changes) line(err, `${colors.cyan('migrate')} ${escapeControls(change)}`);
+    await withClient(endpoints, async (client) => {
+      await migrateCorrecting(client, tenantId, schemaOf(module), report);
+      for (const change of await scheduleCrons(client, tenantId, module.exports['crons'])) report(change);
+    });
   } catch (error) {
     line(err, colors.red(`The tables of tenant ${tenantId} are not up to date: ${printableMessage(error)}`));
     line(err, 'Correct the module and save it; steps go in `export const migration = { steps: [ … ] }`.');
