@@ -27,3 +27,29 @@ test.each(['utf8', 'utf16le'])("a file in %s adds only the application's missing
 test('a missing file and a directory are ignored', () => {
   expect([join(directory, 'missing'), directory].map((path) => applyEnvFile(path, {}))).toEqual([null, null]);
 });
+
+test('values stay whole, and a placeholder is named without its value', () => {
+  const path = join(directory, '.env');
+  const lines = [
+    'FROM="My Shop" <shop@example.com>',
+    'EMPTY= ',
+    'KEY=1',
+    'JSON="{"a":1}"',
+    'PEM="a',
+    'b\\nc"',
+    'URL=secret@${HOST}',
+  ];
+  writeFileSync(path, lines.join('\r\n'));
+  const environment = {};
+  const note = applyEnvFile(path, environment);
+  expect(environment).toEqual({
+    FROM: '"My Shop" <shop@example.com>',
+    EMPTY: '',
+    KEY: '1',
+    JSON: '{"a":1}',
+    PEM: 'a\nb\nc',
+    URL: 'secret@${HOST}',
+  });
+  expect(note).toContain('warning: URL contains');
+  expect(note).not.toContain('secret');
+});

@@ -70,3 +70,13 @@ test('config check names a machine module that does not load', async () => {
   const { code, out } = await run(['config', 'check', path('node.json')]);
   expect([code, out]).toEqual([0, expect.stringContaining('gone.js')]);
 });
+
+test.each([
+  [{ dataDir: '${DATA:-/var}/node' }, 0, 'dataDir contains ${DATA}'],
+  [{ replicas: ['127.0.0.1:${PORT}'] }, 1, 'replicas contains ${PORT}'],
+])('config check warns of the placeholder in %j', async (values, exitCode, warning) => {
+  const config = { clusterId: 'a'.repeat(32), replica: 0, dataDir: 'd', replicas: ['127.0.0.1:1'], ...values };
+  writeFileSync(path('node.json'), JSON.stringify(config));
+  const { code, out, err } = await run(['config', 'check', path('node.json')]);
+  expect([code, out + err]).toEqual([exitCode, expect.stringContaining(`warning: ${warning}`)]);
+});

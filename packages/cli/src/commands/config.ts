@@ -13,6 +13,7 @@ import {
 import type { Command } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, examples, printJson, withJson } from '../context.ts';
+import { checkPlaceholders } from '../placeholders.ts';
 import { line } from '../terminal.ts';
 
 const warningsOf = (key: 'functions' | 'machine', { warnings = [] }: Pick<LoadedModule, 'warnings'>): ConfigProblem[] =>
@@ -71,7 +72,7 @@ export function addConfig(program: Command, context: Context): void {
     .argument('<file>', 'check this YAML or JSON file')
     .action(async (file: string, options: { json?: boolean }) => {
       const loaded = loadConfig({ file });
-      const problems = loaded.ok
+      const found = loaded.ok
         ? [
             ...loaded.value.warnings,
             ...checkSecurityFiles(loaded.value.config),
@@ -80,6 +81,7 @@ export function addConfig(program: Command, context: Context): void {
             ...(await checkMachine(context, loaded.value.config.machine)),
           ]
         : loaded.error;
+      const problems = [...found, ...checkPlaceholders(file)];
       const ok = problems.every(({ severity }) => severity !== 'error');
       if (options.json === true) {
         const summary = { code: 'ConfigInvalid', message: `${file} has ${problems.length} problem(s).` };

@@ -1,0 +1,26 @@
+import { readFileSync, statSync } from 'node:fs';
+import { type ConfigProblem, configKeys, decodeTextFile, parseConfigText, variableOf } from '@kimberlite/node';
+
+/** The first `${NAME}` or `${NAME:-default}` in a value. A shell or Docker Compose would replace it, but Kimberlite does not. */
+export const placeholderIn = (value: string): string | undefined =>
+  /\$\{[A-Za-z_]\w*(?=[}:?+=-])/.exec(value)?.[0].concat('}');
+
+/** Only warnings, because a path may have such a name, and a script may check a template. */
+export function checkPlaceholders(file: string): readonly ConfigProblem[] {
+  let text: string;
+  try {
+    // A pipe cannot be read a second time.
+    if (!statSync(file).isFile()) return [];
+    text = decodeTextFile(readFileSync(file));
+  } catch {
+    // Loading the configuration reports that.
+    return [];
+  }
+  const values = parseConfigText(text, file);
+  return configKeys.flatMap(({ key }) => {
+    const placeholder = values.ok ? placeholderIn(String(values.value[key])) : undefined;
+    if (placeholder === undefined) return [];
+    const fix = `Write the value out, or set ${variableOf(key)} in the node's environment.`;
+    return { severity: 'warning', key, message: `contains ${placeholder}, which is not expanded`, fix };
+  });
+}
