@@ -110,10 +110,13 @@ export function orderStages(survey: Survey): TimedStage[] {
     }
     list.push({ stage, step, ...timing });
   }
-  // A value that replaces a dropped column is computed late, because it misses the updates that follow.
+  // A value that replaces a dropped column is computed late, because it misses the writes that follow.
+  const replacing = new Set(
+    list.flatMap((each, i) => (droppedSources(each, list.slice(i)).length > 0 ? each.stage.works : [])),
+  );
   for (const [i, each] of list.entries()) {
-    if (each.isHeadStart && droppedSources(each, list.slice(i)).length > 0)
-      list[i] = { ...each, phase: phases.convert, earliest: phases.add };
+    if (each.isHeadStart && each.stage.works.some((work) => replacing.has(work)))
+      list[i] = { ...each, phase: phases.convert, earliest: each.earliest ?? each.phase };
   }
   settle(
     list,

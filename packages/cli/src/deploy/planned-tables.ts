@@ -6,6 +6,7 @@ import {
   tableShape,
   type Work,
 } from '@kimberlite/client/embedded';
+import { logTable } from '@kimberlite/client/internal';
 import type { AlterTable, Command, CreateIndex, Row } from '@kimberlite/kernel';
 
 export type IndexShape = Pick<CreateIndex, 'table' | 'index' | 'columns' | 'unique' | 'search'>;
@@ -33,7 +34,8 @@ export class PlannedTables {
 
   apply(work: Work): void {
     const command = commandOf(work);
-    if (command?.type === 'CreateTable') this.shapes.set(command.table, tableShape(command as unknown as Row));
+    if (command?.type === 'CreateTable' && command.table !== logTable)
+      this.shapes.set(command.table, tableShape(command as unknown as Row));
     else if (command?.type === 'CreateIndex') this.indexes.set(command.index, command);
     else if (command?.type === 'DropIndex') this.indexes.delete(command.index);
     else if (command?.type === 'AlterTable') this.alter(command);
