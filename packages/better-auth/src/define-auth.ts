@@ -1,8 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type ActionContext, type Route, route, type RouteContext } from '@kimberlite/functions';
 import type { Auth } from 'better-auth';
+import { callbackPaths, createHandler } from './handler.ts';
 import { addressHeader, instancesOf } from './instances.ts';
 import { storeFunctions, tokenTtlMs } from './store.ts';
+import type { AuthTables } from './table-types.ts';
 import { authSecret, tablesOf } from './tables.ts';
 import type { Call } from './transaction.ts';
 import type { AuthOptions, AuthTokenOptions, DefinedAuth } from './types.ts';
@@ -10,6 +12,9 @@ import type { AuthOptions, AuthTokenOptions, DefinedAuth } from './types.ts';
 type Context = ActionContext & Pick<RouteContext, 'origin'>;
 
 const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, or set BETTER_AUTH_URL on the nodes";
+
+/** The node lets any origin reach these paths. It is no option of `route`, because a node of release 0.5.0 would refuse that. */
+const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
 const contexts = new AsyncLocalStorage<Context>();
 
@@ -50,7 +55,7 @@ async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptio
 export function defineAuth<Options extends AuthOptions>(
   options: Options,
   tokens: AuthTokenOptions<Options> = {},
-): DefinedAuth<Options> {
+): DefinedAuth<Options> & { readonly tables: AuthTables<Options> } {
   for (const name of ['database', 'secondaryStorage'] as const) {
     if (options[name] !== undefined)
       throw new TypeError(`defineAuth: sessions must be in the tenant's tables; remove the option ${name}.`);
@@ -73,7 +78,9 @@ export function defineAuth<Options extends AuthOptions>(
     return run(context, answer);
   }
 
-  const handle: Route['handler'] = (context, request) => serve(context, request, (auth) => auth.handler(request));
+  const handler = createHandler(options);
+  const handle: Route['handler'] = (context, request) =>
+    serve(context, request, (auth) => handler(auth, context, request));
   // Every visitor's page asks again and again, which must cost no query.
   const giveToken: Route['handler'] = (context, request) =>
     request.headers.has('cookie') || request.headers.has('authorization')
@@ -83,7 +90,9 @@ export function defineAuth<Options extends AuthOptions>(
   return {
     tables: tables as never,
     functions: {
-      auth: route(`ALL ${basePath}/*`, handle, { public: true }),
+      auth: Object.assign(route(`ALL ${basePath}/*`, handle, { public: true }), {
+        [callbacksMark]: callbackPaths.map((path) => basePath + path),
+      }),
       authToken: route(`GET ${basePath}/kimberlite-token`, giveToken, { public: true }),
       ...storeFunctions(tables),
     },

@@ -2,6 +2,7 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { betterAuth } from 'better-auth/minimal';
 import { createAdapter } from './adapter.ts';
+import { handlerOptions } from './handler.ts';
 import { type Call, performAlone } from './transaction.ts';
 
 /** The route overwrites it with the address that the node has determined. */
@@ -12,11 +13,11 @@ const instancesMax = 100;
 
 /** better-auth ties several protections to `NODE_ENV`, which a node need not set. */
 function withDefaults(options: BetterAuthOptions): BetterAuthOptions {
-  const { advanced, emailAndPassword, rateLimit, verification } = options;
+  const { advanced, emailAndPassword, verification } = options;
   return {
     telemetry: { enabled: false },
     ...options,
-    rateLimit: { ...rateLimit, enabled: rateLimit?.enabled ?? true },
+    ...handlerOptions(options),
     verification: { storeIdentifier: 'hashed', ...verification },
     emailAndPassword: { enabled: false, revokeSessionsOnPasswordReset: true, ...emailAndPassword },
     advanced: {

@@ -1,5 +1,6 @@
 import type { ActionContext, Route, SignTokenOptions, TableDefinition } from '@kimberlite/functions';
 import type { Auth, BetterAuthOptions } from 'better-auth';
+import type { ColumnsOf } from './table-types.ts';
 
 /** better-auth's options. Sessions must be in the tenant's tables, because deleting one there revokes its tokens. */
 export type AuthOptions = BetterAuthOptions & { readonly database?: never; readonly secondaryStorage?: never };
@@ -13,14 +14,6 @@ export interface AuthTokenOptions<Options extends AuthOptions> {
   readonly claims?: (signedIn: Auth<Options>['$Infer']['Session']) => NonNullable<SignTokenOptions['claims']>;
 }
 
-type TypeName<T> = T extends boolean ? 'bool' : T extends number ? 'float' : T extends Date ? 'timestamp' : 'text';
-
-type ColumnsOf<R> = {
-  readonly [Name in keyof R & string]: undefined extends R[Name]
-    ? `${TypeName<NonNullable<R[Name]>>}?`
-    : TypeName<R[Name]>;
-};
-
 /** The table of users. Its type assumes better-auth's own names, and ids that are text. */
 export type UserTable<Options extends AuthOptions> = TableDefinition<
   ColumnsOf<Auth<Options>['$Infer']['Session']['user']>,
@@ -31,7 +24,7 @@ export type UserTable<Options extends AuthOptions> = TableDefinition<
 
 /** What {@link defineAuth} returns. */
 export interface DefinedAuth<Options extends AuthOptions> {
-  /** Add all of them to the module's `tables`. Only `user` has a type, for your own references and queries. */
+  /** Add all of them to the module's `tables`. Besides `user`, they are the {@link AuthTables}. */
   readonly tables: { readonly user: UserTable<Options> };
   /** Spread them into `defineFunctions`. Besides the two routes, they are the internal `authRead` and `authWrite`. */
   readonly functions: { readonly auth: Route; readonly authToken: Route };

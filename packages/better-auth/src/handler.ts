@@ -1,0 +1,94 @@
+// What surrounds better-auth's handler on the open web.
+import type { RouteContext } from '@kimberlite/functions';
+import type { Auth, BetterAuthOptions } from 'better-auth';
+import { Limiter, withLimiter } from './limiter.ts';
+import { boundedLogger } from './log.ts';
+import { Turns } from './turns.ts';
+import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMax, type Visit } from './visit.ts';
+
+/** Bodies beyond either size take turns, so that few of them are in memory as values. */
+const large = { bytes: 262_144, values: 1000, runningMax: 2 } as const;
+/** Each session stores this header. */
+const userAgentLengthMax = 1024;
+
+/** Whether the store has rejected a value that the caller has sent. */
+const isUnstorable = ({ code, message }: Error & { code?: unknown }): boolean =>
+  code === 'RowTooLarge' || code === 'RequestTooLarge' || /must not contain lone surrogates/.test(message);
+
+/** Where a provider's page posts its answer. better-auth checks the state or the signature in it. */
+export const callbackPaths = ['/callback/', '/sso/saml2/callback/', '/sso/saml2/sp/acs/', '/sso/saml2/sp/slo/'];
+
+const refusal = (status: number, code: string, message: string): Response =>
+  Response.json({ code, message }, { status });
+
+/** The options that `createHandler` relies on. Unless it throws them, better-auth prints unexpected errors past its logger. */
+export const handlerOptions = ({ rateLimit, logger, onAPIError }: BetterAuthOptions): BetterAuthOptions => ({
+  rateLimit: withLimiter(rateLimit),
+  logger: boundedLogger(logger),
+  onAPIError: { ...onAPIError, throw: onAPIError?.throw || onAPIError?.onError === undefined },
+});
+
+/** better-auth shows its page for developers unless `NODE_ENV` is `production`, which a node need not set. */
+function errorPage(page: Response, request: Request, { baseURL, onAPIError }: BetterAuthOptions): Response {
+  const site = typeof baseURL === 'string' ? baseURL : request.url;
+  const isLocal = /^http:\/\/(([\w.-]+\.)?localhost|127\.[\d.]+|\[::1\])([:/]|$)/.test(site);
+  if (isLocal || process.env['NODE_ENV'] === 'development' || onAPIError?.customizeDefaultErrorPage) return page;
+  const given = new URL(request.url).searchParams;
+  const [code, description] = [given.get('error') ?? '', given.get('error_description')];
+  const query = new URLSearchParams({ error: /^['\w-]+$/.test(code) ? code : 'UNKNOWN' });
+  if (description) query.set('error_description', description);
+  return new Response(null, { status: 302, headers: { location: `/?${query}` } });
+}
+
+/** Returns the function that answers a request to better-auth. `options` are the application's own. */
+export function createHandler(options: BetterAuthOptions) {
+  const limiter = new Limiter();
+  const turns = new Turns();
+
+  async function answer(auth: Auth, tenantId: number, visit: Visit): Promise<Response> {
+    const { path, names, request } = visit;
+    const [long] = Object.entries(names).find(([, text]) => text.length > nameLengthMax) ?? [];
+    if (long !== undefined && visit.hasEdition && storesProfile(path))
+      return refusal(400, 'VALUE_TOO_LONG', `${long} has more than ${nameLengthMax} characters; shorten it`);
+    try {
+      const response = await limiter.handle(auth, tenantId, visit);
+      return path === '/error' && response.ok ? errorPage(response, request, auth.options) : response;
+    } catch (error) {
+      if (options.onAPIError?.throw) throw error;
+      if (isUnstorable(Object(error)))
+        return refusal(400, 'INVALID_VALUE', 'a value is too long or is not valid Unicode; shorten or correct it');
+      (await auth.$context).logger.error(`${path} has failed:`, error);
+      return new Response(null, { status: 500 });
+    }
+  }
+
+  return async (
+    auth: Auth,
+    { tenantId, params }: RouteContext,
+    given: Request,
+    hasEdition = false,
+  ): Promise<Response> => {
+    const { url, method, headers } = given;
+    const format = formatOf(given);
+    const body = new Uint8Array(await given.arrayBuffer());
+    const [values, most] = [countValues(body, format), hasEdition ? valuesMax.edition : valuesMax.otherwise];
+    if (values > most) return refusal(413, 'TOO_MANY_VALUES', `the body has more than ${most} values; send fewer`);
+    const agent = headers.get('user-agent') ?? '';
+    if (agent.length > userAgentLengthMax) headers.set('user-agent', agent.slice(0, userAgentLengthMax));
+    const isLarge = format !== 'other' && (body.length > large.bytes || values > large.values);
+    const end = isLarge ? await turns.take('', () => large.runningMax) : null;
+    try {
+      const request = new Request(url, { method, headers, body: body.length > 0 ? body : null, signal: given.signal });
+      const path = `/${(params['*'] ?? '').split('/').filter(Boolean).join('/')}`;
+      return await answer(auth, tenantId, {
+        request,
+        path,
+        hasEdition,
+        bytes: body.length,
+        names: namesOf(body, format),
+      });
+    } finally {
+      end?.();
+    }
+  };
+}
