@@ -131,7 +131,7 @@ function reasonToEnd({ account, holder }: RunRequest, asked: Question, reply: Re
   if (account.tenant === 'started' && ['TenantFrozen', 'TenantMoved'].includes(failure.code))
     return 'its tenant is frozen or has moved';
   // The primary knows of a revocation before this node does.
-  const usesOwnToken = holder?.isPerCall === true && (asked.type === 'sign' || asked.token === undefined);
+  const usesOwnToken = holder?.isPerCall === true && (asked.type !== 'call' || asked.token === undefined);
   return usesOwnToken && failure.code === 'Unauthenticated' ? failure.message : null;
 }
 

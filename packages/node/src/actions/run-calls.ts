@@ -52,6 +52,7 @@ export class RunCalls {
   async answer(run: RunRequest, question: Question): Promise<Reply> {
     try {
       if (question.type === 'sign') return await this.sign(run, question.options, question.seenUs);
+      if (question.type === 'secret') return ok(await this.options.signer.derivedSecret(run.job.tenantId));
       if (!isName(question.name)) throw new TypeError('name: is not a valid name for a function');
       const { token = '' } = question;
       if (token.length <= tokenLengthMax && !/\p{Cs}/u.test(token)) return ok(await this.call(run, question));

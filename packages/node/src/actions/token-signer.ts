@@ -1,3 +1,4 @@
+import { createHmac, createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Caller, createToken, generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
@@ -24,6 +25,7 @@ const clockWaitMsMax = 1_000;
 export class TokenSigner {
   private readonly options: TokenSignerOptions;
   private throwawayKey: string | undefined;
+  private parsed: { readonly pem: string; readonly privatePart: string } | undefined;
 
   constructor(options: TokenSignerOptions) {
     this.options = options;
@@ -57,6 +59,17 @@ export class TokenSigner {
     const holder = issuedTokens && readUnverifiedToken(token);
     if (holder) issuedTokens?.set(token, withUnverifiedSignIn(holder, token));
     return token;
+  }
+
+  /** A secret for a tenant's sign-in, which nodes with the same key share and no backup holds. It is empty without a key. */
+  async derivedSecret(tenantId: number): Promise<string> {
+    const { config } = this.options;
+    if (authModeOf(config) === null || config.authSigningKey === undefined) return '';
+    const pem = await this.key();
+    // Copies of the file may differ, as in their line ends.
+    if (this.parsed?.pem !== pem)
+      this.parsed = { pem, privatePart: createPrivateKey(pem).export({ format: 'jwk' }).d as string };
+    return createHmac('sha256', this.parsed.privatePart).update(`kimberlite sign-in ${tenantId}`).digest('base64url');
   }
 
   /** The file is read each time, so that a rotation needs no reload. */

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
 import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
-import { CallKeys, withClaims } from '@kimberlite/functions/runtime';
+import { CallKeys, editionHas, withClaims } from '@kimberlite/functions/runtime';
 import { callsPerRunMax } from '../protocol/limits.ts';
 import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } from '../protocol/messages.ts';
 
@@ -25,6 +25,12 @@ function valueOf(reply: Reply): CallReply | string {
   if (reply.ok) return reply.value;
   throw new KimberliteError(reply.error);
 }
+
+/**
+ * `kimberlite/better-auth` finds the run under this key of `signToken`, which survives any copying of a context. Releases hold their own
+ * copy of that package, so `editionHas` and `derivedSecret` must stay.
+ */
+const runMark = Symbol.for('kimberlite.run');
 
 const getSignal = Symbol('getSignal');
 
@@ -81,12 +87,21 @@ export class RunContext {
           (await this.ask({ type: 'sign', options: structuredClone(options), seenUs: this.seen.timestamp })) as Reply,
         ) as string,
     };
+    (context.signToken as { [runMark]?: () => RunContext })[runMark] = () => this;
     Object.defineProperty(context, getSignal, { value: () => this.control().signal, writable: true });
     this.context = Object.defineProperty(context, 'signal', lazySignal) as ActionContext;
   }
 
   get isCalling(): boolean {
     return this.waiting.size > 0;
+  }
+
+  editionHas(change: Parameters<typeof editionHas>[1]): boolean {
+    return editionHas(this.functions, change);
+  }
+
+  async derivedSecret(): Promise<string> {
+    return valueOf((await this.ask({ type: 'secret' })) as Reply) as string;
   }
 
   replied(question: number, reply: Reply | Returned): void {

@@ -74,14 +74,15 @@ export type Question =
       /** Empty for a visitor, and undefined for the run's own caller. */
       readonly token: string | undefined;
     }
-  | { readonly type: 'sign'; readonly options: SignTokenOptions; readonly seenUs: number };
+  | { readonly type: 'sign'; readonly options: SignTokenOptions; readonly seenUs: number }
+  | { readonly type: 'secret' };
 
 export interface CallReply {
   readonly result: CallResult;
   readonly isQuery: boolean;
 }
 
-/** The end of a call, or a token. */
+/** The end of a call, a token or a secret. */
 export type Reply = Result<CallReply | string, CallFailure>;
 
 /** The usual reply to a call, in a form that is cheap to send. */
