@@ -83,6 +83,14 @@ function mayBeFile(
   return options.access.hostAllowed(headers.host, socket.localAddress);
 }
 
+/** With it, the route of `kimberlite/better-auth` lists the paths, less their last segment, to which providers send their users. */
+const callbacksMark = Symbol.for('kimberlite.callbackPaths');
+
+function isCallback({ pathname }: URL, route: Route): boolean {
+  const paths: unknown = Reflect.get(route, callbacksMark);
+  return Array.isArray(paths) && paths.includes(pathname.slice(0, pathname.lastIndexOf('/') + 1));
+}
+
 /** Checks the host and the origin, and adds the CORS headers. Returns a refusal, the answer to a preflight, or null. */
 function checkOrigin(
   { request, response }: Exchange,
@@ -96,6 +104,8 @@ function checkOrigin(
   const asked = wanted === undefined || url === null ? null : find(wanted, url, options.actionCallers);
   const origins = (asked?.ok === true ? asked.value : found)?.route.origins ?? [];
   const problem = options.access.problem(headers, socket.localAddress, isEncrypted(socket));
+  // Without CORS headers, the provider's page can send its form but read nothing.
+  if (problem?.header === 'origin' && wanted === undefined && url && found && isCallback(url, found.route)) return null;
   if (problem !== null && (problem.header === 'host' || (origins !== '*' && !origins.includes(String(origin)))))
     return refusal(403, 'PermissionDenied', problem.message);
   // A preflight has no token, so only a public route can answer it.
