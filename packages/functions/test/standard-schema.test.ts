@@ -2,6 +2,7 @@ import { encodeValue } from '@kimberlite/client/internal';
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { describe, expect, test } from 'vitest';
+import { z as zod3 } from 'zod/v3';
 import { action, defineFunctions, mutation, query } from '../src/index.ts';
 import { parseInput } from '../src/runtime/parse-input.ts';
 
@@ -45,6 +46,11 @@ test('a megabyte of valid objects passes', () => {
   ).toHaveLength(340_000);
 });
 
+test('zod 3 takes a long input whose times are text', () => {
+  const times = many(10_000, () => '1970-01-01T00:00:05Z');
+  expect(parse(zod3.array(zod3.date()), times).value.at(-1)).toEqual(new Date(5_000));
+});
+
 test('the handler receives plain values', () => {
   const { list, set } = parse(v.any(), { list: many(1_000, String), set: new Set(many(1_000, String)) }).value;
   expect(Object.values(Object.getOwnPropertyDescriptors(list)).every(({ writable }) => writable)).toBe(true);
@@ -59,6 +65,8 @@ test.each([
     v.record(v.string(), v.array(line)),
     (items) => ({ ...many(1_000, () => items.slice(0, 50)) }),
   ],
+  ['a list for zod 3', zod3.array(zod3.object(wide(zod3.string()))), (items) => items],
+  ['a union for zod 3', zod3.null().or(zod3.array(zod3.object(wide(zod3.custom(Boolean, 'no'))))), (items) => items],
   ['a set', v.set(line), (items) => new Set(items)],
 ])('a million issues in %s end the validation early', (_, schema, wrap) => {
   expect(parse(schema, wrap(many(50_000, () => ({})))).error.message).toContain('too much memory');

@@ -48,8 +48,8 @@ function watch(value: unknown, check: () => void, undo: (() => void)[]): number 
   return count;
 }
 
-/** Runs `validate`, which reads `input`. Returns null if that took too much memory. */
-export function withinMemory<T>(input: unknown, validate: () => T): T | null {
+/** Runs `validate`, which reads `input` or calls `check`. Returns null if that took too much memory. */
+export function withinMemory<T>(input: unknown, validate: (check: () => void) => T): T | null {
   const undo: (() => void)[] = [];
   let [leastBytes, isExceeded, isDone] = [Infinity, false, false];
   const check = (): void => {
@@ -61,7 +61,7 @@ export function withinMemory<T>(input: unknown, validate: () => T): T | null {
   };
   try {
     watch(input, check, undo);
-    const result = validate();
+    const result = validate(check);
     return isExceeded ? null : result;
   } catch (error) {
     if (isExceeded) return null;

@@ -7,6 +7,7 @@ import { adaptCoercedDates } from './coerced-dates.ts';
 import { adaptCollections, type IssueBudget } from './issue-budget.ts';
 import { shortened } from './limits.ts';
 import { withinMemory } from './memory-budget.ts';
+import { isZod3, zod3WithinMemory } from './zod3-budget.ts';
 
 // Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
 // a value is converted only where the schema has refused it.
@@ -83,6 +84,13 @@ const problemOf = (issues: readonly Issue[]): InputProblem => ({
 const refused = (message: string): Result<never, InputProblem> =>
   err(problemOf([{ code: 'custom', path: [], message }]));
 
+/** Bounds the issues by the means that the validator's library allows. Null if they took too much memory. */
+function parseLong(schema: z.ZodType, input: unknown, budget: IssueBudget): z.ZodSafeParseResult<unknown> | null {
+  const validate = () => schema.safeParse(input);
+  if (isZod3(schema)) return zod3WithinMemory(schema, validate);
+  return wrapperMark in schema ? withinMemory(input, validate) : schema.safeParse(input, { budget } as object);
+}
+
 /** Decodes and checks a call's input. An omitted input counts as `{}` unless the schema accepts `undefined`. */
 export function parseInput(schema: z.ZodType, text: string): Result<unknown, InputProblem> {
   const holder: { input?: unknown } = {};
@@ -96,10 +104,7 @@ export function parseInput(schema: z.ZodType, text: string): Result<unknown, Inp
   if (isLong) adaptCollections(schema);
   for (let round = 0, mayConvert = true; ; round++) {
     const budget: IssueBudget = { held: 0, isExceeded: false };
-    let parsed =
-      isLong && wrapperMark in schema
-        ? withinMemory(holder.input, () => schema.safeParse(holder.input))
-        : schema.safeParse(holder.input, isLong ? ({ budget } as object) : undefined);
+    let parsed = isLong ? parseLong(schema, holder.input, budget) : schema.safeParse(holder.input);
     if (parsed === null) return refused('takes too much memory to validate; send fewer values');
     if (!parsed.success && text === '') parsed = schema.safeParse({});
     if (parsed.success) return ok(parsed.data);

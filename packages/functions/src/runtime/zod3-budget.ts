@@ -1,0 +1,37 @@
+// zod 3 copies a list before it validates the items, so no getter in the input can interrupt it. But it obtains a context from one of
+// two methods before it adds an issue, and its internals no longer change.
+import { withinMemory } from './memory-budget.ts';
+
+const methods = ['_getOrReturnCtx', '_processInputParams'] as const;
+
+type Method = (
+  input: { readonly parent: { readonly common: { readonly issues: unknown[] } } },
+  context: unknown,
+) => unknown;
+
+/** A valid input has a few issues in the branches of its unions, and must not be refused for its size. */
+const harmlessIssuesMax = 16;
+const callsPerCheck = 256;
+
+export const isZod3 = (schema: object): boolean => methods.every((name) => name in schema);
+
+/** Runs `validate`, which uses `schema`. Returns null if its issues took too much memory. */
+export function zod3WithinMemory<T>(schema: object, validate: () => T): T | null {
+  let base = schema as Record<(typeof methods)[number], Method>;
+  while (!Object.hasOwn(base, methods[0])) base = Object.getPrototypeOf(base);
+  const originals = methods.map((name) => [name, base[name]] as const);
+  let calls = 0;
+  try {
+    return withinMemory(undefined, (check) => {
+      for (const [name, original] of originals) {
+        base[name] = function (input, context) {
+          if (input.parent.common.issues.length > harmlessIssuesMax && calls++ % callsPerCheck === 0) check();
+          return original.call(this, input, context);
+        };
+      }
+      return validate();
+    });
+  } finally {
+    for (const [name, original] of originals) base[name] = original;
+  }
+}
