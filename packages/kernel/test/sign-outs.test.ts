@@ -29,6 +29,34 @@ test("a sign-out covers a subject's earlier tokens and all of a session, in one 
     expect(isOut(side, token)).toBe(false);
 });
 
+test.each([
+  { type: 'SetQuota', tenantId: 1, quotaBytes: 1 },
+  { type: 'SetQuota', tenantId: 1, quotaRows: 0 },
+  { type: 'SetBudget', budgetBytes: 1 },
+])('after %j, a sign-out may use what its transaction has freed, and no more', (limit) => {
+  const [side, table] = [newSource(), 'logins'];
+  const columns = [
+    { name: 'id', type: 'int' },
+    { name: 'agent', type: 'text' },
+  ];
+  const rowOf = (id) => ({ id, agent: 'a'.repeat(100) });
+  side.do('CreateTable', { table, columns, primaryKey: ['id'] });
+  side.do('Insert', { table, row: rowOf(1) });
+  side.apply(limit);
+  const remove = { type: 'Delete', table, key: { id: 1 } };
+  const insert = { type: 'Insert', table, row: rowOf(2) };
+  const signOut = { type: 'SignOut', sessions: ['tab'] };
+  const transact = (...commands) => side.do('Transaction', { commands });
+  for (const commands of [[signOut], [remove, insert], [remove, signOut, insert]])
+    expect(() => transact(...commands)).toThrow(/SetQuota|SetBudget/);
+  side.version = 5;
+  expect(() => transact(remove, signOut)).toThrow(/SetQuota|SetBudget/);
+  side.version = 6;
+  transact(remove, signOut);
+  expect(isOut(side, { session: 'tab' })).toBe(true);
+  expect(recomputeStateHash(side.state)).toBe(stateHash(side.state));
+});
+
 test('it needs protocol version 5 and valid names', () => {
   const isValid = (members, version = 5) => validateInVersion({ type: 'SignOut', tenantId: 1, ...members }, version).ok;
   expect([4, 5].map((version) => isValid({ subject: 'a' }, version))).toEqual([false, true]);

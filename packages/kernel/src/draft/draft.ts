@@ -44,6 +44,11 @@ interface Savepoint {
   readonly records: object[];
   /** The tests that must pass when it ends. */
   readonly deferred: Deferred[];
+  /** What has been removed since, less what has been added. */
+  freedBytes: number;
+  freedRows: number;
+  /** Whether writes may use that again, even beyond a quota or the budget. */
+  reusesFreed: boolean;
 }
 
 /**
@@ -255,7 +260,7 @@ export class Draft {
     const { timerMoved, result } = context;
     const records: object[] = [];
     const deferred: Deferred[] = [];
-    this.savepoint = { edit, records, deferred };
+    this.savepoint = { edit, records, deferred, freedBytes: 0, freedRows: 0, reusesFreed: false };
     const effectCount = effects.length;
     const saved = this.soFar();
     this.edit = newEdit(edit.branch);
@@ -282,6 +287,18 @@ export class Draft {
 
   get hasSavepoint(): boolean {
     return this.savepoint !== null;
+  }
+
+  /** Whether the transaction has so far removed more bytes than it has added. */
+  get hasFreed(): boolean {
+    return this.savepoint !== null && this.savepoint.freedBytes > 0;
+  }
+
+  /** Lets the rest of the transaction use what it frees, and `moreBytes`, even beyond a quota or the budget. */
+  reuseFreed(moreBytes: number): void {
+    assert(this.savepoint !== null, 'freed space is counted under a savepoint');
+    this.savepoint.reusesFreed = true;
+    this.savepoint.freedBytes += moreBytes;
   }
 
   /** Runs the test when the savepoint ends. */
@@ -378,7 +395,7 @@ export class Draft {
 
   /** The rejection if `bytes` more would exceed the budget or the tenant's quota. Tenant 0 checks only the budget. */
   growthProblem(tenantId: number, bytes: number): KernelError | undefined {
-    if (bytes <= 0) return undefined;
+    if (bytes <= 0 || (this.savepoint?.reusesFreed === true && bytes <= this.savepoint.freedBytes)) return undefined;
     // Version 1 never reclaims history, so its excess takes the space of rows.
     const inUse = this.usedBytes + (this.accounting === 1 ? reclaimableBytes(this) : 0);
     const limitBytes = effectiveBudgetBytes(this);
@@ -410,11 +427,18 @@ export class Draft {
     const tenant = this.tenant(tenantId);
     assert(tenant !== undefined, 'the owning tenant exists');
     const { rows, quotaRows } = tenant;
-    return quotaRows === null || rows < quotaRows ? undefined : tooMany('rows', rows, quotaRows);
+    if (quotaRows === null || rows < quotaRows) return undefined;
+    return this.savepoint?.reusesFreed === true && this.savepoint.freedRows > 0
+      ? undefined
+      : tooMany('rows', rows, quotaRows);
   }
 
   /** Adds bytes and rows, which may be negative, to the totals and to the tenant. Tenant 0 changes only the totals. */
   count(tenantId: number, bytes: number, rows = 0): void {
+    if (this.savepoint !== null) {
+      this.savepoint.freedBytes -= bytes;
+      this.savepoint.freedRows -= rows;
+    }
     assert(Number.isSafeInteger(bytes), 'bytes are counted exactly');
     this.usedBytes += bytes;
     if (tenantId === 0 || (bytes === 0 && rows === 0)) return;

@@ -19,12 +19,25 @@ export interface SignOutRow {
 
 const rowCells = new RowCells();
 
+const tableOf = (draft: Draft, tenantId: number, isExempt: boolean): ReturnType<typeof addTable> =>
+  draft.table(tenantId, signOutsTable) ??
+  addTable(draft, { tenantId, name: signOutsTable, columns: signOutColumns, keyPlaces: [0, 1] }, isExempt);
+
+/**
+ * A full tenant must be able to end access, but not to grow. A transaction that has deleted rows, such as sessions, may therefore use
+ * their space for the revocation and its later writes. Only the table of sign-outs, which a tenant gets once, comes on top.
+ */
+function useFreedSpace(draft: Draft, tenantId: number): void {
+  const { usedBytes } = draft;
+  tableOf(draft, tenantId, true);
+  draft.reuseFreed(draft.usedBytes - usedBytes);
+}
+
 /** Repeating a revocation lowers neither its time nor its expiry. `isExempt` skips the quotas and the budget. */
 export function putSignOut(draft: Draft, given: SignOutRow, isExempt = false): KernelError | undefined {
   const { tenantId } = given;
   const [kind, name, givenAt] = given.cells;
-  const parts = { tenantId, name: signOutsTable, columns: signOutColumns, keyPlaces: [0, 1] };
-  const table = draft.table(tenantId, signOutsTable) ?? addTable(draft, parts, isExempt);
+  const table = tableOf(draft, tenantId, isExempt);
   if ('code' in table) return table;
   spend(draft, rowsWork(table, 1, name.length));
   const key = signOutKey(kind, name);
@@ -40,6 +53,7 @@ export function putSignOut(draft: Draft, given: SignOutRow, isExempt = false): K
 export function applySignOut(draft: Draft, command: SignOut): KernelError | undefined {
   const { tenantId, subject, sessions = [], at = draft.timestamp } = command;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (draft.rules.signsOutWhenFull && draft.hasFreed) useFreedSpace(draft, tenantId);
   const { ttlMs = subject === undefined ? sessionTokenMsMax : Infinity } = command;
   // Tokens expire by the wall clock, and log time can be ahead of it.
   const expiresAt = Math.max(at, draft.timestamp) + ttlMs * 1000 + revocationGraceUs;
