@@ -6,11 +6,13 @@ import {
   createAdapterFactory,
   type DBAdapter,
 } from 'better-auth/adapters';
-import { filterOf } from './conditions.ts';
+import { type Filter, filterOf } from './conditions.ts';
+import type { EncryptedValues } from './encrypted-values.ts';
+import { banWhenFull, deleteSessions, sweeper } from './sessions.ts';
 import type { Operation, Row } from './store.ts';
 import { type Call, type Perform, performAlone, transact } from './transaction.ts';
 
-/** Rows that one operation reads or changes. One revocation takes as many sessions. */
+/** Rows that one operation reads or changes. */
 const pageRowsMax = 1000;
 /** Each deleted user is revoked by a write of its own, and a mutation has 256. */
 const deletedUsersMax = 100;
@@ -25,14 +27,31 @@ type Change =
   | { readonly type: 'find' | 'delete' }
   | Pick<Extract<Operation, { type: 'update' }>, 'type' | 'set' | 'add'>;
 
+interface AdapterOptions {
+  readonly encrypted?: EncryptedValues;
+  /** Whether new sessions remove expired ones. */
+  readonly sweeps?: boolean;
+}
+
+/** What an adapter shares with its transactions. */
+interface Shared {
+  readonly call: Call;
+  readonly alone: Perform;
+  readonly encrypted: EncryptedValues | undefined;
+  readonly sweep: ReturnType<typeof sweeper> | undefined;
+}
+
 const methodsOf =
-  (perform: Perform): AdapterFactoryCustomizeAdapterCreator =>
+  ({ call, alone, encrypted, sweep }: Shared, given: Perform): AdapterFactoryCustomizeAdapterCreator =>
   ({ options, getDefaultModelName, getFieldName }) => {
+    const perform = encrypted?.around(given) ?? given;
+    const filterFor = ({ where }: Target): Filter =>
+      filterOf(encrypted ? where?.map((clause) => ({ ...clause, value: encrypted.originalOf(clause.value) })) : where);
     const keyOf = ({ model, modelKey }: Target): string => modelKey ?? getDefaultModelName(model);
 
     /** Applies `change` to the first `limit` matching rows, a page at a time. */
     async function each(target: Target, change: Change, limit: number, shape: object = {}): Promise<Row[]> {
-      const [model, filter] = [keyOf(target), filterOf(target.where)];
+      const [model, filter] = [keyOf(target), filterFor(target)];
       const pageRows = change.type === 'delete' && model === 'user' ? deletedUsersMax : pageRowsMax;
       const rows: Row[] = [];
       for (let cursor: string | undefined; rows.length < limit; ) {
@@ -48,6 +67,7 @@ const methodsOf =
       ((await each(target, change, 1))[0] as T | undefined) ?? null;
 
     async function deleteMany(target: Target): Promise<number> {
+      if (keyOf(target) === 'session') return deleteSessions(alone, perform, filterFor(target));
       // In the order of its index, a page of expired rows reads no others.
       const range =
         target.where?.length === 1 && target.where.find(({ operator = 'eq' }) => /^[lg]te?$/.test(operator));
@@ -55,8 +75,21 @@ const methodsOf =
       return (await each(target, { type: 'delete' }, Infinity, shape)).length;
     }
 
+    async function update<T>(target: Target, set: Row): Promise<T | null> {
+      try {
+        return await first(target, { type: 'update', set });
+      } catch (error) {
+        const isFull = given === alone && Object(error).code === 'QuotaExceeded';
+        const mayBan = keyOf(target) === 'user' && options.plugins?.some(({ id }) => id === 'admin');
+        if (!isFull || !mayBan || set[getFieldName({ model: 'user', field: 'banned' })] !== true) throw error;
+        const userColumn = getFieldName({ model: 'session', field: 'userId' });
+        return (await banWhenFull(call, filterFor(target), set, userColumn)) as T | null;
+      }
+    }
+
     return {
       async create(target) {
+        if (keyOf(target) === 'session') await sweep?.(getFieldName({ model: 'session', field: 'expiresAt' }));
         const isSerial = options.advanced?.database?.generateId === 'serial';
         const row = isSerial ? target.data : { id: randomUUID(), ...target.data };
         return (await perform({ type: 'insert', model: keyOf(target), row })).rows[0] as typeof target.data;
@@ -72,7 +105,7 @@ const methodsOf =
       },
       count: async (target) =>
         Number((await each(target, { type: 'find' }, 1, { aggregates: { n: 'count' } }))[0]?.['n']),
-      update: (target) => first(target, { type: 'update', set: target.update as Row }),
+      update: (target) => update(target, target.update as Row),
       updateMany: async (target) =>
         (await each(target, { type: 'update', set: target.update }, Infinity, { select: ['id'] })).length,
       incrementOne: (target) => first(target, { type: 'update', set: target.set ?? {}, add: target.increment }),
@@ -85,14 +118,21 @@ const methodsOf =
 const config = { adapterId: 'kimberlite', adapterName: 'Kimberlite' };
 
 /** better-auth's `database`, which reaches the tables through `call`. */
-export const createAdapter =
-  (call: Call) =>
-  (options: BetterAuthOptions): DBAdapter =>
+export function createAdapter(
+  call: Call,
+  { encrypted, sweeps }: AdapterOptions = {},
+): (options: BetterAuthOptions) => DBAdapter {
+  const alone: Perform = (operation) => performAlone(call, operation);
+  const shared = { call, alone, encrypted, sweep: sweeps ? sweeper(alone) : undefined };
+  return (options) =>
     createAdapterFactory({
-      adapter: methodsOf((operation) => performAlone(call, operation)),
+      adapter: methodsOf(shared, alone),
       config: {
         transaction: (work) =>
-          transact(call, (perform) => work(createAdapterFactory({ config, adapter: methodsOf(perform) })(options))),
+          transact(call, (perform) =>
+            work(createAdapterFactory({ config, adapter: methodsOf(shared, perform) })(options)),
+          ),
         ...config,
       },
     })(options);
+}

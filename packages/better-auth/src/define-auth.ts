@@ -3,11 +3,11 @@ import { type ActionContext, type Route, route, type RouteContext } from '@kimbe
 import type { Auth } from 'better-auth';
 import { callbackPaths, createHandler } from './handler.ts';
 import { addressHeader, instancesOf } from './instances.ts';
+import { seal, unseal } from './sealing.ts';
 import { storeFunctions, tokenTtlMs } from './store.ts';
 import type { AuthTables } from './table-types.ts';
 import { authSecret, tablesOf } from './tables.ts';
-import type { Call } from './transaction.ts';
-import type { AuthOptions, AuthTokenOptions, DefinedAuth } from './types.ts';
+import type { AuthOptions, AuthSealing, AuthTokenOptions, DefinedAuth } from './types.ts';
 
 type Context = ActionContext & Pick<RouteContext, 'origin'>;
 
@@ -23,8 +23,6 @@ function currentContext(): Context {
   if (context === undefined) throw new Error('better-auth is not handling a request; call this inside auth.run');
   return context;
 }
-
-const call = ((name: string, input: unknown) => currentContext().call(name, input)) as Call;
 
 /** Answers with a token for the session of the request's cookie, or with null. */
 async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptions<AuthOptions>): Promise<Response> {
@@ -55,14 +53,14 @@ async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptio
 export function defineAuth<Options extends AuthOptions>(
   options: Options,
   tokens: AuthTokenOptions<Options> = {},
-): DefinedAuth<Options> & { readonly tables: AuthTables<Options> } {
+): DefinedAuth<Options> & AuthSealing & { readonly tables: AuthTables<Options> } {
   for (const name of ['database', 'secondaryStorage'] as const) {
     if (options[name] !== undefined)
       throw new TypeError(`defineAuth: sessions must be in the tenant's tables; remove the option ${name}.`);
   }
   const tables = { authSecret, ...tablesOf(options) };
   const basePath = (options.basePath ?? '/api/auth').replace(/\/$/, '');
-  const instanceFor = instancesOf(options, call);
+  const instanceFor = instancesOf(options, currentContext);
   // Without a base URL, better-auth would build its links from the request's headers.
   const baseUrlOf = ({ origin }: Context) => options.baseURL || process.env['BETTER_AUTH_URL'] || origin;
 
@@ -97,6 +95,8 @@ export function defineAuth<Options extends AuthOptions>(
       ...storeFunctions(tables),
     },
     context: currentContext as never,
+    seal: async (text) => seal(options, currentContext(), text),
+    unseal: (context, sealed) => unseal(options, context as Context, sealed),
     run: (context, work) => run(context as Context, ({ api }) => work(api as never)),
   };
 }

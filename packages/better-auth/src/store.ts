@@ -5,9 +5,12 @@ import type { Tables } from './tables.ts';
 
 export type Row = Record<string, unknown>;
 
-/** An update or a delete changes the rows that its `query` finds. */
+/**
+ * An update or a delete changes the rows that its `query` finds. Two more types delete sessions: `end` takes all that match when it
+ * commits, and `expire` revokes nothing, because tokens expire with their session.
+ */
 export type Operation = { readonly model: string } & (
-  | { readonly type: 'find' | 'delete'; readonly query: object }
+  | { readonly type: 'find' | 'delete' | 'end' | 'expire'; readonly query: object }
   | { readonly type: 'update'; readonly query: object; readonly set: Row; readonly add?: Record<string, number> }
   | { readonly type: 'insert'; readonly row: Row }
 );
@@ -32,8 +35,16 @@ export const digestOf = ({ rows }: Found): string => createHash('sha256').update
 /** The columns are known only at run time, so the handle takes the types of an untyped table. It still converts Dates. */
 const definitionOf = (tables: Tables, model: string): string => tables[model] as unknown as string;
 
-const find = (tx: QueryContext['tx'], tables: Tables, model: string, wanted: object): Found =>
-  tx.table(definitionOf(tables, model)).query(wanted);
+/** Characters of a page as JSON. A mutation may return twice as many. */
+const pageLengthMax = 262_144;
+
+/** Shortens a page of large rows, so that it can be returned. Its cursor leads to the rest. */
+function find(tx: QueryContext['tx'], tables: Tables, model: string, wanted: object): Found {
+  const found: Found = tx.table(definitionOf(tables, model)).query(wanted);
+  let length = 0;
+  const limit = found.rows.findIndex((row, i) => (length += JSON.stringify(row).length) > pageLengthMax && i > 0);
+  return limit < 0 ? found : find(tx, tables, model, { ...wanted, limit });
+}
 
 function revoke(tx: HandlerContext['tx'], model: string, ids: readonly string[]): void {
   if (model === 'session') tx.revokeTokens({ session: ids, ttlMs: revocationTtlMs });
@@ -51,7 +62,9 @@ function perform(tx: HandlerContext['tx'], tables: Tables, operation: Operation)
   const chosen = { id: { in: ids } };
   if (operation.type !== 'update') {
     while (table.deleteWhere(chosen).more);
-    revoke(tx, model, ids.map(String));
+    if (operation.type !== 'expire') revoke(tx, model, ids.map(String));
+    if (operation.type === 'end' && found.cursor !== undefined)
+      return { rows: [...found.rows, ...perform(tx, tables, operation).rows] };
     return found;
   }
   const set = { ...operation.set };

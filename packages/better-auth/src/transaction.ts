@@ -27,6 +27,21 @@ async function write(call: Call, steps: readonly Step[], commit: boolean): Promi
 export const performAlone = (call: Call, operation: Operation): Promise<Found> =>
   operation.type === 'find' ? call('authRead', operation) : write(call, [{ operation }], true);
 
+const writesSessions = ({ operation: { type, model } }: Step): boolean =>
+  model === 'session' ? type !== 'find' : type === 'delete' && model !== 'verification';
+
+const conditionOf = (query: { where?: unknown }): string => JSON.stringify(query.where);
+
+/**
+ * better-auth lists sessions for its hooks before it ends them. The commit checks neither result, or an intruder who keeps signing in
+ * could make every attempt of a password reset conflict.
+ */
+const withoutListing = (steps: readonly Step[], ended: object): readonly Step[] =>
+  steps.filter(
+    ({ operation: each }) =>
+      each.type !== 'find' || each.model !== 'session' || conditionOf(each.query) !== conditionOf(ended),
+  );
+
 /**
  * Runs `work` as one serializable transaction, although a mutation cannot wait for it. From the first write on, each operation runs
  * in a mutation that repeats the earlier ones and rolls back. A last mutation repeats them all, and commits if each has the same
@@ -34,7 +49,7 @@ export const performAlone = (call: Call, operation: Operation): Promise<Found> =
  */
 export async function transact<T>(call: Call, work: (perform: Perform) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
-    const steps: Step[] = [];
+    let steps: readonly Step[] = [];
     let [hasWritten, hasConflict, hasEnded] = [false, false, false];
     let queue: Promise<unknown> = Promise.resolve();
     const inOrder = <R>(task: () => Promise<R>): Promise<R> => {
@@ -47,8 +62,12 @@ export async function transact<T>(call: Call, work: (perform: Perform) => Promis
       // Background work can outlast the transaction that started it.
       if (hasEnded) return performAlone(call, operation);
       hasWritten ||= operation.type !== 'find';
-      const found = await (hasWritten ? write(call, [...steps, { operation }], false) : performAlone(call, operation));
-      steps.push({ operation, digest: digestOf(found) });
+      const before = operation.type === 'end' ? withoutListing(steps, operation.query) : steps;
+      // A later page of sessions must not check the earlier pages either.
+      const isAlone =
+        operation.type === 'find' && (operation.model === 'session' ? !steps.some(writesSessions) : !hasWritten);
+      const found = await (isAlone ? performAlone(call, operation) : write(call, [...before, { operation }], false));
+      steps = [...before, operation.type === 'end' ? { operation } : { operation, digest: digestOf(found) }];
       return found;
     };
     try {

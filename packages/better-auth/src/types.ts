@@ -22,6 +22,14 @@ export type UserTable<Options extends AuthOptions> = TableDefinition<
   Record<never, never>
 >;
 
+/** The methods of {@link defineAuth}'s result that keep a link unreadable while its mail waits in a table. */
+export interface AuthSealing {
+  /** Encrypts a text with the tenant's secret. Call it in a callback of better-auth, or inside `run`. */
+  seal(text: string): Promise<string>;
+  /** Decrypts the result of `seal`, in an action or a route of the same tenant. */
+  unseal(context: Omit<ActionContext, 'call'>, sealed: string): Promise<string>;
+}
+
 /** What {@link defineAuth} returns. */
 export interface DefinedAuth<Options extends AuthOptions> {
   /** Add all of them to the module's `tables`. Besides `user`, they are the {@link AuthTables}. */

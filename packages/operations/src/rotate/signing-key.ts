@@ -56,6 +56,7 @@ export const signingKeyCredential = (directory: ClusterDirectory): Credential =>
       todo: [
         `Copy ${signingKey} to each backend that creates tokens, and ${adminToken} over its other copies.`,
         'A node whose authSigningKey is that file needs the new one too.',
+        'In the edition 0.6, that signs users out unless sign-in has its own secret; see docs/guides/sign-in.md.',
         'Give every other application, and the archiver, a new token from `kimberlite token create`.',
         'An open connection keeps its old token, so restart them, or pass --cut-off in step 3. Prometheus needs no token.',
       ],

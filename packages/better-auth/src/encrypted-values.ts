@@ -1,0 +1,94 @@
+// better-auth encrypts second factors, providers' tokens and private keys, and tries only one secret on each. The adapter therefore
+// hands it such values encrypted with its own secret, whichever the stored value has. Giving it the other secrets would not do: it
+// would also believe cookies that were encrypted with them, and one of them is in a table.
+import type { ActionContext } from '@kimberlite/functions';
+import { symmetricDecrypt, symmetricEncrypt } from 'better-auth/crypto';
+import { knownSecrets, type Secrets, unknownSecret } from './secrets.ts';
+import type { Operation, Row } from './store.ts';
+import type { Perform } from './transaction.ts';
+
+type Key = Parameters<typeof symmetricEncrypt>[0]['key'];
+
+/**
+ * A nonce, a text and a tag, perhaps with a version, in quotes or followed by a count of attempts. Other text of this form stays as it
+ * is, because no secret fits its tag.
+ */
+const encrypted = /^("?)(\$ba\$\d+\$)?([\da-f]{80}[\da-f]*)("|:\d+)?$/;
+
+/** Each is needed only until its request ends. */
+const originalsMax = 1000;
+
+const isEncrypted = (value: unknown): value is string => typeof value === 'string' && encrypted.test(value);
+
+const decrypt = (key: Key, data: string): Promise<string | null> => symmetricDecrypt({ key, data }).catch(() => null);
+
+/** The key that better-auth makes of its options. */
+function keyOf({ secret, secrets = [] }: Secrets['options']): Key {
+  if (secrets[0] === undefined) return secret;
+  const keys = new Map(secrets.map(({ version, value }) => [Number(version), value]));
+  return { keys, currentVersion: Number(secrets[0].version), legacySecret: secret };
+}
+
+/** Returns the value in a form that `key` decrypts, or null if none of the secrets fits it. */
+async function convert(value: string, from: AsyncIterable<string> | string[], key: Key): Promise<string | null> {
+  const [, before = '', version = '', hex = '', after = ''] = encrypted.exec(value) ?? [];
+  if ((await decrypt(key, version + hex)) !== null) return value;
+  for await (const secret of from) {
+    const data = await decrypt(secret, hex);
+    if (data !== null) return before + (await symmetricEncrypt({ key, data })) + after;
+  }
+  return null;
+}
+
+async function mapEncrypted(row: Row, change: (value: string, column: string) => Promise<string | null>): Promise<Row> {
+  const changed = { ...row };
+  for (const [column, value] of Object.entries(row))
+    if (isEncrypted(value)) changed[column] = (await change(value, column)) ?? value;
+  return changed;
+}
+
+/** Converts encrypted values between the tables and one instance of better-auth. */
+export class EncryptedValues {
+  private readonly secrets: Secrets;
+  private readonly context: () => ActionContext;
+  private readonly originals = new Map<unknown, string>();
+
+  constructor(secrets: Secrets, context: () => ActionContext) {
+    this.secrets = secrets;
+    this.context = context;
+  }
+
+  /** The stored form of a value that better-auth has read. It uses up a backup code on condition that the column is unchanged. */
+  originalOf<T>(value: T): T | string {
+    return this.originals.get(value) ?? value;
+  }
+
+  around(perform: Perform): Perform {
+    return async (operation) => {
+      const found = await perform(await this.toStored(operation));
+      return { ...found, rows: await Promise.all(found.rows.map((row) => this.fromStored(operation.model, row))) };
+    };
+  }
+
+  private async toStored(operation: Operation): Promise<Operation> {
+    const { current, lasting } = this.secrets;
+    // A one-time code need not last, and would let a reader of the tables sign in.
+    if (lasting === undefined || operation.model === 'verification') return operation;
+    const store = (row: Row): Promise<Row> => mapEncrypted(row, (value) => convert(value, [current], lasting));
+    if (operation.type === 'insert') return { ...operation, row: await store(operation.row) };
+    return operation.type === 'update' ? { ...operation, set: await store(operation.set) } : operation;
+  }
+
+  private fromStored(model: string, row: Row): Promise<Row> {
+    const { secrets, originals } = this;
+    return mapEncrypted(row, async (value, column) => {
+      const converted = await convert(value, knownSecrets(secrets, this.context()), keyOf(secrets.options));
+      // better-auth would only report an invalid tag.
+      if (converted === null && model === 'twoFactor' && column === 'secret')
+        console.error(unknownSecret("a user's second factor"));
+      if (converted !== null && converted !== value) originals.set(converted, value);
+      if (originals.size > originalsMax) originals.delete(originals.keys().next().value);
+      return converted;
+    });
+  }
+}

@@ -1,0 +1,105 @@
+// Corrects the requests in which better-auth reports that access has ended although a session remains.
+import type { AuthContext, BetterAuthPlugin } from 'better-auth';
+import { APIError, createAuthMiddleware } from 'better-auth/api';
+
+// better-auth copies its context for each request, so a hook can replace a member for that request alone.
+type Context = AuthContext & {
+  returned?: unknown;
+  responseHeaders?: Headers | undefined;
+  hasKeptSession?: () => boolean;
+};
+
+/** better-auth lists this many rows by default, and runs delete hooks only for those. */
+const listedRowsDefault = 100;
+
+/** better-auth only logs a failure to delete the session. */
+function watchSignOut(context: Context): void {
+  const { internalAdapter } = context;
+  let hasFailed = false;
+  context.hasKeptSession = () => hasFailed;
+  context.internalAdapter = {
+    ...internalAdapter,
+    deleteSession: (token) =>
+      internalAdapter.deleteSession(token).catch((error: unknown) => {
+        hasFailed = true;
+        throw error;
+      }),
+  };
+}
+
+function reportSignOut({ hasKeptSession, responseHeaders }: Context): void {
+  if (hasKeptSession?.() !== true) return;
+  // The browser needs its cookie to try again.
+  for (const name of ['set-cookie', 'location']) responseHeaders?.delete(name);
+  throw new APIError('SERVICE_UNAVAILABLE', { code: 'FAILED_TO_SIGN_OUT', message: 'Signing out failed. Try again.' });
+}
+
+/** better-auth revokes only the first sessions that it lists. */
+async function revokeRemaining({ adapter, internalAdapter, options, returned, session: own }: Context): Promise<void> {
+  if (own === null || returned instanceof Error) return;
+  const model = 'session';
+  const others = await adapter.findMany<{ token: string }>({
+    model,
+    where: [
+      { field: 'userId', value: own.user.id },
+      { field: 'token', operator: 'ne', value: own.session.token },
+      { field: 'expiresAt', operator: 'gt', value: new Date() },
+    ],
+    select: ['token'],
+    limit: Infinity,
+  });
+  const step = Math.min(listedRowsDefault, options.advanced?.database?.defaultFindManyLimit || Infinity);
+  for (let from = 0; from < others.length; from += step) {
+    const tokens = others.slice(from, from + step).map(({ token }) => token);
+    await internalAdapter.deleteSessions(tokens);
+    // A hook that keeps one session stops the deletion of the whole list.
+    if ((await adapter.count({ model, where: [{ field: 'token', operator: 'in', value: tokens }] })) > 0)
+      for (const token of tokens) await internalAdapter.deleteSession(token);
+  }
+}
+
+/**
+ * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then misses. The
+ * sign-in therefore looks again once its session exists. Any later reset finds the session.
+ */
+function recheckSignIn(context: Context): void {
+  const { internalAdapter, password } = context;
+  let checked: { hash: string; password: string } | undefined;
+  async function mayEnter(userId: string): Promise<boolean> {
+    const user = context.hasPlugin('admin') ? await internalAdapter.findUserById(userId) : null;
+    if (user !== null && Reflect.get(user, 'banned') === true) return false;
+    if (checked === undefined) return true;
+    const hash = (await internalAdapter.findCredentialAccount(userId))?.password;
+    // The application may have stored a stronger hash of the same password.
+    return hash === checked.hash || (typeof hash === 'string' && password.verify({ ...checked, hash }));
+  }
+  context.password = { ...password, verify: (given) => password.verify((checked = given)) };
+  context.internalAdapter = {
+    ...internalAdapter,
+    async createSession(userId, ...rest) {
+      const session = await internalAdapter.createSession(userId, ...rest);
+      if (!session || (await mayEnter(userId))) return session;
+      await internalAdapter.deleteSession(session.token);
+      throw new APIError('UNAUTHORIZED', {
+        code: 'FAILED_TO_CREATE_SESSION',
+        message: 'The account has changed. Sign in again.',
+      });
+    },
+  };
+}
+
+const hook = (paths: readonly string[], handle: (context: Context) => void | Promise<void>) => ({
+  matcher: ({ path = '' }: { path?: string | undefined }) => paths.includes(path),
+  handler: createAuthMiddleware(async ({ context }) => handle(context)),
+});
+
+export const endingAccess: BetterAuthPlugin = {
+  id: 'kimberlite-ending-access',
+  hooks: {
+    before: [
+      hook(['/sign-out'], watchSignOut),
+      hook(['/sign-in/email', '/sign-in/username', '/sign-in/phone-number'], recheckSignIn),
+    ],
+    after: [hook(['/sign-out'], reportSignOut), hook(['/revoke-other-sessions'], revokeRemaining)],
+  },
+};

@@ -1,0 +1,31 @@
+import type { BetterAuthOptions, BetterAuthPlugin } from 'better-auth';
+import type { Secrets } from './secrets.ts';
+
+/** What to do about a plugin that stores a working credential in the tables, or false if it stores none. */
+function remedyFor({ id, options }: BetterAuthPlugin, { lasting }: Secrets): string | false {
+  switch (id) {
+    case 'bearer':
+      return !options?.['requireSignature'] && 'give it requireSignature: true';
+    case 'email-otp':
+      // Trying every code reverses a hash of six digits.
+      return ['plain', 'hashed'].includes(options?.['storeOTP'] ?? 'plain') && "give it storeOTP: 'encrypted'";
+    case 'phone-number':
+      return !options?.['verifyOTP'] && 'let your SMS provider make the codes, and check them in verifyOTP';
+    case 'jwt':
+      return lasting !== undefined && 'set BETTER_AUTH_SECRETS, and then empty the table jwks';
+    default:
+      return false;
+  }
+}
+
+const warned = new WeakSet<BetterAuthPlugin>();
+
+/** Warns once of each such plugin. Their options are the application's to change, because its clients depend on them. */
+export function warnOfReadableCredentials({ plugins = [] }: BetterAuthOptions, secrets: Secrets): void {
+  for (const plugin of plugins) {
+    const remedy = remedyFor(plugin, secrets);
+    if (!remedy || warned.has(plugin)) continue;
+    warned.add(plugin);
+    console.warn(`defineAuth: the plugin ${plugin.id} lets a reader of the tables act as a user; ${remedy}.`);
+  }
+}

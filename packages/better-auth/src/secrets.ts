@@ -1,0 +1,116 @@
+// Decides which secrets a tenant signs with, accepts and decrypts with.
+import { hkdfSync, randomBytes } from 'node:crypto';
+import type { ActionContext } from '@kimberlite/functions';
+import type { BetterAuthOptions } from 'better-auth';
+import { derivedSecret, editionHas } from './node-run.ts';
+import { type Call, performAlone } from './transaction.ts';
+
+/** The secrets of one tenant on this node. */
+export interface Secrets {
+  /** better-auth's options of these names. */
+  readonly options: { readonly secret: string; readonly secrets: BetterAuthOptions['secrets'] };
+  /** Signs cookies and links, and seals texts. */
+  readonly current: string;
+  /** Its signatures count too, because other nodes may use it during a rotation. */
+  readonly accepted: string | undefined;
+  /**
+   * Encrypts lasting values in place of `current`, while that follows from the signing key. An operator replaces that key without
+   * keeping the old one, which must not destroy users' second factors.
+   */
+  readonly lasting: string | undefined;
+}
+
+export const derive = (secret: string, purpose: string): string =>
+  Buffer.from(hkdfSync('sha256', secret, '', `kimberlite ${purpose}`, 32)).toString('base64url');
+
+const model = 'authSecret';
+/** Characters. Anything shorter is a word rather than a secret. */
+const acceptedLengthMin = 16;
+
+async function readStored({ call }: ActionContext): Promise<string | undefined> {
+  const { rows } = await performAlone(call as Call, { type: 'find', model, query: {} });
+  return rows[0]?.['secret'] as string | undefined;
+}
+
+async function createStored(context: ActionContext): Promise<string> {
+  const row = { id: 1, secret: randomBytes(32).toString('base64url') };
+  try {
+    await performAlone(context.call as Call, { type: 'insert', model, row });
+    return row.secret;
+  } catch (error) {
+    // Another request may have been first.
+    return (await readStored(context)) ?? Promise.reject(error);
+  }
+}
+
+/** Adds a part that is in no table and no backup, if the node has one. */
+async function withSigningKey(context: ActionContext, stored: string): Promise<string> {
+  const derived = await derivedSecret(context);
+  return derived === '' ? stored : derive(derived + stored, 'default secret');
+}
+
+/** It is read for every request, so that all nodes agree after the row is deleted or the tenant replaced. */
+async function defaultSecret(context: ActionContext): Promise<{ secret: string; lasting?: string }> {
+  const stored = (await readStored(context)) ?? (await createStored(context));
+  const secret = editionHas(context, 'derived-secret') ? await withSigningKey(context, stored) : stored;
+  return { secret, ...(secret !== stored && { lasting: stored }) };
+}
+
+/**
+ * better-auth believes what it has signed, such as a cached session, so tenants must not share a configured secret. Tenant 1 uses it
+ * unchanged, and so can read what an earlier installation has encrypted.
+ */
+const forTenant = (secret: string, tenantId: number): string =>
+  tenantId === 1 || !secret ? secret : derive(secret, `tenant ${tenantId}`);
+
+/** The versioned secrets, which better-auth prefers to `secret`. It also reports a malformed entry. */
+function versionedSecrets(options: BetterAuthOptions, tenantId: number): BetterAuthOptions['secrets'] {
+  const listed = (process.env['BETTER_AUTH_SECRETS'] || undefined)?.split(',').map((entry) => {
+    const [, version, value = ''] = /^\s*(\d+)\s*:(.*)$/s.exec(entry) ?? [];
+    return { version: Number(version), value: value.trim() };
+  });
+  return (options.secrets ?? listed)?.map(({ version, value }) => ({ version, value: forTenant(value, tenantId) }));
+}
+
+async function acceptedSecret(context: ActionContext): Promise<string | undefined> {
+  const given = process.env['BETTER_AUTH_ACCEPTED_SECRET'];
+  if (!given) return undefined;
+  const word = given.trim();
+  if (word === 'default') return (await defaultSecret(context)).secret;
+  // A mistyped "default", or a placeholder such as "none", would be a secret that anyone can guess.
+  if (word.length < acceptedLengthMin)
+    throw new Error(
+      `BETTER_AUTH_ACCEPTED_SECRET has ${word.length} characters; give a secret of at least ${acceptedLengthMin}, or "default"`,
+    );
+  return forTenant(given, context.tenantId);
+}
+
+export async function secretsOf(options: BetterAuthOptions, context: ActionContext): Promise<Secrets> {
+  const configured = options.secret || process.env['BETTER_AUTH_SECRET'];
+  const { secret, lasting } = configured
+    ? { secret: forTenant(configured, context.tenantId) }
+    : await defaultSecret(context);
+  const secrets = versionedSecrets(options, context.tenantId);
+  return {
+    options: { secret, secrets },
+    current: secrets?.[0]?.value ?? secret,
+    accepted: await acceptedSecret(context),
+    lasting: secrets === undefined ? lasting : undefined,
+  };
+}
+
+/** Every secret that may have encrypted a stored value. Those that cost a query come last. */
+export async function* knownSecrets(
+  { options, accepted, lasting }: Secrets,
+  context: ActionContext,
+): AsyncGenerator<string> {
+  const versions = options.secrets?.map(({ value }) => value) ?? [];
+  yield* [lasting, ...versions, options.secret, accepted].filter((secret) => secret !== undefined);
+  const stored = await readStored(context);
+  if (stored === undefined) return;
+  yield stored;
+  yield await withSigningKey(context, stored);
+}
+
+export const unknownSecret = (what: string): string =>
+  `no secret of this node decrypts ${what}; add the former secret to the end of BETTER_AUTH_SECRETS`;

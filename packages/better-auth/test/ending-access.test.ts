@@ -1,0 +1,101 @@
+import { admin } from 'better-auth/plugins';
+import { describe, expect, test } from 'vitest';
+import { ada, startAccounts } from './accounts.ts';
+
+const newPassword = 'a better horse';
+
+/** Ada has a reset link, and is signed in twice. */
+async function start(options = {}, edition?: '0.6') {
+  const site = await startAccounts({ plugins: [admin({ defaultRole: 'admin' })], ...options }, edition);
+  const own = await site.enter('up');
+  const [session] = await site.rowsOf('session');
+  const other = await site.enter('in');
+  const boss = await site.enter('up', { ...ada, email: 'boss@example.com' });
+  await own.send('request-password-reset', ada);
+  const { userId } = session;
+  let added = 0;
+  const addSessions = (length: number, more = {}) =>
+    site
+      .table('session')
+      .load(Array.from({ length }, () => ({ ...session, id: `!${++added}`, token: `t${added}`, ...more })));
+  const count = async () =>
+    (await site.table('session').query({ where: { userId }, aggregates: { n: 'count' } })).rows[0].n;
+  const end = {
+    'sign-out': () => other.send('sign-out', {}),
+    revoke: () => own.send('revoke-session', { token: other.body.token }),
+    'revoke all': () => own.send('revoke-sessions', {}),
+    'revoke others': () => own.send('revoke-other-sessions', {}),
+    reset: () => own.send('reset-password', { token: site.links[0], newPassword }),
+    change: () =>
+      own.send('change-password', { currentPassword: ada.password, newPassword, revokeOtherSessions: true }),
+    ban: () => boss.send('admin/ban-user', { userId }),
+    delete: () => own.send('delete-user', {}),
+  };
+  return { ...site, other, token: await other.token(), addSessions, count, end };
+}
+
+const endingMany = { 'revoke all': 0, 'revoke others': 1, reset: 0, change: 1, ban: 0, delete: 0 };
+
+describe.each(['sign-out', 'revoke', ...Object.keys(endingMany)])('%s', (way) => {
+  test('reports its failure in a frozen tenant, and then works in a full one', async () => {
+    const { addSessions, end, exec, other, token, statusOf } = await start();
+    await exec({ type: 'FreezeTenant', tenantId: 1, frozen: true });
+    expect((await end[way]()).status).toBeGreaterThanOrEqual(500);
+    await exec({ type: 'FreezeTenant', tenantId: 1, frozen: false });
+    expect(await statusOf(token)).toBe(200);
+    // A change of the password adds a session, for which the others must leave space.
+    if (way === 'change') await addSessions(3);
+    expect(await exec({ type: 'SetQuota', tenantId: 1, quotaBytes: 1, quotaRows: way === 'change' ? null : 1 })).toBe(
+      200,
+    );
+    expect(await exec({ type: 'SetBudget', budgetBytes: 1 })).toBe(200);
+    expect((await end[way]()).status).toBe(200);
+    expect([await statusOf(token), await other.token()]).toEqual([401, null]);
+  });
+});
+
+test.each(Object.entries(endingMany))('%s ends many large sessions', { timeout: 120_000 }, async (way, left) => {
+  const { end, addSessions, count, token, statusOf } = await start();
+  await addSessions(80, { userAgent: '"'.repeat(14_000) });
+  await addSessions(way === 'reset' ? 12_000 : 300);
+  expect((await end[way]()).status).toBe(200);
+  expect([await count(), await statusOf(token)]).toEqual([left, 401]);
+});
+
+test('sign-ins during each attempt of a reset neither stop it nor survive it', async () => {
+  const before = async () => void (await site.addSessions(1));
+  const site = await start({ databaseHooks: { account: { update: { before } } } });
+  expect([(await site.end.reset()).status, await site.count()]).toEqual([200, 0]);
+});
+
+test('a sign-in fails if a reset overtakes its check of the password', async () => {
+  const { password, end, enter, count } = await start();
+  const { verify } = password;
+  password.verify = async (given) => (await end.reset(), verify(given));
+  expect([(await enter('in')).status, await count()]).toEqual([401, 0]);
+});
+
+test('a sign-in fails if a ban overtakes it', async () => {
+  let meanwhile = null;
+  const before = async () => void (await meanwhile?.());
+  const { end, enter, count } = await start({ databaseHooks: { session: { create: { before } } } });
+  meanwhile = end.ban;
+  expect([(await enter('in')).status, await count()]).toEqual([401, 0]);
+});
+
+test('revoking the other sessions leaves only those that a hook keeps', async () => {
+  const before = async ({ token }) => token !== 't1';
+  const { end, addSessions, count } = await start({ databaseHooks: { session: { delete: { before } } } });
+  await addSessions(110);
+  expect([(await end['revoke others']()).status, await count()]).toEqual([200, 2]);
+});
+
+test('only in the edition, sign-ins remove expired sessions', async () => {
+  for (const edition of [undefined, '0.6'] as const) {
+    const { addSessions, count, enter } = await start({}, edition);
+    await addSessions(300);
+    await addSessions(400, { expiresAt: 1 });
+    for (let i = 0; i < 3; i++) await enter('in');
+    expect(await count()).toBe(edition ? 305 : 705);
+  }
+});
