@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ofModule } from '@kimberlite/client/internal';
+import { ofModule, recordedRenames } from '@kimberlite/client/internal';
 import { action, defineFunctions, defineSchema, defineTable, mutation, query, z } from '@kimberlite/functions';
 import { withSchemaExports } from '@kimberlite/functions/runtime';
 import fc from 'fast-check';
@@ -234,10 +234,15 @@ const swapped = release(swap, {}, 2);
 it.each([
   ['has a lower version', release([], {}, 1), swapped, 'title'],
   ['has only the first steps', release(swap.slice(0, 2)), release(swap), 'spare'],
+  [
+    'has the version that reused its name',
+    release([], {}, 1),
+    release([['title', 'topic']], { title: 'text?' }, 1),
+    'title',
+  ],
   ['lists the steps', swapped, swapped, 'body'],
   ['has removed the steps', { tables: swapped.tables, migration: { version: 2 } }, swapped, 'body'],
   ['leaves migrating to a server', { tables: swapped.tables }, unmarked(swapped), 'body'],
-  ['is older than what a server has migrated', { tables: first }, unmarked(release([['title', 'topic']])), 'title'],
   [
     'has removed a step without a version',
     { tables: release([['title', 'topic']]).tables },
@@ -249,6 +254,17 @@ it.each([
   await tenant.table('posts').insert({ title: 'wanted', body: 'other' });
   await migrate(next);
   expect(await api.read(['posts', 'get', { id: 1 }])).toMatchObject({ [name]: 'wanted' });
+});
+
+it('no other text in the log counts as a rename', () => {
+  const notes = fc.record({ names: fc.jsonValue(), order: fc.string() });
+  const texts = fc.oneof(
+    fc.string(),
+    fc.json(),
+    notes.map((note) => JSON.stringify(note)),
+  );
+  const isIgnored = (progress) => recordedRenames([{ table: 't', kind: 'step', progress }], 't').length === 0;
+  fc.assert(fc.property(texts, isIgnored), { seed: 1, numRuns: 500 });
 });
 
 it('a module without exports reaches a column by its definition', async () => {

@@ -38,7 +38,7 @@ interface Note extends Omit<RecordedRename, 'step' | 'isDone'> {
 type Log = readonly Omit<Entry, '$version'>[];
 type StoredColumns = ReadonlyMap<string, { readonly type: string }>;
 
-/** Marks a step that a module exports. */
+/** Marks a step that a module exports. Others are not recorded, because even the newest module lacks them. */
 export const ofModule = Symbol.for('kimberlite.step');
 
 /** Undefined for any other text, such as the progress of a backfill. */
@@ -62,9 +62,9 @@ export const recordedRenames = (log: Log, table: string): (RecordedRename & Note
     })
     .sort((a, b) => a.order - b.order);
 
-/** What to record for one of a table's `steps`, or null if it renames nothing. */
+/** What to record for one of a table's `steps`, if anything. */
 export function renameNote(log: Log, steps: readonly Step[], step: Step, version: number | undefined): string | null {
-  if (step.rename === undefined) return null;
+  if (step.rename === undefined || !(ofModule in step)) return null;
   const last = recordedRenames(log, step.table).findLast(({ isDone }) => isDone);
   const order = (last?.order ?? 0) + 1 + steps.indexOf(step);
   return JSON.stringify({ names: step.rename, order, version, isOfModule: ofModule in step } satisfies Note);
@@ -91,9 +91,19 @@ const misfits = ({ columns }: TableDefinition, names: ReadonlyMap<string, string
     return type !== defined && !conversions[defined]?.includes(type as ColumnType);
   }).length;
 
-/** A module that lacks a step is older than it, unless its `version` shows that it has removed the step. */
-const predates = ({ steps, version }: ExportedSchema, rename: RecordedRename): boolean =>
-  rename.isOfModule && !steps.includes(rename.step) && (version === undefined || version < (rename.version ?? 0));
+/**
+ * A module that lacks a step is older than it, unless its `version` shows that it has removed the step. The step's own version
+ * shows nothing, because its author may not have raised it. The module is then older if it lacks a renamed column.
+ */
+function predates(
+  { steps, version }: ExportedSchema,
+  rename: RecordedRename,
+  lacks: (name: string) => boolean,
+): boolean {
+  if (steps.includes(rename.step)) return false;
+  if (version === undefined || version < (rename.version ?? 0)) return true;
+  return version === rename.version && Object.values(rename.names).some(lacks);
+}
 
 /**
  * Maps the names that a definition uses to the stored ones, where they differ.
@@ -116,6 +126,7 @@ export function storedNames(
     return costs.indexOf(Math.min(...costs));
   };
   const exported = module?.tables.find(({ name }) => name === definition.name);
-  const known = module ? renames.findLastIndex((rename) => !predates(module, rename)) + 1 : renames.length;
+  const lacks = (name: string): boolean => stored.has(name) && !Object.hasOwn(exported?.columns ?? {}, name);
+  const known = module ? renames.findLastIndex((rename) => !predates(module, rename, lacks)) + 1 : renames.length;
   return namings[bestFor(definition, exported ? bestFor(exported, renames.length - known) : 0)] ?? names;
 }
