@@ -23,6 +23,7 @@ export const editionChanges = {
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
   'guarded-deploys': { since: '0.6', summary: 'A deploy or rollback that breaks a release needs `--force`' },
   'upsert-keeps-columns': { since: '0.6', summary: 'An upsert keeps columns that its definition lacks' },
+  'stopped-releases': { since: '0.6', summary: 'A replaced release stops' },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
 /** @internal */

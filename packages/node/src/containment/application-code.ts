@@ -1,5 +1,6 @@
 import { executionAsyncResource } from 'node:async_hooks';
 import { activity, publishActivity, publishOwner, words, kinds } from './activity.ts';
+import type { Lifetime } from './lifetime.ts';
 
 // Tracks whose code is running. The node names the owner when it calls the application. Each promise, timer, socket or other
 // asynchronous resource then inherits the owner of the code that created it, so late callbacks have one too.
@@ -15,13 +16,14 @@ export class Owner {
   /** The stack frame that defined it. */
   readonly site: string | undefined;
   /** The task of everything that it runs outside timers. */
-  readonly task: Task = { owner: this, isTimer: false, terminations: 0 };
+  readonly task: Task;
   /** Set while the module loads. Receives the error if the load has to be terminated. */
   failLoad: ((error: Error) => void) | null = null;
   /** When one of its late callbacks was last terminated. */
   terminatedAtMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(module: Owner['module'], name?: string, site?: string) {
+  constructor(module: Owner['module'], name?: string, site?: string, lifetime?: Lifetime) {
+    this.task = { owner: this, isTimer: false, terminations: 0, lifetime };
     this.module = module;
     this.name = name;
     this.site = site;
@@ -33,6 +35,8 @@ export interface Task {
   readonly owner: Owner;
   readonly isTimer: boolean;
   terminations: number;
+  /** Stops what the task starts. Only a deployed release has one. */
+  readonly lifetime: Lifetime | undefined;
 }
 
 export const taskKey: unique symbol = Symbol('kimberlite.task');
@@ -61,6 +65,12 @@ export function runAs<T>(task: Task | null, run: () => T): T {
   } finally {
     entered = before;
   }
+}
+
+/** Gives what a release starts in `run` another lifetime than its own, or none. */
+export function runWithin<T>(lifetime: Lifetime | undefined, run: () => T): T {
+  const task = currentTask();
+  return task?.lifetime === undefined ? run() : runAs({ ...task, lifetime }, run);
 }
 
 /** Like {@link runAs}, and lets the watchdog notice if `run` takes far longer than `limitMs`. */

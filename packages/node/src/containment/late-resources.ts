@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Owner, type Resource, runAs, type Task, taskKey } from './application-code.ts';
 import { type LateBudget, waitingMax } from './late-budget.ts';
+import { isShared, trackResource } from './stoppable-resources.ts';
 
 // Wraps the callbacks that the application schedules, so that they can be delayed and cancelled. The fields are those of Node's
 // `Timeout`, `Immediate` and `TickObject`, which covers every way to create one.
@@ -50,7 +51,7 @@ function postpone(options: LateResourceOptions, task: Task, run: () => void, res
 }
 
 function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions): void {
-  const task: Task = { owner: parent.owner, isTimer: true, terminations: 0 };
+  const task: Task = { owner: parent.owner, isTimer: true, terminations: 0, lifetime: parent.lifetime };
   const { _onTimeout: callback } = timer;
   const { terminations } = parent;
   // A callback that sets its next timer and then loops would otherwise go on like an interval.
@@ -60,7 +61,7 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
   const onTimeout: Callback = (...args) => {
     const run = (): void => {
       isWaiting = false;
-      if (isStopped()) clearTimeout(timer as NodeJS.Timeout);
+      if (isStopped() || task.lifetime?.isStopped) clearTimeout(timer as NodeJS.Timeout);
       else if (timer._onTimeout) callback?.apply(timer, args);
     };
     if (isWaiting) return;
@@ -79,7 +80,7 @@ function adoptImmediate(immediate: Scheduled, task: Task, options: LateResourceO
   const { _onImmediate: callback } = immediate;
   const { terminations } = task;
   immediate._onImmediate = (...args) => {
-    if (task.terminations !== terminations) return;
+    if (task.terminations !== terminations || task.lifetime?.isStopped) return;
     const run = (): void => callback?.apply(immediate, args);
     if (options.budget.isOpen || task.owner.failLoad !== null) runInTick(task, run);
     else postpone(options, task, run);
@@ -107,13 +108,20 @@ function adoptMicrotask(microtask: Scheduled, { owner }: Task, { report }: LateR
   };
 }
 
-/** Gives a new asynchronous resource to the task that has created it. */
-export function adopt(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
-  // A timer that is refreshed is announced again.
-  if (resource[taskKey] !== undefined) return;
+function assign(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
   if (type === 'Timeout') return adoptTimer(resource, task, options);
   if (type === 'Immediate') return adoptImmediate(resource, task, options);
   resource[taskKey] = task;
   if (type === 'TickObject') adoptTick(resource, task);
   else if (type === 'Microtask') adoptMicrotask(resource, task, options);
+}
+
+/** Gives a new asynchronous resource to the task that has created it. */
+export function adopt(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
+  // A timer that is refreshed is announced again.
+  if (resource[taskKey] === undefined) {
+    const outlivesRelease = task.lifetime !== undefined && isShared(type, adopt);
+    assign(type, resource, outlivesRelease ? { ...task, lifetime: undefined } : task, options);
+  }
+  if (type !== 'PROMISE') trackResource(type, resource, resource[taskKey]);
 }

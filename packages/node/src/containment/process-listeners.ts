@@ -63,7 +63,12 @@ function containAdding(report: Report, endlessMs: number): void {
       };
       wrappers.add(Object.assign(wrapper, { listener }));
       // The first listener of a signal creates its handle, which the node's listeners share.
-      return runAs(null, () => emitter[adder](event as string, wrapper));
+      runAs(null, () => emitter[adder](event as string, wrapper));
+      task.lifetime?.add(wrapper, {
+        isActive: () => emitter.rawListeners(event as string).includes(wrapper),
+        stop: () => runAs(null, () => void emitter.off(event as string, wrapper)),
+      });
+      return process;
     });
   }
 }

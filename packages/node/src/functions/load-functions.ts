@@ -1,4 +1,5 @@
 import { type Functions, problemOfFunctions, withSchemaExports } from '@kimberlite/functions/runtime';
+import type { Lifetime } from '../containment/lifetime.ts';
 import { type LoadedModule, loadModule, ModuleError, type ModuleTexts } from '../modules/load-module.ts';
 
 /** A module of functions, loaded and checked. */
@@ -8,8 +9,8 @@ export interface LoadedFunctions extends LoadedModule {
 }
 
 /** Loads a module of functions with {@link loadModule}. Rejects with a `ModuleError` if it is unusable. */
-export async function loadFunctions(path: string, texts?: ModuleTexts): Promise<LoadedFunctions> {
-  const module = await loadModule(path, 'the functions module', texts);
+export async function loadFunctions(path: string, texts?: ModuleTexts, lifetime?: Lifetime): Promise<LoadedFunctions> {
+  const module = await loadModule(path, 'the functions module', texts, lifetime);
   const functions = module.exports['default'];
   const problem = problemOfFunctions(functions);
   if (problem === null) return { functions: withSchemaExports(functions as Functions, module.exports), ...module };

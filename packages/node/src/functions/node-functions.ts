@@ -1,10 +1,17 @@
-import { type FunctionRun, FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
+import {
+  editionHas,
+  type FunctionRun,
+  FunctionRunner,
+  type Functions,
+  type SegmentReads,
+} from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { currentTask, enter, Owner } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
 import { isContained } from '../containment/contain-application.ts';
+import { Lifetime } from '../containment/lifetime.ts';
 import type { Refusals } from '../containment/refusals.ts';
 import { HandlerOutput, tapOutput } from '../logging/handler-output.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
@@ -15,9 +22,12 @@ import { FunctionMetrics } from './function-metrics.ts';
 import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
 import { watchCrypto, watchRandomSources } from './random-sources.ts';
 
-/** What a node starts with: a module that it can reload, functions that the calling process has given it, or none. */
+/**
+ * What a node starts with: a module that it can reload, functions that the calling process has given it, or none. Only a deployed
+ * module has a lifetime.
+ */
 export type FunctionSource =
-  | (LoadedFunctions & { readonly path: string; readonly isDeployed?: true })
+  | (LoadedFunctions & { readonly path: string; readonly lifetime?: Lifetime })
   | { readonly functions: Functions | undefined };
 
 type Module = Extract<FunctionSource, { readonly path: string }>;
@@ -66,6 +76,8 @@ export class NodeFunctions {
   private readonly builtIn = new Owner('the functions module');
   private readonly mayBlock: ((ms: number) => void) | undefined;
   private source: FunctionSource;
+  /** That of the module that was staged last, until it is adopted. */
+  private staged: Lifetime | undefined;
   private follower: Follower | undefined;
   private warning: StatusWarning | null = null;
   /** The end of the loads and switches so far. They take turns, so that older files never replace newer ones. */
@@ -148,19 +160,39 @@ export class NodeFunctions {
     return this.inTurn(async () => this.module && this.replace(this.module));
   }
 
-  /** Loads a module for `adopt`, and starts its process in place of any that was staged before. The current one serves on. */
-  stage(load: () => Promise<FunctionSource>): Promise<FunctionSource> {
+  /** Loads a module for `adopt`, and starts its process. It stops any that was staged before. The current one serves on. */
+  stage(load: (lifetime: Lifetime) => Promise<FunctionSource>): Promise<FunctionSource> {
     return this.inTurn(async () => {
       watchRandomSources();
-      const source = await this.announcing(load);
-      await this.follower?.prepare(source);
-      return source;
+      await this.discardStaged();
+      const lifetime = (this.staged = new Lifetime());
+      try {
+        const source = await this.announcing(() => load(lifetime));
+        await this.follower?.prepare(source);
+        // Deploying the release in force again switches nothing, but refuses nothing either: this load may have taken over its jobs.
+        const isInForce = 'path' in source && source.hash === this.module?.hash;
+        if (isInForce && !editionHas(source.functions, 'stopped-releases')) lifetime.putInForce(false);
+        return source;
+      } catch (error) {
+        await this.discardStaged();
+        throw error;
+      }
     });
   }
 
   /** Takes the module that was staged last, or none. */
   adopt(source: FunctionSource): Promise<void> {
-    return this.inTurn(async () => this.switchTo(source));
+    return this.inTurn(async () => {
+      if ('path' in source && source.lifetime === this.staged) this.staged = undefined;
+      this.switchTo(source);
+    });
+  }
+
+  private async discardStaged(): Promise<void> {
+    const { staged, module } = this;
+    this.staged = undefined;
+    staged?.end();
+    if (staged?.hasDisplacedWork && module?.lifetime !== undefined) await this.replace(module);
   }
 
   private inTurn<T>(change: () => Promise<T>): Promise<T> {
@@ -179,7 +211,12 @@ export class NodeFunctions {
 
   private switchTo(source: FunctionSource): void {
     const isFirst = this.module === null;
-    this.use(source.functions ?? {});
+    const { functions = {} } = source;
+    const lifetime = 'path' in source ? source.lifetime : undefined;
+    this.use(functions, lifetime);
+    // Mutations and queries are synchronous, and running actions have their own process, so no run needs what stops here.
+    this.module?.lifetime?.end();
+    lifetime?.putInForce(editionHas(functions, 'stopped-releases'));
     this.source = source;
     this.follower?.use(source);
     this.warning = null;
@@ -191,11 +228,12 @@ export class NodeFunctions {
     logModuleWarnings(this.logger, source);
   }
 
-  private async replace({ path, hash: previous, texts, isDeployed }: Module): Promise<Reloaded> {
+  private async replace({ path, hash: previous, texts, lifetime: deployed }: Module): Promise<Reloaded> {
+    const lifetime = deployed && new Lifetime();
     let files: readonly string[] = [path];
     try {
-      const loaded = isDeployed
-        ? { ...(await this.announcing(() => loadFunctions(path, texts))), path, hash: previous, isDeployed }
+      const loaded = lifetime
+        ? { ...(await this.announcing(() => loadFunctions(path, texts, lifetime))), path, hash: previous, lifetime }
         : { path, ...(await loadFunctions(path)) };
       const { hash } = loaded;
       files = loaded.files;
@@ -204,6 +242,7 @@ export class NodeFunctions {
       this.logger.write('info', 'reloaded the functions', { hash, previous });
       return { hash, problem: null, files };
     } catch (error) {
+      lifetime?.end();
       const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
       const message = `still using the previous functions: ${problem}`;
       this.warning = { code, message };
@@ -212,9 +251,12 @@ export class NodeFunctions {
     }
   }
 
-  private use(functions: Functions): void {
+  private use(functions: Functions, lifetime?: Lifetime): void {
     this.owners = new Map(
-      Object.entries(functions).map(([name, { site }]) => [name, new Owner('the functions module', name, site)]),
+      Object.entries(functions).map(([name, { site }]) => [
+        name,
+        new Owner('the functions module', name, site, lifetime),
+      ]),
     );
     this.runner.load(functions);
     this.metrics.load(functions);

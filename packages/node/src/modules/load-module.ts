@@ -1,8 +1,10 @@
 import { resolve } from 'node:path';
 import type { Logger } from '@kimberlite/host';
 import { Owner, runAs } from '../containment/application-code.ts';
+import type { Lifetime } from '../containment/lifetime.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../platform/start-error.ts';
+import { restoreGlobalsOnRefusal } from './module-globals.ts';
 import { isFile } from './resolve-import.ts';
 
 /** The real path and the text of each of a module's own files, by the path under which it was found. */
@@ -66,8 +68,8 @@ function explain(error: unknown, files: readonly string[]): string {
 }
 
 /** Runs `load` as the application's code. Rejects if it takes too long or has to be terminated. */
-export function loadAs<T>(module: Owner['module'], load: () => Promise<T>): Promise<T> {
-  const owner = new Owner(module);
+export function loadAs<T>(module: Owner['module'], load: () => Promise<T>, lifetime?: Lifetime): Promise<T> {
+  const owner = new Owner(module, undefined, undefined, lifetime);
   let timer: NodeJS.Timeout | undefined;
   return new Promise<T>((resolve, reject) => {
     owner.failLoad = reject;
@@ -86,9 +88,15 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>): Prom
  * again, and writes nothing. Packages resolve from the importing file, and load once per process.
  * @param subject What to call the module in an error, such as `the machine`.
  * @param texts Those of an earlier load, which take the place of the files.
+ * @param lifetime Collects what the module starts, also if it fails.
  * @throws `ModuleError`
  */
-export async function loadModule(path: string, subject = 'the module', texts?: ModuleTexts): Promise<LoadedModule> {
+export async function loadModule(
+  path: string,
+  subject = 'the module',
+  texts?: ModuleTexts,
+  lifetime?: Lifetime,
+): Promise<LoadedModule> {
   const entry = resolve(path);
   if (texts === undefined && !isFile(entry))
     throw new ModuleError(`${subject} ${path} is not a file; give the path of a TypeScript or JavaScript module`, [
@@ -97,9 +105,14 @@ export async function loadModule(path: string, subject = 'the module', texts?: M
   // Most processes never need the compiler.
   const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
   await ready;
-  const graph = new ModuleGraph(runMsMax, texts);
+  const graph = new ModuleGraph(runMsMax, texts, lifetime);
+  const noteGlobals = lifetime && restoreGlobalsOnRefusal(lifetime);
   try {
-    const exports = await loadAs(subject === 'the machine' ? subject : 'the functions module', () => graph.load(entry));
+    const exports = await loadAs(
+      subject === 'the machine' ? subject : 'the functions module',
+      () => graph.load(entry),
+      lifetime,
+    );
     const hash = nodeHasher(Buffer.from(JSON.stringify(graph.sources))).slice(0, 12);
     return { exports, hash, files: [...graph.files], texts: graph.texts, warnings: [...graph.warnings] };
   } catch (error) {
@@ -107,5 +120,7 @@ export async function loadModule(path: string, subject = 'the module', texts?: M
     // An undefined import may be the cause.
     const problems = [explain(error, files), ...graph.warnings].join('; ');
     throw new ModuleError(`${subject} ${path} cannot be imported: ${problems}`, files);
+  } finally {
+    noteGlobals?.([...graph.texts.values()].map(({ source }) => source));
   }
 }

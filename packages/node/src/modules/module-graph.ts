@@ -5,13 +5,16 @@ import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
+import { runWithin } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
+import type { Lifetime } from '../containment/lifetime.ts';
 import { noteApplicationFile } from '../containment/places.ts';
 import { decodeTextFile } from '../platform/text-file.ts';
 import { FileBindings, type Namespace, PackageBindings } from './bindings.ts';
 import { type Compiled, compile } from './compile.ts';
 import { hooks } from './es-module.ts';
 import { isBundle, linkKey, type ModuleText, type ModuleTexts } from './load-module.ts';
+import { offerBundle, PackageBundle } from './package-bundle.ts';
 import { aliasCandidates, candidatesOf, isFile, isPath, resolveImport, type Target } from './resolve-import.ts';
 
 interface Package {
@@ -33,14 +36,9 @@ interface Instance {
   readonly awaited: Set<Instance>;
 }
 
-/** A release's packages. */
-interface Bundle {
-  readonly source: Buffer;
-  readonly loaders: Readonly<Record<string, () => unknown>>;
-}
-
-/** That of the last module that has loaded. Running packages blocks the node, so a release with the same ones shares them. */
-let lastBundle: Bundle | undefined;
+/** Node runs a host's package only once, so what its top level starts must outlive the release that imports it first. */
+const onHost = (target: Target): Target =>
+  'load' in target ? { id: target.id, load: () => runWithin(undefined, target.load) } : target;
 
 /** Whether `from` cannot finish before `to` has. */
 function waitsFor(from: Instance, to: Instance): boolean {
@@ -61,10 +59,12 @@ export class ModuleGraph {
   private readonly packages = new Map<string, Package>();
   private readonly sandbox = applicationSandbox();
   private readonly runMsMax: number;
+  private readonly lifetime: Lifetime | undefined;
   private directory = '';
-  private bundle: Bundle | undefined;
+  private bundle: PackageBundle | undefined;
 
-  constructor(runMsMax: number, texts: ModuleTexts = new Map()) {
+  constructor(runMsMax: number, texts: ModuleTexts = new Map(), lifetime?: Lifetime) {
+    this.lifetime = lifetime;
     this.texts = new Map(texts);
     this.runMsMax = runMsMax;
   }
@@ -74,7 +74,7 @@ export class ModuleGraph {
     const entry = this.read(path);
     this.directory = dirname(entry.file);
     const namespace = await this.import(entry, undefined);
-    lastBundle = this.bundle;
+    offerBundle(this.bundle);
     return namespace;
   }
 
@@ -89,7 +89,7 @@ export class ModuleGraph {
   private find(specifier: string, importer: string): Instance | Package {
     let target: Target;
     try {
-      target = this.linked(specifier, importer) ?? resolveImport(specifier, importer, this.directory);
+      target = this.linked(specifier, importer) ?? onHost(resolveImport(specifier, importer, this.directory));
     } catch (error) {
       return this.findAlias(specifier, importer, error as Error);
     }
@@ -109,14 +109,11 @@ export class ModuleGraph {
 
   private loadBundled(file: string, member: string): unknown {
     if (this.bundle === undefined) {
-      const source = readFileSync(file);
-      this.bundle = lastBundle?.source.equals(source)
-        ? lastBundle
-        : { source, loaders: this.require(file, file) as Bundle['loaders'] };
+      this.bundle = PackageBundle.open(file, this.lifetime, () => this.require(file, file));
       // Another process reads the file itself.
       this.texts.delete(file);
     }
-    return this.bundle.loaders[member]?.();
+    return this.bundle.load(member);
   }
 
   /** An installed package takes precedence over an alias, so an alias never changes an import that Node can resolve. */
@@ -215,7 +212,8 @@ export class ModuleGraph {
     const link = this.texts.get(linkKey(importer, 'require', specifier));
     if (link !== undefined)
       return link.member === undefined ? this.require(link.file, importer) : this.loadBundled(link.file, link.member);
-    if (!isPath(specifier) || specifier.endsWith('.node')) return createRequire(importer)(specifier);
+    if (!isPath(specifier) || specifier.endsWith('.node'))
+      return runWithin(undefined, () => createRequire(importer)(specifier));
     const instance = this.choose(candidatesOf(specifier, importer), specifier, importer, 'MODULE_NOT_FOUND');
     const { file, compiled, bindings } = instance;
     if (instance.evaluation !== null) return bindings.required();

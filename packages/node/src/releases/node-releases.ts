@@ -65,7 +65,7 @@ export class NodeReleases {
   private failure: { readonly id: string | null; readonly count: number; readonly retryAtMs: number } | null = null;
   /** Once for each failed attempt, so that the role comes to rest if no node can load the release. */
   private mayStepDown = false;
-  private tidied = '';
+  private tidied: string | null = '';
   private seen: Head | null = null;
   private isWorking = false;
 
@@ -218,12 +218,13 @@ export class NodeReleases {
   private async stage(id: string | null): Promise<FunctionSource> {
     const { functions, configured } = this.options;
     if (id === null) return functions.stage(async () => configured);
+    this.tidied = null;
     const { path, texts } = moduleOf(await this.files.unpack(id));
-    return functions.stage(async () => ({
-      ...(await loadFunctions(path, texts)),
+    return functions.stage(async (lifetime) => ({
+      ...(await loadFunctions(path, texts, lifetime)),
       path,
       hash: shortId(id),
-      isDeployed: true,
+      lifetime,
     }));
   }
 

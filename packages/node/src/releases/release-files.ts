@@ -1,6 +1,7 @@
 import { link, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { linkKey, type ModuleTexts } from '../modules/load-module.ts';
+import { isReadByPackages } from '../modules/package-bundle.ts';
 import type { SiteDirectory } from '../site/site.ts';
 import { type Manifest, type ReadChunk, readManifest, shortId } from './release-format.ts';
 
@@ -93,7 +94,11 @@ export class ReleaseFiles {
     }
   }
 
-  async removeOthers(ids: readonly string[]): Promise<void> {
+  async removeOthers(kept: readonly string[]): Promise<void> {
+    const ids = [
+      ...kept,
+      ...[...this.unpacked].flatMap(([id, { directory }]) => (isReadByPackages(directory) ? id : [])),
+    ];
     for (const id of this.unpacked.keys()) if (!ids.includes(id)) this.unpacked.delete(id);
     for (const name of await readdir(this.root).catch(() => []))
       if (/^[0-9a-f]{12}$/.test(name) && !ids.map(shortId).includes(name)) await remove(join(this.root, name));

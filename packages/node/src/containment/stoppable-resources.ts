@@ -1,0 +1,101 @@
+import type { EventEmitter } from 'node:events';
+import { type Resource, runAs, type Task, taskKey } from './application-code.ts';
+import type { Lifetime } from './lifetime.ts';
+import { placeOf } from './places.ts';
+
+// Adds timers and Node's handles to the lifetime of the release that creates them.
+
+/** The object that the application holds for a handle, such as a `Socket`, `Server`, `FSWatcher` or `ChildProcess`. */
+interface Holder extends Partial<Pick<EventEmitter, 'emit' | 'prependListener'>> {
+  readonly _isStdio?: boolean;
+  readonly _handle?: Resource | null;
+}
+
+/** For each type of handle, the method of its holder that ends it, and its arguments. */
+const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
+  ['TCPWRAP', ['destroy']],
+  ['PIPEWRAP', ['destroy']],
+  ['TCPSERVERWRAP', ['close']],
+  ['PIPESERVERWRAP', ['close']],
+  ['UDPWRAP', ['close']],
+  ['FSEVENTWRAP', ['close']],
+  ['PROCESSWRAP', ['kill', 'SIGKILL']],
+  ['WORKER', ['stopThread']],
+]);
+
+/** Kimberlite's packages are siblings. The stack names an application's files by path, and these by URL. */
+const ownCode = new URL('../../../', import.meta.url).href;
+const schedulingPlace = /^node:(timers|internal\/(timers|async_hooks))/;
+
+/**
+ * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a log may start
+ * its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource must outlive the release.
+ * @param hook The function that the async hook has called.
+ */
+export function isShared(type: string, hook: (...args: never[]) => void): boolean {
+  const isHandle = closers.has(type);
+  if (!isHandle && type !== 'Timeout' && type !== 'Immediate') return false;
+  try {
+    const holder = { stack: '' };
+    Error.captureStackTrace(holder, hook);
+    // The first two lines are the message and the async hook.
+    const places = holder.stack
+      .split('\n')
+      .slice(2)
+      .flatMap((frame) => placeOf(frame) ?? []);
+    const creator = places.find((place) => !(isHandle ? /^node:/ : schedulingPlace).test(place));
+    return creator === undefined ? places.length === 0 : creator.startsWith('node:') || creator.startsWith(ownCode);
+  } catch {
+    // The application has changed the format of stacks, and an error in an async hook would end the process.
+    return true;
+  }
+}
+
+/** A worker's handle has no holder, and ends the thread itself. */
+function holderOf(handle: object): Holder {
+  const key = Object.getOwnPropertySymbols(handle).find(({ description }) => description === 'owner_symbol');
+  return (key && Reflect.get(handle, key)) ?? handle;
+}
+
+/** A new handle gets its holder after the async hook. As a late callback, closing it may also run the application's listeners. */
+const soon = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
+
+function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetime): void {
+  const [method, ...args] = closers.get(type) ?? [];
+  if (method === undefined) return;
+  // Node keeps an open handle alive.
+  const [reference, isLate] = [new WeakRef(handle), lifetime.isStopped];
+  const holder = (): Holder => holderOf(reference.deref() ?? {});
+  // Node opens stdout and stderr for the first code that uses them.
+  const isActive = (): boolean => reference.deref() !== undefined && holder()._handle !== null && !holder()._isStdio;
+  const close = (): void => {
+    if (!isActive()) return;
+    // A client that reconnects whenever its socket closes would never come to rest.
+    if (isLate) holder().emit = () => false;
+    try {
+      Reflect.get(holder(), method).apply(holder(), args);
+    } catch {
+      // It was closed already.
+    }
+  };
+  lifetime.add(reference, { isActive, stop: () => soon(task, close) });
+  if (!type.endsWith('SERVERWRAP')) return;
+  // Node creates an accepted connection outside any task.
+  const accept = ({ _handle: accepted }: Holder): void => {
+    if (!accepted) return;
+    accepted[taskKey] ??= task;
+    trackHandle('TCPWRAP', accepted, task, lifetime);
+  };
+  soon(task, () => holder().prependListener?.('connection', accept));
+}
+
+/** Lets the task's lifetime stop the resource, if it is a timer or a handle. */
+export function trackResource(type: string, resource: object, task: Task | undefined): void {
+  if (task?.lifetime === undefined) return;
+  if (type !== 'Timeout') return trackHandle(type, resource, task, task.lifetime);
+  task.lifetime.add(resource, {
+    isActive: () => Reflect.get(resource, '_destroyed') !== true,
+    // A new timer is not yet in Node's lists.
+    stop: () => soon(task, () => clearTimeout(resource as NodeJS.Timeout)),
+  });
+}
