@@ -121,7 +121,7 @@ async function deploy(context: Context, given: string | undefined, flags: Flags)
   const report = (text: string): void => line(context.terminal.err, escapeControls(text));
   const endpoints = await deployEndpoints(context, flags);
   const release = flags.rollback === true ? null : await buildRelease(projectOf(context, module, flags));
-  if (release?.onHosts.length) report(`Left to the hosts: ${release.onHosts.join(', ')}.`);
+  for (const note of release?.notes ?? []) report(note);
 
   const plan = (client: Database, trial: Loaded) =>
     planOf(client, trial, flags, () => requireFunctions(context, module));

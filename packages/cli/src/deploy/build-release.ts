@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
-  bundleName,
   decodeTextFile,
   isSafePath,
   type PackedRelease,
@@ -14,6 +13,8 @@ import { bundlePackages } from './bundle-packages.ts';
 import { bundlerFor } from './bundler.ts';
 import { editionInSources } from './edition-warnings.ts';
 import { HostPackages } from './host-packages.ts';
+import { isPrivateKey } from './package-copies.ts';
+import { isInside, nameIn } from './release-paths.ts';
 import { type Import, traceModule } from './trace-module.ts';
 
 /** The paths are real and absolute. */
@@ -28,11 +29,13 @@ export interface Project {
 
 interface BuiltRelease extends PackedRelease {
   readonly onHosts: readonly string[];
+  /** What the operator must know about packages that the release does not hold in full. */
+  readonly notes: readonly string[];
   readonly guessedEdition: string | undefined;
 }
 
-const isInside = (directory: string, path: string): boolean => join(path, sep).startsWith(join(directory, sep));
-const nameIn = (directory: string, path: string): string => relative(directory, path).replaceAll(sep, '/');
+const bytesOf = (paths: ReadonlyMap<string, string>): number =>
+  [...paths.values()].reduce((sum, path) => sum + statSync(path).size, 0);
 const refuse = (problem: string, fix: string): Error => fail('ReleaseInvalid', `${problem}.`, `${fix}.`);
 
 /** Leaves out hidden files such as `.env`. `parents` are the real paths of the directories above, from the outermost. */
@@ -48,7 +51,7 @@ function* filesIn(path: string, parents: readonly string[] = []): Generator<stri
 
 /** Reads files by their names in the release. */
 function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<string, Uint8Array> {
-  const bytes = [...paths.values()].reduce((sum, path) => sum + statSync(path).size, otherBytes);
+  const bytes = bytesOf(paths) + otherBytes;
   if (paths.size >= releaseFilesMax || bytes > releaseBytesMax) {
     const limit = `the limits are ${releaseFilesMax} files and ${releaseBytesMax} bytes`;
     throw refuse(
@@ -61,7 +64,7 @@ function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<st
     if (!isSafePath(name))
       throw refuse(`${JSON.stringify(path)} has a name that some systems cannot store`, 'Rename it');
     const data = readFileSync(path);
-    if (/^-----BEGIN [A-Z ]*PRIVATE KEY/.test(data.toString('latin1', 0, 64)))
+    if (isPrivateKey(data))
       throw refuse(`${path} is a private key`, "Keep it out of the release; secrets belong in the nodes' environment");
     contents.set(name, data);
   }
@@ -73,21 +76,21 @@ export async function buildRelease(project: Project): Promise<BuiltRelease> {
   const { directory, module, site } = project;
   const [bundle, onHosts] = [bundlerFor(directory, module), new HostPackages(project.external)];
   const traced = await traceModule(bundle, module, onHosts);
-  const code = [...traced.files, ...project.include.flatMap((path) => [...filesIn(path)])];
+  const included = project.include.flatMap((path) => [...filesIn(path)]);
+  const code = [...traced.files, ...included];
   let root = directory;
   while (root !== dirname(root) && !code.every((path) => isInside(root, path))) root = dirname(root);
 
   const [members, names] = [new Map<string, Import>(), new Map<string, string>()];
-  const imports = traced.imports.map((each) => {
+  const links = traced.imports.map((each) => {
     const { kind, specifier, file } = each;
     const asked = { importer: nameIn(root, each.importer), kind, specifier };
     if (!each.isPackage) return { file: nameIn(root, file), ...asked };
     const member = names.get(kind + file) ?? `package${names.size}`;
     names.set(kind + file, member);
     members.set(member, each);
-    return { file: bundleName, member, ...asked };
+    return { member, ...asked };
   });
-  const packages = await bundlePackages(bundle, directory, members, onHosts);
 
   const paths = new Map(code.map((path) => [`code/${nameIn(root, path)}`, path]));
   if (site !== undefined) for (const path of filesIn(site)) paths.set(`site/${nameIn(site, path)}`, path);
@@ -96,10 +99,15 @@ export async function buildRelease(project: Project): Promise<BuiltRelease> {
       `The site contains ${module}, which anyone could then download`,
       'Pass --site the directory that holds only the built site',
     );
-  const contents = readAll(paths, packages.length).set(`code/${bundleName}`, packages);
+  const space = { bytes: releaseBytesMax - bytesOf(paths), files: releaseFilesMax - paths.size };
+  const packages = await bundlePackages(bundle, members, { directory, included, onHosts, space });
+  const imports = links.map((link) => ('file' in link ? link : { file: packages.bundle, ...link }));
+  const contents = readAll(paths, packages.files.get(packages.bundle)?.length ?? 0);
+  for (const [name, data] of packages.files) contents.set(`code/${name}`, data);
   const guessedEdition = editionInSources([...traced.files].map((path) => decodeTextFile(readFileSync(path))));
   return {
     guessedEdition,
+    notes: [...onHosts.notes(), ...packages.warnings.map((text) => `warning: ${text}`)],
     onHosts: [...onHosts.used].sort(),
     ...packRelease({ entry: nameIn(root, module), imports }, contents),
   };

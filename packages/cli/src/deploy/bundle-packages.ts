@@ -1,20 +1,51 @@
+import { createHash } from 'node:crypto';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
+import { bundleName } from '@kimberlite/node';
 import type { Plugin } from 'esbuild';
 import type { Bundler } from './bundler.ts';
-import type { HostPackages } from './host-packages.ts';
+import { declareLocations, findReaders, type Reader } from './file-locations.ts';
+import { copiesDirectory, type CopyOptions, PackageCopies } from './package-copies.ts';
 import type { Import } from './trace-module.ts';
+
+/** The paths are relative to the release's code. */
+export interface BundledPackages {
+  readonly bundle: string;
+  /** The bundle, and the files that its packages read. */
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  readonly warnings: readonly string[];
+}
+
+/** Set aside for each line that is added to the bundle. It exceeds the longest path. */
+const lineBytesMax = 8192;
+
+function withCopies(code: Uint8Array, readers: readonly Reader[], options: CopyOptions): BundledPackages {
+  const bytes = options.space.bytes - code.length - (readers.length + 1) * lineBytesMax;
+  const copies = new PackageCopies(readers, { ...options, space: { bytes, files: options.space.files - 1 } });
+  const hasCopies = copies.files.size > 0;
+  const bundle = hasCopies ? `${copiesDirectory}/${bundleName}` : bundleName;
+  const locations = new Map([['__importMeta', bundleName]]);
+  for (const reader of readers)
+    if (reader.variable !== undefined) locations.set(reader.variable, copies.pathOf(reader) ?? bundleName);
+  // A node goes on using an equal bundle of an earlier release, so the bundle must change with the copies.
+  const hash = createHash('sha256');
+  for (const [path, data] of copies.files) hash.update(`${path}\0${data.length}\0`).update(data);
+  const end = hasCopies ? `module.exports.copiesHash = '${hash.digest('hex')}';\n` : '';
+  const text = Buffer.concat([Buffer.from(declareLocations(bundle, locations)), code, Buffer.from(end)]);
+  return { bundle, files: new Map(copies.files).set(bundle, text), warnings: [...copies.warnings] };
+}
 
 /**
  * Bundles packages into one file, which exports a function to load each under its key in `members`. It is CommonJS, which a node
  * runs without compiling it first, and can forget after the next deploy.
  */
-export function bundlePackages(
+export async function bundlePackages(
   bundle: Bundler,
-  directory: string,
   members: ReadonlyMap<string, Import>,
-  onHosts: HostPackages,
-): Promise<Uint8Array> {
+  options: CopyOptions,
+): Promise<BundledPackages> {
+  const { directory, onHosts } = options;
+  const readers: Reader[] = [];
   const lines = [...members].map(
     ([name, { kind, file }]) => `export const ${name} = () => ${kind}(${JSON.stringify(file)});`,
   );
@@ -22,6 +53,7 @@ export function bundlePackages(
     // For a file with this ending, esbuild gives CommonJS packages the default export that Node gives them.
     build.onResolve({ filter: /^kimberlite-packages$/ }, () => ({ path: join(directory, 'kimberlite-packages.mjs') }));
     build.onLoad({ filter: /kimberlite-packages\.mjs$/ }, () => ({ contents: lines.join('\n') }));
+    findReaders(build, directory, readers);
     build.onResolve({ filter: /^[^./#]/ }, async ({ path, pluginData, importer, resolveDir, kind }) => {
       if (pluginData === onHosts || isBuiltin(path)) return undefined;
       const found = await build.resolve(path, { importer, resolveDir, kind, pluginData: onHosts });
@@ -29,15 +61,16 @@ export function bundlePackages(
       return onHosts.takes(path, found.path) || found.errors.length > 0 ? { external: true } : undefined;
     });
   };
-  const meta = "{ url: require('node:url').pathToFileURL(__filename).href, filename: __filename, dirname: __dirname }";
-  return bundle({
+  const code = await bundle({
     entryPoints: ['kimberlite-packages'],
     format: 'cjs',
     target: 'node20.19',
     conditions: ['module-sync'],
     keepNames: true,
     define: { 'import.meta': '__importMeta' },
-    banner: { js: `const __importMeta = ${meta};` },
     plugins: [{ name: 'packages', setup }],
   });
+  // esbuild loads files in any order, and equal projects must give equal releases.
+  readers.sort((a, b) => (a.file < b.file ? -1 : 1));
+  return withCopies(code, readers, options);
 }

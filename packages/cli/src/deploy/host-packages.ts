@@ -1,12 +1,12 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeTextFile, isPath } from '@kimberlite/node';
+import { isPath } from '@kimberlite/node';
+import { installedRootOf, manifestOf, packageNameOf } from './installed-packages.ts';
 
 /** Whether a package builds or holds a binary, or has a package with one for each platform. */
 function isNative(root: string): boolean {
   if (['binding.gyp', 'prebuilds'].some((name) => existsSync(join(root, name)))) return true;
-  const path = join(root, 'package.json');
-  const manifest = existsSync(path) ? JSON.parse(decodeTextFile(readFileSync(path))) : {};
+  const manifest = manifestOf(root);
   const forPlatforms = Object.keys(manifest.optionalDependencies ?? {}).some((name) => /linux-(x64|arm64)/.test(name));
   return forPlatforms || ['gypfile', 'binary', 'napi', 'cpu'].some((field) => manifest[field]);
 }
@@ -22,11 +22,18 @@ export class HostPackages {
     this.named = named;
   }
 
+  /** Names the packages, and what to do about them. */
+  notes(): readonly string[] {
+    const names = [...this.used].sort().join(', ');
+    const remedy = "Install them with npm in a directory above each node's dataDir.";
+    return names === '' ? [] : [`Left to the hosts: ${names}.`, remedy];
+  }
+
   /** @param file Where the specifier leads on this machine, if that is known. */
   takes(specifier: string, file = ''): boolean {
     if (isPath(specifier) || specifier.startsWith('#')) return false;
-    const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
-    const root = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(file.replaceAll('\\', '/'))?.[0] ?? '';
+    const name = packageNameOf(specifier);
+    const root = installedRootOf(file) ?? '';
     if (root !== '' && !this.nativeRoots.has(root)) this.nativeRoots.set(root, isNative(root));
     const isTaken = this.named.includes(name) || file.endsWith('.node') || this.nativeRoots.get(root) === true;
     if (isTaken) this.used.add(name);
