@@ -1,4 +1,11 @@
-import { type Catalogue, definitionsOf, type WantedTable, wantedTables, type Work } from '@kimberlite/client/embedded';
+import {
+  type Catalogue,
+  definitionsOf,
+  droppedSince,
+  type WantedTable,
+  wantedTables,
+  type Work,
+} from '@kimberlite/client/embedded';
 import {
   type ExportedSchema,
   type RecordedRename,
@@ -9,7 +16,7 @@ import {
 import type { ModuleSchema } from '../migrate-module.ts';
 import { droppedSources, type TimedStage } from './order-stages.ts';
 import { commandOf, PlannedTables } from './planned-tables.ts';
-import { type Binding, conflict, type Misfit, misfitsOf, type Role } from './release-fit.ts';
+import { type Binding, conflict, type Misfit, misfitsOf, missingColumn, type Role } from './release-fit.ts';
 import { phases } from './stage-timing.ts';
 
 // Plays a deploy through without any I/O, and finds what each of the two releases could not do while it is in force.
@@ -131,7 +138,7 @@ function tableOf({ stage, step }: TimedStage): string {
 const noRelease: Defined = { tables: [], steps: [], wanted: new Map() };
 const textsOf = (misfits: readonly Misfit[]): Set<string> => new Set(misfits.map(({ text }) => text));
 
-/** A rollback has no stages. What is wrong already is no conflict, so that it cannot hold up the deploy that ends it. */
+/** What is wrong already is no conflict, so that it cannot hold up the deploy that ends it. */
 export function forecast(
   releases: Releases,
   catalogue: Catalogue,
@@ -160,4 +167,15 @@ export function forecast(
     return misfit.isConflict ? { ...misfit, isConflict: false } : [];
   });
   return { outgoing: outgoing.filter(({ text }) => !present.has(text)), incoming };
+}
+
+export function forecastRollback(releases: Releases, catalogue: Catalogue): Record<Role, Misfit[]> {
+  const { incoming } = forecast(releases, catalogue, []);
+  const found = textsOf(incoming);
+  const replaced = releases.incoming.tables.flatMap(({ name, columns }) =>
+    droppedSince(catalogue.log, releases.incoming, name, Object.keys(columns)).map((column) =>
+      missingColumn(name, column),
+    ),
+  );
+  return { outgoing: [], incoming: [...incoming, ...replaced.filter(({ text }) => !found.has(text))] };
 }

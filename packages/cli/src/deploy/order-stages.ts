@@ -39,7 +39,9 @@ function headStart(
   earlier: readonly Ordering[],
 ): Ordering[] {
   if (work.kind === 'command')
-    return [{ stage: { texts: [text], works: [work] }, isHeadStart: true, ...commandTiming(commandOf(work), tables) }];
+    return [
+      { stage: { texts: [text], works: [work] }, step, isHeadStart: true, ...commandTiming(commandOf(work), tables) },
+    ];
   if (work.kind === 'require' || step.overwrite === true) return [];
   // Its function may read the columns that earlier steps require, which new rows still lack.
   const required = earlier
@@ -112,10 +114,10 @@ export function orderStages(survey: Survey): TimedStage[] {
   }
   // A value that replaces a dropped column is computed late, because it misses the writes that follow.
   const replacing = new Set(
-    list.flatMap((each, i) => (droppedSources(each, list.slice(i)).length > 0 ? each.stage.works : [])),
+    list.flatMap((each, i) => (droppedSources(each, list.slice(i)).length > 0 ? each.step : [])),
   );
   for (const [i, each] of list.entries()) {
-    if (each.isHeadStart && each.stage.works.some((work) => replacing.has(work)))
+    if (each.isHeadStart && replacing.has(each.step))
       list[i] = { ...each, phase: phases.convert, earliest: each.earliest ?? each.phase };
   }
   settle(

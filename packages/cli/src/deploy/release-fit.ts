@@ -28,6 +28,8 @@ export type Binding = ReadonlyMap<string, string>;
 
 export const conflict = (text: string): Misfit => ({ text, isConflict: true });
 const warning = (text: string): Misfit => ({ text, isConflict: false });
+export const missingColumn = (table: string, column: string): Misfit =>
+  conflict(`cannot find the column ${table}.${column}`);
 
 /** From the defined type to the stored one. These take every value of the definition, and compare them alike. */
 const widenings = ['int float', 'int decimal', 'float decimal', 'uuid text'];
@@ -105,7 +107,7 @@ export function* misfitsOf(wanted: WantedTable, binding: Binding, tables: Planne
   if (shape === undefined) return yield conflict(`cannot find the table ${table}`);
   for (const column of columns) {
     const stored = shape.columns.get(binding.get(column.name) ?? '');
-    if (stored === undefined) yield conflict(`cannot find the column ${table}.${column.name}`);
+    if (stored === undefined) yield missingColumn(table, column.name);
     else yield* columnMisfits(`${table}.${column.name}`, columnShape(column), stored, role);
   }
   const known = new Set(binding.values());

@@ -1,7 +1,7 @@
 import { type Database, KimberliteError, type Migration } from '@kimberlite/client';
 import { readCatalogue, refusalOf, TenantMigration } from '@kimberlite/client/embedded';
 import { migrateModule, type ModuleSchema } from '../migrate-module.ts';
-import { forecast, type Releases } from './forecast.ts';
+import { forecast, forecastRollback, type Releases } from './forecast.ts';
 import { lastPasses, orderStages } from './order-stages.ts';
 import type { Misfit, Role } from './release-fit.ts';
 import { phases } from './stage-timing.ts';
@@ -33,7 +33,7 @@ function nullIfNoTenant(error: unknown): null {
 
 export async function planRollback(client: Database, tenantId: number, releases: Releases): Promise<TenantDeploy> {
   const catalogue = await readCatalogue({ database: client, tenantId, call: {} }).catch(nullIfNoTenant);
-  return { ...unchanged(tenantId), ...(catalogue && { misfits: forecast(releases, catalogue, []) }) };
+  return { ...unchanged(tenantId), ...(catalogue && { misfits: forecastRollback(releases, catalogue) }) };
 }
 
 export async function planDeploy(
@@ -65,8 +65,7 @@ export async function planDeploy(
     run: (now) =>
       migration.run((current) => {
         if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
-        const due = orderStages(current).filter(({ phase }) => phase <= now);
-        return due.flatMap(({ stage, isHeadStart }) => (isHeadStart && now >= phases.convert ? [] : stage));
+        return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
       }),
   };
 }

@@ -1,6 +1,7 @@
 import type { AlterTable, CommandInput, Row } from '@kimberlite/language';
 import type { WriteOptions } from '../calls/call-types.ts';
 import { decodeValue, encodeValue } from '../functions/values.ts';
+import { parseDropNote } from '../schema/dropped-columns.ts';
 import { parseRenameNote } from '../schema/former-names.ts';
 import {
   type Entry,
@@ -129,7 +130,7 @@ export class StageRunner {
     const { database, tenantId, call } = this.migrating;
     const { claim = null, progress: recorded = null } = found?.state === 'started' ? found : {};
     // A step that has failed may have been edited since.
-    const progress = note ?? (parseRenameNote(recorded) === undefined ? recorded : null);
+    const progress = note ?? ((parseRenameNote(recorded) ?? parseDropNote(recorded)) === undefined ? recorded : null);
     const isSpent = (work: Work): boolean => work.kind === 'command' && this.spent.has(keyFor(claim, work.command));
     const joins = claim !== null && !works.some(isSpent);
     if (joins && progress === recorded) return claim;

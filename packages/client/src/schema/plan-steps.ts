@@ -1,6 +1,7 @@
 import type { AlterTable, Column, ColumnType, CommandInput, Where } from '@kimberlite/language';
 import { conversions } from '@kimberlite/language/values';
 import { validated } from './wanted-tables.ts';
+import { dropNote } from './dropped-columns.ts';
 import { renameNote } from './former-names.ts';
 import { findEntry } from './migration-log.ts';
 import { filledBy, nameAfter, nameBefore, type Step } from './migration-steps.ts';
@@ -226,7 +227,7 @@ function planDrops(planning: StepPlanning): void {
 export function planStep(table: TablePlanning, step: Step, version?: number): void {
   const { steps } = table;
   const at = steps.indexOf(step);
-  const note = renameNote(table.log, steps, step, version);
+  const note = renameNote(table.log, steps, step, version) ?? dropNote(step, version);
   const stage: Stage = { texts: [], works: [], note, entry: { table: step.table, kind: 'step', name: step.name } };
   const planning = { ...table, step, earlier: steps.slice(0, at), later: steps.slice(at + 1), stage };
   const { rename, backfill, convert, require, add } = step;

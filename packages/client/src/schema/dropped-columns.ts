@@ -1,0 +1,38 @@
+import { type ExportedSchema, ofModule, parseRenameNote } from './former-names.ts';
+import type { Entry } from './migration-log.ts';
+import { nameAfter, type Step } from './migration-steps.ts';
+
+// A later column can take the name of a dropped one, and older code would take it for its own. So a module's drop step records its
+// columns in the `progress` of its entry, as JSON, and a rollback looks there.
+
+export const dropNote = (step: Step, version: number | undefined): string | null =>
+  step.drop !== undefined && ofModule in step ? JSON.stringify({ drop: step.drop, version }) : null;
+
+/** Undefined for any other text. */
+export function parseDropNote(text: string | null): { readonly drop: string[]; readonly version: number } | undefined {
+  try {
+    const { drop, version } = JSON.parse(String(text));
+    return Array.isArray(drop) ? { drop, version: typeof version === 'number' ? version : 0 } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Which of a module's columns the steps of a newer module have dropped. */
+export function droppedSince(
+  log: readonly Entry[],
+  module: ExportedSchema,
+  table: string,
+  columns: readonly string[],
+): string[] {
+  const later = log
+    .filter((entry) => entry.table === table && entry.state === 'done' && !module.steps.includes(entry.name))
+    .sort((a, b) => a.$version - b.$version)
+    .flatMap(({ name, progress }): Step[] => {
+      const note = parseDropNote(progress) ?? parseRenameNote(progress);
+      if (note === undefined || (module.version ?? -1) >= (note.version ?? 0)) return [];
+      if ('drop' in note) return [{ name, table, drop: note.drop }];
+      return note.isOfModule ? [{ name, table, rename: note.names }] : [];
+    });
+  return columns.filter((column) => nameAfter(later, column) === undefined);
+}
