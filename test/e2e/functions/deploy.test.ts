@@ -208,6 +208,41 @@ test('one release is in force after a deploy is interrupted or overtaken at any 
   expect(await Promise.all([fresh.version({}), live.next()])).toMatchObject([105, { value: 105 }]);
 }, 180_000);
 
+test('a conflict between two releases shows in a dry run, and needs --force only in the edition', async () => {
+  const cluster = await (await HostedCluster.init('--deploys')).startAll();
+  const run = (...flags: string[]) => cli(['deploy', '--cluster', '.', ...flags], { cwd: cluster.path() });
+  const write = (columns: string, steps: string, options: string): void =>
+    writeFileSync(
+      cluster.path('app.mjs'),
+      `import { defineFunctions, defineTable, query, z } from 'kimberlite/functions';
+      export const tables = [defineTable('t', { columns: { id: 'int', ${columns} }, primaryKey: ['id'] })];
+      export const migration = { steps: [${steps}] };
+      export default defineFunctions({ one: query(z.object({}), () => 1) }, { ${options} });`,
+    );
+  const drop = "{ name: 'no-b', table: 't', drop: ['b'] }";
+  const conflict = 'Tenant 1: until the switch, the release in force expects int in t.a, not text';
+  const ending = (code: number, message: string) => ({ code, err: expect.stringContaining(message) });
+  write("a: 'int', b: 'int?'", '', '');
+  expect(await run('app.mjs')).toMatchObject({ code: 0 });
+
+  write("a: 'text'", drop, "edition: '0.6'");
+  const dry = await run('app.mjs', '--dry-run');
+  expect(dry).toMatchObject(ending(1, 'need --force'));
+  expect(dry.out.trim().split(/\n */)).toEqual([
+    'Before the switch:',
+    'Tenant 1: change column t.a from int to text',
+    'After the switch:',
+    'Tenant 1: step "no-b": drop column t.b',
+    'Conflicts:',
+    conflict,
+  ]);
+  expect(await run('app.mjs', '--force')).toMatchObject(ending(0, `warning: ${conflict}`));
+  expect(await run('--rollback')).toMatchObject(ending(1, 'the earlier release cannot find the column t.b'));
+
+  write("a: 'text', c: 'int'", `${drop}, { name: 'c', table: 't', backfill: { c: 0 } }`, '');
+  expect(await run('app.mjs')).toMatchObject(ending(0, 'cannot insert rows'));
+});
+
 test('nodes refuse a deploy unless their configuration allows it', async () => {
   const { deploy } = await deployer(await (await HostedCluster.init()).startAll());
   await expect(deploy(releaseOf(1))).rejects.toThrow('this node does not allow deploys');
