@@ -84,10 +84,7 @@ class Rehearsal {
     if (step?.rename === undefined) return;
     const { version } = this.releases.incoming;
     const others = this.renamesOf(step.table).filter((each) => each.step !== step.name);
-    this.renames.set(step.table, [
-      ...others,
-      { step: step.name, names: step.rename, isDone: true, isOfModule: true, version },
-    ]);
+    this.renames.set(step.table, [...others, { step: step.name, names: step.rename, isDone: true, version }]);
   }
 
   /** Resolves names as the nodes do. */

@@ -32,7 +32,7 @@ export function droppedSince(
       const note = parseDropNote(progress) ?? parseRenameNote(progress);
       if (note === undefined || (module.version ?? -1) >= (note.version ?? 0)) return [];
       if ('drop' in note) return [{ name, table, drop: note.drop }];
-      return note.isOfModule ? [{ name, table, rename: note.names }] : [];
+      return [{ name, table, rename: note.names }];
     });
   return columns.filter((column) => nameAfter(later, column) === undefined);
 }

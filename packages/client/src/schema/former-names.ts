@@ -18,8 +18,6 @@ export interface RecordedRename {
   readonly isDone: boolean;
   /** The `version` of the migration that ran it. */
   readonly version?: number | undefined;
-  /** Whether a module exported the step. If a server passed it to `migrate`, even the newest module lacks it. */
-  readonly isOfModule: boolean;
 }
 
 /** What a module's exports `tables` and `migration` say about its age. */
@@ -44,10 +42,10 @@ export const ofModule = Symbol.for('kimberlite.step');
 /** Undefined for any other text, such as the progress of a backfill. */
 export function parseRenameNote(text: string | null): Note | undefined {
   try {
-    const { names, order, version, isOfModule } = JSON.parse(String(text));
+    const { names, order, version } = JSON.parse(String(text));
     const areNames = isRecord(names) && Object.values(names).every((name) => typeof name === 'string');
-    if (!areNames || typeof order !== 'number' || typeof isOfModule !== 'boolean') return undefined;
-    return { names: names as Note['names'], order, isOfModule, ...(typeof version === 'number' && { version }) };
+    if (!areNames || typeof order !== 'number') return undefined;
+    return { names: names as Note['names'], order, ...(typeof version === 'number' && { version }) };
   } catch {
     return undefined;
   }
@@ -67,7 +65,7 @@ export function renameNote(log: Log, steps: readonly Step[], step: Step, version
   if (step.rename === undefined || !(ofModule in step)) return null;
   const last = recordedRenames(log, step.table).findLast(({ isDone }) => isDone);
   const order = (last?.order ?? 0) + 1 + steps.indexOf(step);
-  return JSON.stringify({ names: step.rename, order, version, isOfModule: ofModule in step } satisfies Note);
+  return JSON.stringify({ names: step.rename, order, version } satisfies Note);
 }
 
 /** The names before a rename, given those after it. Each pair is exchanged, so that no two names ever lead to one column. */
