@@ -1,4 +1,4 @@
-import type { ActionContext, Route, SignTokenOptions, TableDefinition } from '@kimberlite/functions';
+import type { ActionContext, Route, RouteContext, SignTokenOptions, TableDefinition } from '@kimberlite/functions';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import type { ColumnsOf } from './table-types.ts';
 
@@ -37,7 +37,7 @@ export interface DefinedAuth<Options extends AuthOptions> {
   /** Spread them into `defineFunctions`. Besides the two routes, they are the internal `authRead` and `authWrite`. */
   readonly functions: { readonly auth: Route; readonly authToken: Route };
   /** Returns the context of the running route or action, so that a callback of better-auth can call your functions. */
-  context<App = unknown>(): ActionContext<App>;
+  context<App = unknown>(): ActionContext<App> & Pick<RouteContext, 'origin'>;
   /**
    * Runs better-auth's server API in one of your routes or actions. An action needs `baseURL` or `BETTER_AUTH_URL`.
    * @example
