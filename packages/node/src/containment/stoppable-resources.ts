@@ -25,6 +25,8 @@ const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
 
 /** Kimberlite's packages are siblings. The stack names an application's files by path, and these by URL. */
 const ownCode = new URL('../../../', import.meta.url).href;
+/** The wrapper that `adoptTick` puts around a tick of the application, in which Node may open a server. */
+const tickFrame = /^\s*at tick\d*\.callback /;
 const schedulingPlace = /^node:(timers|internal\/(timers|async_hooks))/;
 
 /**
@@ -42,6 +44,7 @@ export function isShared(type: string, hook: (...args: never[]) => void): boolea
     const places = holder.stack
       .split('\n')
       .slice(2)
+      .filter((frame) => !tickFrame.test(frame))
       .flatMap((frame) => placeOf(frame) ?? []);
     const creator = places.find((place) => !(isHandle ? /^node:/ : schedulingPlace).test(place));
     return creator === undefined ? places.length === 0 : creator.startsWith('node:') || creator.startsWith(ownCode);
@@ -66,8 +69,10 @@ function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetim
   // Node keeps an open handle alive.
   const [reference, isLate] = [new WeakRef(handle), lifetime.isStopped];
   const holder = (): Holder => holderOf(reference.deref() ?? {});
+  // Reading a UDP socket's `_handle` is deprecated.
+  const isOpen = (): boolean => reference.deref() !== undefined && (type === 'UDPWRAP' || holder()._handle !== null);
   // Node opens stdout and stderr for the first code that uses them.
-  const isActive = (): boolean => reference.deref() !== undefined && holder()._handle !== null && !holder()._isStdio;
+  const isActive = (): boolean => isOpen() && !holder()._isStdio;
   const close = (): void => {
     if (!isActive()) return;
     // A client that reconnects whenever its socket closes would never come to rest.
