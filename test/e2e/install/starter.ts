@@ -121,6 +121,14 @@ export function testStarter(project: Project): void {
     await shows('output', 'More tea');
     await page.getByTitle('Vote').dblclick();
     await until('dev shows the log of the action', () => dev.err.includes('node 0 idea 1 is popular'));
+
+    // A route outside /api/ works at the page's origin, so links to it do.
+    const module = join(app, 'server/app.ts');
+    const added = "$& home: addedRoute('GET /home', ({ origin }) => new Response(origin), { public: true }),";
+    const text = readFileSync(module, 'utf8').replace(/export default defineFunctions\(\s*\{/, added);
+    writeFileSync(module, `import { route as addedRoute } from 'kimberlite/functions';\n${text}`);
+    const { origin } = new URL(page.url());
+    await expect.poll(async () => (await fetch(`${origin}/home`)).text(), { timeout: 30_000 }).toBe(origin);
     // A change of the user closes a connection that may still be opening.
     const isExpected = (line: string) => /^request: http:\/\/localhost:|closed before the connection/.test(line);
     expect(complaints.filter((line) => !isExpected(line))).toEqual([]);
