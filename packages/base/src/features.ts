@@ -150,6 +150,8 @@ export const features = {
   'held-work': 6,
   /** A transaction that revokes tokens may use the space that it has freed, even beyond a quota or the budget. */
   'full-sign-outs': 6,
+  /** The head of `$releases` can withdraw the files of releases that are not in force. */
+  'withdrawn-files': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -45,6 +45,7 @@ export { andPublicAuthorities } from './security/public-authorities.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
 export { aliasCandidates, candidatesOf, isFile, isPath, resolveImport } from './modules/resolve-import.ts';
+export { outlives } from './releases/outliving-files.ts';
 export * from './releases/release-format.ts';
 export { decodeSchemaExports } from './releases/schema-exports.ts';
 export { bundleName, type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';

@@ -2,7 +2,7 @@ import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
-import { decodeSchemaExports, type LoadedFunctions } from '@kimberlite/node';
+import { decodeSchemaExports, type LoadedFunctions, type Withdrawal, withdrawals } from '@kimberlite/node';
 import { listTenants, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
@@ -13,6 +13,7 @@ import type { Loaded } from '../deploy/ask-nodes.ts';
 import { DeployPlan } from '../deploy/deploy-plan.ts';
 import { printPlan } from '../deploy/print-plan.ts';
 import { switchRelease, tryRelease } from '../deploy/switch-release.ts';
+import { pathLines, withdrawFiles } from '../deploy/withdraw-files.ts';
 import { requireFunctions } from '../machine-option.ts';
 import { listOf } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
@@ -23,6 +24,7 @@ interface Flags extends ClusterAccessFlags {
   readonly external?: readonly string[];
   readonly tenant?: readonly number[] | 'all';
   readonly rollback?: boolean;
+  readonly withdraw?: Withdrawal;
   readonly dryRun?: boolean;
   readonly force?: boolean;
 }
@@ -59,6 +61,11 @@ export function addDeploy(program: Command, context: Context): void {
         'include',
         'external',
       ]),
+    )
+    .addOption(
+      new Option('--withdraw <files>', 'deploy nothing, and stop serving these files of other releases')
+        .choices(withdrawals)
+        .conflicts(['site', 'include', 'external', 'tenant', 'rollback']),
     )
     .option('--dry-run', 'load the release on trial, print the plan and change nothing')
     .option('--force', 'go on although the tables cannot fit both releases')
@@ -115,8 +122,18 @@ async function planOf(
   });
 }
 
+async function withdraw(context: Context, withdrawal: Withdrawal, flags: Flags): Promise<void> {
+  const [endpoints, isDryRun] = [await deployEndpoints(context, flags), flags.dryRun === true];
+  const withdrawn = await withClient(endpoints, (client) => withdrawFiles(client, endpoints, withdrawal, isDryRun));
+  if (flags.json === true) return printJson(context, { ok: true, withdrawn });
+  const summary = `${isDryRun ? 'Would withdraw' : 'Withdrew'} ${withdrawn.length} file(s) that the release in force lacks.`;
+  for (const text of [summary, ...pathLines(withdrawn)]) line(context.terminal.out, escapeControls(text));
+}
+
 async function deploy(context: Context, given: string | undefined, flags: Flags): Promise<void> {
   if (flags.rollback === true && given !== undefined) throw new UsageFailure('--rollback takes no module.');
+  if (flags.withdraw !== undefined && given !== undefined) throw new UsageFailure('--withdraw takes no module.');
+  if (flags.withdraw !== undefined) return withdraw(context, flags.withdraw, flags);
   const module = given ?? defaults.module;
   const report = (text: string): void => line(context.terminal.err, escapeControls(text));
   const endpoints = await deployEndpoints(context, flags);

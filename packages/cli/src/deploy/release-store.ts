@@ -37,6 +37,12 @@ export class ReleaseStore {
     [this.head, this.headVersion] = [head, this.position];
   }
 
+  readonly readChunk = async (name: string): Promise<Uint8Array> => {
+    const [row] = (await this.client.query({ where: { name }, ...table })).rows;
+    if (row === undefined) throw overtaken();
+    return row['data'] as Uint8Array;
+  };
+
   /** Rejects if another deploy has taken over. */
   confirm(): Promise<void> {
     return this.write([]);
@@ -59,11 +65,9 @@ export class ReleaseStore {
   /** Removes the chunks that neither `wanted` nor a kept release names. Returns the names that were stored. */
   async collect(wanted: Iterable<string> = []): Promise<ReadonlySet<string>> {
     const needed = new Set(wanted).add('head');
-    const read = async (name: string): Promise<Uint8Array> => {
+    const read = (name: string): Promise<Uint8Array> => {
       needed.add(name);
-      const [row] = (await this.client.query({ where: { name }, ...table })).rows;
-      if (row === undefined) throw overtaken();
-      return row['data'] as Uint8Array;
+      return this.readChunk(name);
     };
     for (const id of this.head.kept)
       for (const { chunks } of (await readManifest(id, read)).files) for (const name of chunks) needed.add(name);

@@ -4,6 +4,7 @@ import { CliFailure, type Endpoints, fail, reportOf } from '@kimberlite/tooling'
 import { awaitLoaded, type Loaded } from './ask-nodes.ts';
 import { editionWarnings } from './edition-warnings.ts';
 import { ReleaseStore } from './release-store.ts';
+import { headOfDryRun, reportStillPublic, withdrawalsFor } from './withdraw-files.ts';
 
 export interface SwitchOptions {
   readonly client: Database;
@@ -20,12 +21,19 @@ export interface Switched {
   readonly previous: string | null;
   readonly uploadedBytes: number;
   readonly down: readonly number[];
+  /** The paths without a hash that only other releases have, and that the nodes still serve. */
+  readonly stillPublic: readonly string[];
 }
 
 function headWith(id: string, head: Head, isRollback: boolean): Head {
   const kept = [...new Set([id, ...head.kept])].slice(0, releasesKept);
   const earlier = isRollback ? head.earlier : [...head.kept.slice(0, 1), ...head.earlier];
-  return { kept, earlier: earlier.filter((each) => each !== id && kept.includes(each)), pending: null };
+  return {
+    kept,
+    earlier: earlier.filter((each) => each !== id && kept.includes(each)),
+    pending: null,
+    ...withdrawalsFor(head, kept),
+  };
 }
 
 function targetOf(release: PackedRelease | null, head: Head): string {
@@ -49,11 +57,12 @@ export async function tryRelease(
       'Another deploy is running, or was interrupted.',
       'Let it finish, or pass --force to end it.',
     );
-  await (isShared ? store.confirm() : store.writeHead({ ...before, pending: id }));
+  await (isShared ? store.confirm() : store.writeHead(await headOfDryRun(endpoints, before, id)));
   try {
     if (release !== null) await store.upload(release);
     const trial = await awaitLoaded(endpoints, id, store.position);
     for (const warning of editionWarnings(trial.editions, release?.guessedEdition)) report(warning);
+    await reportStillPublic(store, headWith(id, before, release === null), trial.editions, report);
     return trial;
   } finally {
     // The chunks stay, because the deploy that follows needs them.
@@ -75,6 +84,7 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     const trial = await awaitLoaded(endpoints, id, position);
     report(`The nodes have loaded release ${shortId(id)} on trial.`);
     for (const warning of editionWarnings(trial.editions, release?.guessedEdition)) report(warning);
+    const stillPublic = await reportStillPublic(store, headWith(id, before, release === null), trial.editions, report);
     await store.confirm();
     const finish = await migrate(trial, async () => {
       await store.confirm();
@@ -96,7 +106,7 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
       .catch(() => {});
     const { down } = await awaitLoaded(endpoints, id, store.position);
     await finish();
-    return { release: shortId(id), previous: before.kept.map(shortId)[0] ?? null, uploadedBytes, down };
+    return { release: shortId(id), previous: before.kept.map(shortId)[0] ?? null, uploadedBytes, down, stillPublic };
   } catch (error) {
     // This lets the nodes end their trial. The chunks stay, because a corrected release shares most of them.
     if (store.head.pending !== null) await store.writeHead({ ...before, pending: null }).catch(() => {});

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '@kimberlite/base';
-import { editionOf } from '@kimberlite/functions/runtime';
+import { editionHas, editionOf } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
@@ -9,6 +9,7 @@ import { loadFunctions } from '../functions/load-functions.ts';
 import { type FunctionSource, type NodeFunctions, problemBytesMax } from '../functions/node-functions.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { SiteDirectory } from '../site/site.ts';
+import { outlivingPart, withdrawalOf } from './outliving-files.ts';
 import { describeChange } from './release-change.ts';
 import { moduleOf, ReleaseFiles } from './release-files.ts';
 import { type Head, type ReleaseAnswer, shortId } from './release-format.ts';
@@ -81,7 +82,7 @@ export class NodeReleases {
     setTimeout(() => this.start(), this.problem === null ? checkMs.serving : checkMs.waiting).unref();
   }
 
-  /** Call it after each op. */
+  /** Call it after each op that has effects. */
   noteApplied(): void {
     if (this.seen !== null) queueMicrotask(this.checkIfChanged);
   }
@@ -116,6 +117,8 @@ export class NodeReleases {
   private answerNow(id: string, position: number): ReleaseAnswer {
     const head = this.state.head();
     if (head === null || !this.state.has(position)) return notYet('it is catching up with the log');
+    // A write of the head has no effects, so `noteApplied` does not report it.
+    this.checkIfChanged();
     if (head.pending !== id) {
       if (head.kept[0] !== id) return { ok: false, reason: 'another deploy has taken over', again: false };
       if (this.inUse === id) return { ok: true };
@@ -133,8 +136,10 @@ export class NodeReleases {
 
   /** Starts the next piece of work, unless one is running. */
   private check(): void {
+    const before = this.seen;
     const head = (this.seen = this.state.head());
     if (head === null || this.options.closed.aborted) return;
+    if (head.withdrawn !== before?.withdrawn) this.useSites();
     const wanted = head.kept[0] ?? null;
     if (this.failure?.id !== wanted) this.failure = null;
     if (this.failure === null)
@@ -156,30 +161,30 @@ export class NodeReleases {
   private nextWork(head: Head, wanted: string | null): Promise<unknown> | null {
     const [{ trial }, nowMs] = [this, performance.now()];
     if (trial?.id === head.pending && trial.answer === undefined && (wanted === this.inUse || this.failure !== null))
-      return this.try(trial, head);
+      return this.try(trial);
     // Another attempt at a release that has failed would displace the process of the one that may repair it.
     const mayLoad =
       this.failure === null || (trial?.source === undefined ? nowMs >= this.failure.retryAtMs : trial.id === wanted);
     if (wanted !== this.inUse && mayLoad) return this.switchTo(wanted, head);
     if (trial !== null && (trial.id !== head.pending || nowMs - trial.askedAtMs > trialMsMax)) {
       this.trial = null;
-      return this.options.functions.stage(async () => ({ functions: undefined })).then(() => this.useSites(head));
+      return this.options.functions.stage(async () => ({ functions: undefined })).then(() => this.useSites());
     }
     const ids = head.pending === null ? head.kept : [...head.kept, head.pending];
     if (this.tidied === ids.join()) return null;
     this.tidied = ids.join();
-    this.useSites(head);
+    this.useSites();
     return this.files.removeOthers(ids).catch((error) => this.warn('cannot remove the files of old releases', error));
   }
 
-  private async try(trial: Trial, head: Head): Promise<void> {
+  private async try(trial: Trial): Promise<void> {
     try {
       const source = await this.stage(trial.id);
       const edition = editionOf(source.functions ?? {})?.toString() ?? null;
       const schema = encodeSchemaExports('exports' in source ? source.exports : {});
       trial.answer = { ok: true, edition, schema, change: describeChange(this.options.functions.module, source) };
       trial.source = source;
-      this.useSites(head);
+      this.useSites();
     } catch (error) {
       trial.answer = { ok: false, reason: this.warn('a new release does not load', error), again: false };
     }
@@ -198,7 +203,7 @@ export class NodeReleases {
           .catch((error) => this.warn('cannot unpack an earlier release', error));
       await functions.adopt(source);
       [this.inUse, this.failure] = [id, null];
-      this.useSites(head);
+      this.useSites();
       if (id !== null) logger.write('info', 'switched to a release', { release: shortId(id) });
     } catch (error) {
       if (this.options.closed.aborted) return;
@@ -229,10 +234,19 @@ export class NodeReleases {
   }
 
   /** The release on trial comes last, for the pages from a node that switches a moment earlier. */
-  private useSites({ kept }: Head): void {
-    const { inUse, trial } = this;
-    const ids = typeof inUse === 'string' ? [inUse, ...kept, ...(trial?.source === undefined ? [] : [trial.id])] : [];
-    this.options.useSites(this.files.sitesOf([...new Set(ids)]));
+  private useSites(): void {
+    const { inUse, trial, seen: head, files, options } = this;
+    if (typeof inUse !== 'string' || head === null) return options.useSites([]);
+    const partOf = (id: string, ...modules: FunctionSource[]): SiteDirectory[] => {
+      const hasEdition = modules.some(({ functions = {} }) => editionHas(functions, 'withdrawn-files'));
+      return files.sitesOf([id]).map((site) => outlivingPart(site, withdrawalOf(head, id, hasEdition)));
+    };
+    const running = options.functions.module ?? { functions: undefined };
+    options.useSites([
+      ...files.sitesOf([inUse]),
+      ...head.kept.flatMap((id) => (id === inUse ? [] : partOf(id, running))),
+      ...(trial?.source !== undefined && trial.id === head.pending ? partOf(trial.id, running, trial.source) : []),
+    ]);
   }
 
   /** Logs an error, and returns its text with the paths that the files have in the project. */

@@ -18,6 +18,10 @@ export const isSafePath = (text: string): boolean => text.split('/').every((name
 const hashes = z.array(z.string().regex(/^[0-9a-f]{32}$/));
 const path = z.string().refine(isSafePath, 'a path leaves the release');
 
+/** Which files of a release are no longer served: those without a bundler's hash, or all. */
+export const withdrawals = ['unhashed', 'all'] as const;
+export type Withdrawal = (typeof withdrawals)[number];
+
 const headSchema = z.object({
   /** The release in force, then the others by when they last were. */
   kept: hashes,
@@ -25,6 +29,8 @@ const headSchema = z.object({
   earlier: hashes,
   /** The release that a deploy is uploading or trying. */
   pending: hashes.element.nullable(),
+  /** By release, from protocol version 6 on. */
+  withdrawn: z.record(hashes.element, z.enum(withdrawals)).optional(),
 });
 
 const manifestSchema = z.object({

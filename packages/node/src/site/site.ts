@@ -2,10 +2,12 @@ import { ContentCache } from './content-cache.ts';
 import { findFile, type SiteFile } from './site-file.ts';
 import { isFileName } from './site-paths.ts';
 
+export const isPageFile = (name: string): boolean => /\.html?$/i.test(name);
+
 export interface SiteDirectory {
   readonly path: string;
   /** All of its files, if they never change. A request for a route or a page without a file then costs no file operation. */
-  readonly names?: ReadonlySet<string>;
+  readonly names?: Pick<ReadonlySet<string>, 'has'>;
 }
 
 /** The directories of an application's built site. Each request looks at the files as they are then. */
@@ -44,7 +46,7 @@ export class Site {
     if (name === '' || name.endsWith('/')) return findIn(current, `${name}index.html`);
     let file: SiteFile | null = null;
     for (const ending of ['', '.html', '/index.html']) file ??= await findIn(current, name + ending);
-    if (/\.html?$/i.test(name)) return file;
+    if (isPageFile(name)) return file;
     for (const directory of released.slice(1)) file ??= await findIn(directory, name);
     return file;
   }
