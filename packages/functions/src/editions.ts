@@ -21,6 +21,7 @@ export const editionChanges = {
   'derived-secret': { since: '0.6', summary: "The tables do not reveal sign-in's secret" },
   'swept-sessions': { since: '0.6', summary: 'Expired sessions are removed' },
   'withdrawn-files': { since: '0.6', summary: 'Only hashed assets outlive their release' },
+  'bounded-profiles': { since: '0.6', summary: 'Sign-in bounds the size of profiles' },
   'retried-timers': { since: '0.6', summary: 'Failed timers are retried' },
   'guarded-deploys': { since: '0.6', summary: 'A deploy or rollback that breaks a release needs `--force`' },
   'upsert-keeps-columns': { since: '0.6', summary: 'An upsert keeps columns that its definition lacks' },
