@@ -3,6 +3,7 @@ import type { RouteContext } from '@kimberlite/functions';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { Limiter, withLimiter } from './limiter.ts';
 import { boundedLogger } from './log.ts';
+import { editionHas } from './node-run.ts';
 import { Turns } from './turns.ts';
 import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMax, type Visit } from './visit.ts';
 
@@ -62,14 +63,10 @@ export function createHandler(options: BetterAuthOptions) {
     }
   }
 
-  return async (
-    auth: Auth,
-    { tenantId, params }: RouteContext,
-    given: Request,
-    hasEdition = false,
-  ): Promise<Response> => {
+  return async (auth: Auth, context: RouteContext, given: Request): Promise<Response> => {
+    const { tenantId, params } = context;
     const { url, method, headers } = given;
-    const format = formatOf(given);
+    const [format, hasEdition] = [formatOf(given), editionHas(context, 'bounded-profiles')];
     const body = new Uint8Array(await given.arrayBuffer());
     const [values, most] = [countValues(body, format), hasEdition ? valuesMax.edition : valuesMax.otherwise];
     if (values > most) return refusal(413, 'TOO_MANY_VALUES', `the body has more than ${most} values; send fewer`);

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { createHmac } from 'node:crypto';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { getIP } from 'better-auth/api';
@@ -12,7 +13,7 @@ type RateLimit = NonNullable<BetterAuthOptions['rateLimit']>;
 const sparedMs = 30 * 86_400_000;
 
 /** Resolves with the rule that better-auth is to apply, or throws `Limited`. */
-const admissions = new WeakMap<Request, (rule: Rule) => Promise<Rule | false>>();
+const admissions = new AsyncLocalStorage<(rule: Rule) => Promise<Rule | false>>();
 
 class Limited extends Error {
   readonly response: Response;
@@ -29,7 +30,7 @@ class Limited extends Error {
 export function withLimiter(given: RateLimit = {}): RateLimit {
   const enabled = given.enabled ?? true;
   if (given.customStorage !== undefined) return { ...given, enabled };
-  const last = (request: Request, rule: Rule) => admissions.get(request)?.(rule) ?? rule;
+  const last = (_: Request, rule: Rule) => admissions.getStore()?.(rule) ?? rule;
   return { ...given, enabled, customRules: { ...given.customRules, '/**': given.customRules?.['/**'] ?? last } };
 }
 
@@ -75,16 +76,16 @@ export class Limiter {
       else if (limit.spares && status < 300) this.spared.add(sparedKeyOf(limit), 1, sparedMs);
     };
 
-    admissions.set(visit.request, async (rule) => {
+    const admit = async (rule: Rule): Promise<Rule | false> => {
       const isChosen = Boolean(options.rateLimit?.max || options.rateLimit?.window);
       const isGeneral = !isChosen && rule.max === rateLimit.max && rule.window === rateLimit.window;
       const cookieNames = ['session_token', 'two_factor'].map((name) => createAuthCookie(name).name);
       const limits = limitsOf(visit, rule, isGeneral, cookieNames);
       for (const limit of limits ?? []) await take(limit);
       return limits === null && rule;
-    });
+    };
     try {
-      const response = await auth.handler(visit.request);
+      const response = await admissions.run(admit, auth.handler, visit.request);
       await Promise.all(taken.map(({ limit }) => count(limit, response.status)));
       return response;
     } catch (error) {

@@ -150,3 +150,26 @@ test("a visitor's text stays on one line of the log, which grows slowly and stil
   expect(log).not.toMatch(/[\p{Cc}\u2028]/u);
   expect(log).toContain('Error: a\\nb');
 });
+
+test('in the edition, names are short, and an address stores few large profiles', async () => {
+  const { db, send, status, cookie, pass } = await start({ plugins: [organization()] }, '0.6');
+  const name = '語'.repeat(1025);
+  expect(await status('sign-up/email', { ...person('bob'), name })).toBe(400);
+  expect((await send('organization/update', { data: { name } }, { cookie })).text).toContain('data.name has more');
+  expect(await status('update-user', { more: Array(10_000).fill(0) }, { cookie })).toBe(413);
+  expect(await status('update-user', { name: name.slice(1) }, { cookie })).toBe(200);
+  const image = 'x'.repeat(250_000);
+  expect(await tally(22, () => send('update-user', { image }, { cookie }))).toEqual({ 200: 22 });
+  pass(60_000);
+  expect(await status('sign-up/email', { ...person('bob'), image })).toBe(429);
+  expect(await status('sign-up/email', person('bob'), { 'user-agent': 'x'.repeat(8000) })).toBe(200);
+  const { rows } = await db.tenant(1).table('session').query();
+  expect(Math.max(...rows.map(({ userAgent }) => userAgent.length))).toBe(1024);
+});
+
+test('only failures count during a rotation of the secret too', async () => {
+  vi.stubEnv('BETTER_AUTH_ACCEPTED_SECRET', 'Zk3vQ8pLw1xTn6RbYc0HsJd7Mf2GaU9e');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { send } = await start();
+  expect(await tally(5, () => send('sign-in/email', ada))).toEqual({ 200: 5 });
+});
