@@ -6,12 +6,12 @@ import { decodeSchemaExports, type LoadedFunctions, type Withdrawal, withdrawals
 import { listTenants, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
-import { type Context, examples, printJson, wholeNumber, withCluster } from '../context.ts';
+import { type Context, examples, type ExitCode, printJson, wholeNumber, withCluster } from '../context.ts';
 import { buildRelease, type Project } from '../deploy/build-release.ts';
 import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
 import type { Loaded } from '../deploy/ask-nodes.ts';
 import { DeployPlan } from '../deploy/deploy-plan.ts';
-import { printPlan } from '../deploy/print-plan.ts';
+import { printPlan } from '../print-deploy-plan.ts';
 import { switchRelease, tryRelease } from '../deploy/switch-release.ts';
 import { pathLines, withdrawFiles } from '../deploy/withdraw-files.ts';
 import { requireFunctions } from '../machine-option.ts';
@@ -70,7 +70,9 @@ export function addDeploy(program: Command, context: Context): void {
     .option('--dry-run', 'load the release on trial, print the plan and change nothing')
     .option('--force', 'go on although the tables cannot fit both releases')
     .option(...clusterOption)
-    .action((module: string | undefined, flags: Flags) => besideModule(context, () => deploy(context, module, flags)));
+    .action(async (module: string | undefined, flags: Flags) => {
+      process.exitCode = (await besideModule(context, () => deploy(context, module, flags))) ?? 0;
+    });
   examples(withCluster(command), [
     ['deploy to the cluster from `kimberlite init --deploys --out cluster`', 'kimberlite deploy --cluster cluster'],
     ['undo that', 'kimberlite deploy --cluster cluster --rollback'],
@@ -130,7 +132,7 @@ async function withdraw(context: Context, withdrawal: Withdrawal, flags: Flags):
   for (const text of [summary, ...pathLines(withdrawn)]) line(context.terminal.out, escapeControls(text));
 }
 
-async function deploy(context: Context, given: string | undefined, flags: Flags): Promise<void> {
+async function deploy(context: Context, given: string | undefined, flags: Flags): Promise<ExitCode | void> {
   if (flags.rollback === true && given !== undefined) throw new UsageFailure('--rollback takes no module.');
   if (flags.withdraw !== undefined && given !== undefined) throw new UsageFailure('--withdraw takes no module.');
   if (flags.withdraw !== undefined) return withdraw(context, flags.withdraw, flags);
@@ -143,11 +145,10 @@ async function deploy(context: Context, given: string | undefined, flags: Flags)
   const plan = (client: Database, trial: Loaded) =>
     planOf(client, trial, flags, () => requireFunctions(context, module));
   if (flags.dryRun === true) {
-    process.exitCode = await withClient(endpoints, async (client) => {
+    return withClient(endpoints, async (client) => {
       const trial = await tryRelease({ client, endpoints, release, report }, flags.force === true);
       return printPlan(context, await plan(client, trial), flags.json === true);
     });
-    return;
   }
   const switched = await withClient(endpoints, (client) =>
     switchRelease({

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, endpointsOf, examples, type ExitCode, printJson, withCluster } from '../context.ts';
 import { requireFunctions } from '../machine-option.ts';
-import { migrateModule, schemaOf } from '../migrate-module.ts';
+import { migrateModule, schemaOf } from '../deploy/migrate-module.ts';
 import { type TenantFlags, tenantOf, withTenant } from '../tenant-command.ts';
 import { line } from '../terminal.ts';
 

@@ -1,7 +1,7 @@
 import type { Database } from '@kimberlite/client';
 import { scheduleCrons } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
-import { type ModuleSchema, schemaOf } from '../migrate-module.ts';
+import { type ModuleSchema, schemaOf } from './migrate-module.ts';
 import { type Defined, definedBy, type Releases } from './forecast.ts';
 import { phases } from './stage-timing.ts';
 import { planDeploy, planRollback, type TenantDeploy } from './tenant-deploy.ts';

@@ -13,7 +13,7 @@ import {
   storedNames,
   type TableDefinition,
 } from '@kimberlite/client/internal';
-import type { ModuleSchema } from '../migrate-module.ts';
+import type { ModuleSchema } from './migrate-module.ts';
 import { droppedSources, type TimedStage } from './order-stages.ts';
 import { commandOf, PlannedTables } from './planned-tables.ts';
 import { type Binding, conflict, type Misfit, misfitsOf, missingColumn, type Role } from './release-fit.ts';

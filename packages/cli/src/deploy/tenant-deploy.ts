@@ -1,6 +1,6 @@
 import { type Database, KimberliteError, type Migration } from '@kimberlite/client';
 import { readCatalogue, refusalOf, TenantMigration } from '@kimberlite/client/embedded';
-import { migrateModule, type ModuleSchema } from '../migrate-module.ts';
+import { migrateModule, type ModuleSchema } from './migrate-module.ts';
 import { forecast, forecastRollback, type Releases } from './forecast.ts';
 import { lastPasses, orderStages } from './order-stages.ts';
 import type { Misfit, Role } from './release-fit.ts';

@@ -2,7 +2,7 @@ import { escapeControls } from '@kimberlite/base';
 import { type LoadedFunctions, loadFunctions, scheduleCrons } from '@kimberlite/node';
 import { type Endpoints, printableMessage, withClient } from '@kimberlite/tooling';
 import { devEndpoints } from '../endpoints.ts';
-import { schemaOf } from '../migrate-module.ts';
+import { schemaOf } from '../deploy/migrate-module.ts';
 import { line, type Terminal } from '../terminal.ts';
 import type { DevCredentials } from './credentials.ts';
 import { migrateCorrecting } from './empty-columns.ts';

@@ -2,7 +2,7 @@ import { type CommandInput, type Database, KimberliteError, type Migration } fro
 import { columnShape, creationCommands } from '@kimberlite/client/internal';
 import { conditionsIn, type CreateTable, type Value, type Where } from '@kimberlite/kernel';
 import { askWhole } from '@kimberlite/tooling';
-import { migrateModule, type ModuleSchema } from '../migrate-module.ts';
+import { migrateModule, type ModuleSchema } from '../deploy/migrate-module.ts';
 
 // `dev` migrates on each save, so a column with a mistyped name or type exists at once, and a migration refuses to take it back. While
 // the column holds no data, `dev` removes it, and the migration then adds the corrected one.

@@ -8,7 +8,7 @@ import { configOfFile, exportLines, fileNames } from '@kimberlite/operations';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
 import { machineFrom, requireFunctions } from '../machine-option.ts';
-import { schemaOf } from '../migrate-module.ts';
+import { schemaOf } from '../deploy/migrate-module.ts';
 import { formatNode } from '../node-process.ts';
 import { line } from '../terminal.ts';
 import { type DevCredentials, prepareCredentials } from './credentials.ts';

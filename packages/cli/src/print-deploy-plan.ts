@@ -1,7 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
-import { type Context, type ExitCode, printJson } from '../context.ts';
-import { line } from '../terminal.ts';
-import type { DeployPlan, PlanSummary } from './deploy-plan.ts';
+import { type Context, type ExitCode, printJson } from './context.ts';
+import { line } from './terminal.ts';
+import type { DeployPlan, PlanSummary } from './deploy/deploy-plan.ts';
 
 const titles: Readonly<Record<keyof PlanSummary, string>> = {
   before: 'Before the switch',
