@@ -106,7 +106,7 @@ test('packages that read no files are only bundled', async () => {
     'node_modules/reader/a.js':
       "import f from 'fonts'; export default (name) => [f, 'fonts', '__dirname', import.meta.env, import(name)];",
     'node_modules/fonts/package.json': '{}',
-    'node_modules/fonts/index.js': '',
+    'node_modules/fonts/index.js': "exports.amd = (done) => require(['other'], done);",
   });
   expect(textOf(await build(project))).not.toContain('bundled-packages/');
 });

@@ -56,8 +56,9 @@ async function withLocation({ esbuild }: PluginBuild, source: string, variable: 
     require: `${variable}_require`,
   };
   const { code } = await esbuild.transform(source, { define, platform: 'node', logLevel: 'silent' });
-  // Only a call with a computed argument keeps the replacement, because esbuild must see the others to bundle them.
-  const literal = String.raw`\s*(/\*.*\*/\s*|//.*\n\s*)*([^?\n]*\? )?["\x60]`;
+  // Only a call with a computed argument keeps the replacement, because esbuild must see the others to bundle them. An array
+  // is an AMD call, which does not run on Node.
+  const literal = String.raw`\s*(/\*.*\*/\s*|//.*\n\s*)*([^?\n]*\? )?["\x60[]`;
   const computed = new RegExp(String.raw`${define.require}\((?!${literal})`, 'g');
   return code.replace(computed, `${variable}.require(`).replaceAll(define.require, 'require');
 }
