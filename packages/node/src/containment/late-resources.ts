@@ -120,7 +120,8 @@ function assign(type: string, resource: Resource, task: Task, options: LateResou
 export function adopt(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
   // A timer that is refreshed is announced again.
   if (resource[taskKey] === undefined) {
-    const outlivesRelease = task.lifetime !== undefined && isShared(type, adopt);
+    // `isShared` reads the stack, which costs more than a timer does.
+    const outlivesRelease = task.lifetime?.isStoppable === true && isShared(type, adopt);
     assign(type, resource, outlivesRelease ? { ...task, lifetime: undefined } : task, options);
   }
   if (type !== 'PROMISE') trackResource(type, resource, resource[taskKey]);

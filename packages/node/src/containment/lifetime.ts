@@ -28,6 +28,11 @@ export class Lifetime {
     return this.state === 'abandoned';
   }
 
+  /** Whether its end stops what it has started. */
+  get isStoppable(): boolean {
+    return !this.wasInForce || this.stopsWhenReplaced;
+  }
+
   /** Whether stopping it now would cancel anything. */
   get isBusy(): boolean {
     return [...this.started.values()].some((each) => each.isActive());
@@ -58,7 +63,7 @@ export class Lifetime {
   /** Call it when the release is refused or replaced. */
   end(): void {
     if (this.state !== 'running') return;
-    this.state = this.wasInForce && !this.stopsWhenReplaced ? 'abandoned' : 'stopped';
+    this.state = this.isStoppable ? 'stopped' : 'abandoned';
     const active = this.isStopped ? [...this.started.values()].filter((each) => each.isActive()) : [];
     this.started.clear();
     for (const { stop } of active) stop();

@@ -1,7 +1,7 @@
 import type { EventEmitter } from 'node:events';
+import { runInNewContext } from 'node:vm';
 import { type Resource, runAs, type Task, taskKey } from './application-code.ts';
 import type { Lifetime } from './lifetime.ts';
-import { placeOf } from './places.ts';
 
 // Adds timers and Node's handles to the lifetime of the release that creates them.
 
@@ -26,30 +26,41 @@ const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
 /** Kimberlite's packages are siblings. The stack names an application's files by path, and these by URL. */
 const ownCode = new URL('../../../', import.meta.url).href;
 /** The wrapper that `adoptTick` puts around a tick of the application, in which Node may open a server. */
-const tickFrame = /^\s*at tick\d*\.callback /;
+const tickFrame = /^tick\d*\.callback$/;
 const schedulingPlace = /^node:(timers|internal\/(timers|async_hooks))/;
+
+type Hook = (...args: never[]) => void;
+
+/** Runs in a context of its own, where neither source maps nor the application's settings of `Error` change a stack. */
+const stackReader = `
+Error.stackTraceLimit = 10;
+Error.prepareStackTrace = (_error, frames) => frames;
+(hook) => {
+  const holder = {};
+  Error.captureStackTrace(holder, hook);
+  return holder.stack;
+}`;
+let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
 
 /**
  * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a log may start
  * its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource must outlive the release.
  * @param hook The function that the async hook has called.
  */
-export function isShared(type: string, hook: (...args: never[]) => void): boolean {
+export function isShared(type: string, hook: Hook): boolean {
   const isHandle = closers.has(type);
   if (!isHandle && type !== 'Timeout' && type !== 'Immediate') return false;
   try {
-    const holder = { stack: '' };
-    Error.captureStackTrace(holder, hook);
-    // The first two lines are the message and the async hook.
-    const places = holder.stack
-      .split('\n')
-      .slice(2)
-      .filter((frame) => !tickFrame.test(frame))
-      .flatMap((frame) => placeOf(frame) ?? []);
+    callersOf ??= runInNewContext(stackReader) as NonNullable<typeof callersOf>;
+    // The first frame is the async hook.
+    const places = callersOf(hook)
+      .slice(1)
+      .filter((frame) => !tickFrame.test(frame.getFunctionName() ?? ''))
+      .flatMap((frame) => frame.getFileName() || []);
     const creator = places.find((place) => !(isHandle ? /^node:/ : schedulingPlace).test(place));
     return creator === undefined ? places.length === 0 : creator.startsWith('node:') || creator.startsWith(ownCode);
   } catch {
-    // The application has changed the format of stacks, and an error in an async hook would end the process.
+    // The stack may be full, and an error in an async hook would end the process.
     return true;
   }
 }
