@@ -4,6 +4,7 @@ import { Owner, runAs } from '../containment/application-code.ts';
 import type { Lifetime } from '../containment/lifetime.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../platform/start-error.ts';
+import { watchClearedTimers } from './cleared-timers.ts';
 import { restoreGlobalsOnRefusal } from './module-globals.ts';
 import { isFile } from './resolve-import.ts';
 
@@ -107,6 +108,7 @@ export async function loadModule(
   await ready;
   const graph = new ModuleGraph(runMsMax, texts, lifetime);
   const noteGlobals = lifetime && restoreGlobalsOnRefusal(lifetime);
+  const stopWatching = lifetime && watchClearedTimers(lifetime);
   try {
     const exports = await loadAs(
       subject === 'the machine' ? subject : 'the functions module',
@@ -121,6 +123,7 @@ export async function loadModule(
     const problems = [explain(error, files), ...graph.warnings].join('; ');
     throw new ModuleError(`${subject} ${path} cannot be imported: ${problems}`, files);
   } finally {
+    stopWatching?.();
     noteGlobals?.([...graph.texts.values()].map(({ source }) => source));
   }
 }
