@@ -2,7 +2,9 @@
 // hands it such values encrypted with its own secret, whichever the stored value has. Giving it the other secrets would not do: it
 // would also believe cookies that were encrypted with them, and one of them is in a table.
 import type { ActionContext } from '@kimberlite/functions';
+import type { BetterAuthOptions } from 'better-auth';
 import { symmetricDecrypt, symmetricEncrypt } from 'better-auth/crypto';
+import { getAuthTables } from 'better-auth/db';
 import { knownSecrets, type Secrets, unknownSecret } from './secrets.ts';
 import type { Operation, Row } from './store.ts';
 import type { Perform } from './transaction.ts';
@@ -40,20 +42,36 @@ async function convert(value: string, from: AsyncIterable<string> | string[], ke
   return null;
 }
 
-async function mapEncrypted(row: Row, change: (value: string, column: string) => Promise<string | null>): Promise<Row> {
-  const changed = { ...row };
-  for (const [column, value] of Object.entries(row))
-    if (isEncrypted(value)) changed[column] = (await change(value, column)) ?? value;
-  return changed;
+/**
+ * The columns that better-auth and its plugins encrypt, by model. A column that a user fills must never be converted: a reader of the
+ * tables could otherwise save another user's one-time code as a name, and find it encrypted with the stored secret.
+ */
+function encryptedColumns(options: BetterAuthOptions): ReadonlyMap<string, readonly string[]> {
+  const models = getAuthTables(options);
+  const fields = {
+    account: options.account?.encryptOAuthTokens ? ['accessToken', 'refreshToken'] : [],
+    jwks: ['privateKey'],
+    oauthClient: ['clientSecret'],
+    twoFactor: ['secret', 'backupCodes'],
+    verification: ['value'],
+  };
+  return new Map(
+    Object.entries(fields).map(([model, names]) => [
+      model,
+      names.map((name) => models[model]?.fields[name]?.fieldName ?? name),
+    ]),
+  );
 }
 
 /** Converts encrypted values between the tables and one instance of better-auth. */
 export class EncryptedValues {
   private readonly secrets: Secrets;
   private readonly context: () => ActionContext;
+  private readonly columns: ReturnType<typeof encryptedColumns>;
   private readonly originals = new Map<unknown, string>();
 
-  constructor(secrets: Secrets, context: () => ActionContext) {
+  constructor(options: BetterAuthOptions, secrets: Secrets, context: () => ActionContext) {
+    this.columns = encryptedColumns(options);
     this.secrets = secrets;
     this.context = context;
   }
@@ -70,18 +88,32 @@ export class EncryptedValues {
     };
   }
 
+  private async mapEncrypted(
+    model: string,
+    row: Row,
+    change: (value: string, column: string) => Promise<string | null>,
+  ): Promise<Row> {
+    const changed = { ...row };
+    for (const column of this.columns.get(model) ?? []) {
+      const value = row[column];
+      if (isEncrypted(value)) changed[column] = (await change(value, column)) ?? value;
+    }
+    return changed;
+  }
+
   private async toStored(operation: Operation): Promise<Operation> {
     const { current, lasting } = this.secrets;
     // A one-time code need not last, and would let a reader of the tables sign in.
     if (lasting === undefined || operation.model === 'verification') return operation;
-    const store = (row: Row): Promise<Row> => mapEncrypted(row, (value) => convert(value, [current], lasting));
+    const store = (row: Row): Promise<Row> =>
+      this.mapEncrypted(operation.model, row, (value) => convert(value, [current], lasting));
     if (operation.type === 'insert') return { ...operation, row: await store(operation.row) };
     return operation.type === 'update' ? { ...operation, set: await store(operation.set) } : operation;
   }
 
   private fromStored(model: string, row: Row): Promise<Row> {
     const { secrets, originals } = this;
-    return mapEncrypted(row, async (value, column) => {
+    return this.mapEncrypted(model, row, async (value, column) => {
       const converted = await convert(value, knownSecrets(secrets, this.context()), keyOf(secrets.options));
       // better-auth would only report an invalid tag.
       if (converted === null && model === 'twoFactor' && column === 'secret')

@@ -50,7 +50,7 @@ export function instancesOf(
       ...secrets.options,
       baseURL,
       plugins: [...(given.plugins ?? []), endingAccess],
-      database: createAdapter(call, { encrypted: new EncryptedValues(secrets, context), sweeps }),
+      database: createAdapter(call, { encrypted: new EncryptedValues(options, secrets, context), sweeps }),
     });
     const { accepted, current } = secrets;
     return accepted === undefined ? auth : accepting(auth, { accepted, current });

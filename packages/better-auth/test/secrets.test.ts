@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeSignature, symmetricDecrypt } from 'better-auth/crypto';
+import { makeSignature, symmetricDecrypt, symmetricEncrypt } from 'better-auth/crypto';
 import { bearer, emailOTP, jwt, twoFactor } from 'better-auth/plugins';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -157,4 +157,31 @@ test('what the accepted secret has not signed passes unchanged', async () => {
     expect([Object.fromEntries(passed.headers), passed.query]).toEqual([headers, { token }]);
   });
   fc.assert(property, { seed: 1, numRuns: 1000 });
+});
+
+test("a user's own text is not converted between the stored secret and the current one", async () => {
+  useSigningKey();
+  const plugins = [emailOTP({ storeOTP: 'encrypted', sendVerificationOTP: async () => {} })];
+  const { enter, rowsOf } = await startAccounts({ plugins }, '0.6');
+  const tab = await enter('up');
+  await tab.send('email-otp/send-verification-otp', { email: 'bob@example.com', type: 'sign-in' });
+  const [[{ secret }], [{ value }]] = [await rowsOf('authSecret'), await rowsOf('verification')];
+  for (const name of [value, await symmetricEncrypt({ key: secret, data: 'a cookie' })]) {
+    await tab.send('update-user', { name });
+    const names = [(await rowsOf('user'))[0].name, (await tab.send('get-session')).body.user.name];
+    expect.soft(names).toEqual([name, name]);
+  }
+});
+
+test.each([true, false])("with encryptOAuthTokens %s, a provider's token outlasts a new secret", async (encrypts) => {
+  const account = { encryptOAuthTokens: encrypts, fields: { accessToken: 'access' } };
+  const socialProviders = { github: { clientId: 'id', clientSecret: 'secret' } };
+  const { enter, rowsOf, table } = await startAccounts({ account, socialProviders });
+  await enter('up');
+  const [[{ secret }], [row]] = [await rowsOf('authSecret'), await rowsOf('account')];
+  const access = await symmetricEncrypt({ key: secret, data: 'token' });
+  await table('account').insert({ ...row, id: 'linked', accountId: 'linked', providerId: 'github', access });
+  atNode({ SECRET: first });
+  const { body } = await (await enter('in')).send('get-access-token', { accountId: 'linked' });
+  expect(body).toMatchObject({ accessToken: encrypts ? 'token' : access });
 });
