@@ -16,6 +16,13 @@ const userAgentLengthMax = 1024;
 const isUnstorable = ({ code, message }: Error & { code?: unknown }): boolean =>
   code === 'RowTooLarge' || code === 'RequestTooLarge' || /must not contain lone surrogates/.test(message);
 
+/** Whether the store lacks space. The other scopes of this code pass with time. */
+const isFull = ({ code, details }: { code?: unknown; details?: { scope?: string } }): boolean =>
+  code === 'QuotaExceeded' && !['rate', 'batch', 'heap'].includes(details?.scope ?? '');
+
+const storageFull =
+  "the site's storage is full; ask its operator for space. Signing out and revoking sessions still work";
+
 /** Where a provider's page posts its answer. better-auth checks the state or the signature in it. */
 export const callbackPaths = ['/callback/', '/sso/saml2/callback/', '/sso/saml2/sp/acs/', '/sso/saml2/sp/slo/'];
 
@@ -59,7 +66,7 @@ export function createHandler(options: BetterAuthOptions) {
       if (isUnstorable(Object(error)))
         return refusal(400, 'INVALID_VALUE', 'a value is too long or is not valid Unicode; shorten or correct it');
       (await auth.$context).logger.error(`${path} has failed:`, error);
-      return new Response(null, { status: 500 });
+      return isFull(Object(error)) ? refusal(507, 'STORAGE_FULL', storageFull) : new Response(null, { status: 500 });
     }
   }
 
