@@ -58,32 +58,64 @@ async function revokeRemaining({ adapter, internalAdapter, options, returned, se
   }
 }
 
-/**
- * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then misses. The
- * sign-in therefore looks again once its session exists. Any later reset finds the session.
- */
-function recheckSignIn(context: Context): void {
+/** Returns a function that finds whether the password that this request has checked is still the user's. */
+function watchPassword(context: Context): (userId: string) => Promise<boolean> {
   const { internalAdapter, password } = context;
   let checked: { hash: string; password: string } | undefined;
-  async function mayEnter(userId: string): Promise<boolean> {
-    const user = context.hasPlugin('admin') ? await internalAdapter.findUserById(userId) : null;
-    if (user !== null && Reflect.get(user, 'banned') === true) return false;
+  context.password = { ...password, verify: (given) => password.verify((checked = given)) };
+  return async (userId) => {
     if (checked === undefined) return true;
     const hash = (await internalAdapter.findCredentialAccount(userId))?.password;
     // The application may have stored a stronger hash of the same password.
     return hash === checked.hash || (typeof hash === 'string' && password.verify({ ...checked, hash }));
+  };
+}
+
+/**
+ * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then misses. The
+ * sign-in therefore looks again once its session exists. Any later reset finds the session.
+ */
+function recheckSignIn(context: Context, mustFinish = false): void {
+  const { internalAdapter } = context;
+  const isStillValid = watchPassword(context);
+  async function mayEnter(userId: string): Promise<boolean> {
+    const user = context.hasPlugin('admin') ? await internalAdapter.findUserById(userId) : null;
+    return (user === null || Reflect.get(user, 'banned') !== true) && isStillValid(userId);
   }
-  context.password = { ...password, verify: (given) => password.verify((checked = given)) };
   context.internalAdapter = {
     ...internalAdapter,
     async createSession(userId, ...rest) {
       const session = await internalAdapter.createSession(userId, ...rest);
       if (!session || (await mayEnter(userId))) return session;
       await internalAdapter.deleteSession(session.token);
+      if (mustFinish) return session;
       throw new APIError('UNAUTHORIZED', {
         code: 'FAILED_TO_CREATE_SESSION',
         message: 'The account has changed. Sign in again.',
       });
+    },
+  };
+}
+
+/**
+ * A change of the password would overwrite a reset that commits during its check, so an intruder who repeats changes could undo every
+ * reset. The change therefore looks again in the transaction that writes the password.
+ */
+function recheckChange(context: Context): void {
+  const { internalAdapter } = context;
+  const isStillValid = watchPassword(context);
+  let account: { id: string; userId: string } | null = null;
+  context.internalAdapter = {
+    ...internalAdapter,
+    async findCredentialAccount(userId) {
+      const found = await internalAdapter.findCredentialAccount(userId);
+      account ??= found;
+      return found;
+    },
+    async updateAccount(id, data) {
+      if (id === account?.id && data.password !== undefined && !(await isStillValid(account.userId)))
+        throw new APIError('BAD_REQUEST', { code: 'INVALID_PASSWORD', message: 'Invalid password' });
+      return internalAdapter.updateAccount(id, data);
     },
   };
 }
@@ -99,6 +131,9 @@ export const endingAccess: BetterAuthPlugin = {
     before: [
       hook(['/sign-out'], watchSignOut),
       hook(['/sign-in/email', '/sign-in/username', '/sign-in/phone-number'], recheckSignIn),
+      // These replace the session midway. Failing there would leave a second factor enabled, but without its secret.
+      hook(['/two-factor/enable', '/two-factor/disable'], (context) => recheckSignIn(context, true)),
+      hook(['/change-password'], recheckChange),
     ],
     after: [hook(['/sign-out'], reportSignOut), hook(['/revoke-other-sessions'], revokeRemaining)],
   },

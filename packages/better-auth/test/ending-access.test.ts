@@ -1,4 +1,4 @@
-import { admin } from 'better-auth/plugins';
+import { admin, twoFactor } from 'better-auth/plugins';
 import { describe, expect, test } from 'vitest';
 import { ada, startAccounts } from './accounts.ts';
 
@@ -98,4 +98,27 @@ test('only in the edition, sign-ins remove expired sessions', async () => {
     for (let i = 0; i < 3; i++) await enter('in');
     expect(await count()).toBe(edition ? 305 : 705);
   }
+});
+
+test.each([true, false])('a change of the password cannot undo a reset (revoking: %s)', async (revokeOtherSessions) => {
+  const { password, end, enter, other, count } = await start();
+  const { verify } = password;
+  password.verify = async (given) => (await end.reset(), verify(given));
+  const body = { currentPassword: ada.password, newPassword: 'a stolen horse', revokeOtherSessions };
+  expect([(await other.send('change-password', body)).status, await count()]).toEqual([400, 0]);
+  expect((await enter('in', { ...ada, password: newPassword })).status).toBe(200);
+});
+
+test('a full tenant says why it adds no link or session', async () => {
+  const { end, enter, exec, other } = await start();
+  await exec({ type: 'SetQuota', tenantId: 1, quotaRows: 1 });
+  for (const answer of [await other.send('request-password-reset', ada), await end.change(), await enter('in')])
+    expect(answer).toMatchObject({ status: 507, body: { code: 'STORAGE_FULL' } });
+});
+
+test.each(['enable', 'disable'])('the session that two-factor/%s renews does not survive a reset', async (path) => {
+  const { password, end, other, count } = await start({ plugins: [twoFactor({ skipVerificationOnEnable: true })] });
+  const { verify } = password;
+  password.verify = async (given) => (await end.reset(), verify(given));
+  expect([(await other.send(`two-factor/${path}`, ada)).status, await count()]).toEqual([200, 0]);
 });
