@@ -1,5 +1,6 @@
 import { sessionTokenMsMax } from '@kimberlite/base';
 import { revocationGraceUs, revocationsMax } from '@kimberlite/language';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { validateInVersion } from '../../language/src/validation/validate.ts';
 import {
@@ -10,7 +11,7 @@ import {
   stateHash,
   withLaterSignOuts,
 } from '../src/index.ts';
-import { Copying, newSource, Side } from './move-copy/copying.ts';
+import { Copying, newSource, Side, valuesOf } from './move-copy/copying.ts';
 
 const isOut = ({ state }, token) =>
   isSignedOut(state, { claims: '{}', tenantId: 1, subject: null, session: null, issuedAtMs: 0, ...token });
@@ -55,6 +56,50 @@ test.each([
   transact(remove, signOut);
   expect(isOut(side, { session: 'tab' })).toBe(true);
   expect(recomputeStateHash(side.state)).toBe(stateHash(side.state));
+});
+
+test('random transactions never grow a full tenant, and always end a session', () => {
+  const table = 'logins';
+  const id = fc.integer({ min: 1, max: 12 });
+  const remove = (each) => ({ type: 'Delete', table, key: { id: each } });
+  const signOut = (...ids) => ({ type: 'SignOut', sessions: ids.map((each) => `tab-${each}`) });
+  const row = fc.record({ id, agent: fc.nat(600).map((length) => 'a'.repeat(length)) });
+  const part = fc.oneof(
+    id.map(remove),
+    fc.uniqueArray(id, { minLength: 1, maxLength: 3 }).map((ids) => signOut(...ids)),
+    row.map((each) => ({ type: 'Upsert', table, row: each })),
+    fc.array(row, { minLength: 1, maxLength: 3 }).map((rows) => ({
+      type: 'InsertMany',
+      table,
+      rows: rows.map((each) => ({ ...each, id: each.id + 12 })),
+    })),
+  );
+  const limits = fc.constantFrom(
+    ['usedBytes', { type: 'SetQuota', tenantId: 1, quotaBytes: 1 }],
+    ['rows', { type: 'SetQuota', tenantId: 1, quotaRows: 0 }],
+    ['usedBytes', { type: 'SetBudget', budgetBytes: 1 }],
+  );
+  const transactions = fc.array(fc.tuple(id, fc.array(part, { maxLength: 4 })), { minLength: 6 });
+  const property = fc.property(limits, transactions, ([measure, limit], list) => {
+    const side = newSource();
+    side.create(table, { agent: 'text' });
+    side.do('CreateIndex', { table, index: 'by_agent', columns: ['agent'] });
+    side.fill(table, 13, () => ({ agent: 'a'.repeat(200) }), 0);
+    // The table of sign-outs is exempt.
+    side.do('SignOut', { subject: 'ada' });
+    side.apply(limit);
+    const size = () => valuesOf(side.state.tenants)[0][measure];
+    for (const [first, rest] of list) {
+      const before = size();
+      const commands = [remove(first), signOut(first), ...rest];
+      if (side.try({ type: 'Transaction', tenantId: 1, commands }).ok) expect(size()).toBeLessThanOrEqual(before);
+      else expect(size()).toBe(before);
+    }
+    side.do('Transaction', { commands: [remove(0), signOut(0)] });
+    expect(isOut(side, { session: 'tab-0' })).toBe(true);
+    side.check();
+  });
+  fc.assert(property, { seed: 1, numRuns: 100, endOnFailure: true });
 });
 
 test('it needs protocol version 5 and valid names', () => {
