@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { startDatabase } from '../../testing/src/index.ts';
 import { compareNodes } from '../src/move/checks.ts';
+import { warnOfSignOut } from '../src/move/preflight.ts';
 
 const node = {
   replica: 0,
@@ -47,4 +49,20 @@ test.each([
   expect(compareNodes([node, node], [node, { ...node, ...change }], 100)).toEqual([
     { check, message: expect.stringContaining(text) },
   ]);
+});
+
+test('another signing key warns only if the tenant has a default secret for sign-in', async () => {
+  const client = await startDatabase();
+  onTestFinished(() => client.close());
+  await client.createTenant({ tenantId: 1, name: 'one' });
+  const notes: string[] = [];
+  const options = { tenantId: 1, source: { client }, reporter: { note: (text) => notes.push(text) } };
+  const moveTo = (signingKey) => warnOfSignOut(options, [node, { ...node, signingKey }]);
+  await moveTo('other');
+  await client.tenant(1).createTable('authSecret', { columns: { id: 'int' }, primaryKey: ['id'] });
+  await client.tenant(1).table('authSecret').insert({ id: 1 });
+  await moveTo('key');
+  expect(notes).toEqual([]);
+  await moveTo('other');
+  expect(notes).toEqual([expect.stringContaining('sign in again')]);
 });

@@ -1,6 +1,15 @@
 import { features, isInForce } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
-import { askWhole, CliFailure, type Endpoints, fail, isAccessCode, reportOf, statusOf } from '@kimberlite/tooling';
+import {
+  askWhole,
+  CliFailure,
+  type Endpoints,
+  fail,
+  isAccessCode,
+  type Reporter,
+  reportOf,
+  statusOf,
+} from '@kimberlite/tooling';
 import { requestProfile, SourceError } from '../network/node-requests.ts';
 import { Sources } from '../network/sources.ts';
 import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
@@ -20,6 +29,7 @@ interface Redirect {
 
 export interface Preflight extends Redirect {
   readonly signal: AbortSignal;
+  readonly reporter: Reporter;
 }
 
 const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''));
@@ -163,6 +173,19 @@ async function requireDueWork({ tenantId, source, target }: Preflight): Promise<
   );
 }
 
+/** Sign-in's default secret follows from the signing key. It only warns, because the mover cannot see whether the default is in use. */
+export async function warnOfSignOut(
+  { tenantId, source, reporter }: Preflight,
+  nodes: readonly NodeFacts[],
+): Promise<void> {
+  if (new Set(nodes.map(({ signingKey }) => signingKey)).size <= 1) return;
+  const found = await askWhole(source.client, { tenantId, table: 'authSecret', select: ['id'] }).catch(() => null);
+  if (found === null || found.rows.length === 0) return;
+  reporter.note(
+    'warning: the clusters differ in authSigningKey. In the edition 0.6, users must sign in again, unless both have the same BETTER_AUTH_SECRETS; see docs/guides/sign-in.md.',
+  );
+}
+
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target } = options;
@@ -187,5 +210,6 @@ export async function checkMove(options: Preflight): Promise<void> {
   await requireIssuedIds(options);
   await requireRevocations(options, from);
   await requireDueWork(options);
+  await warnOfSignOut(options, [...from, ...to]);
   await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

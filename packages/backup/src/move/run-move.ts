@@ -77,7 +77,15 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
     // After the release, nothing may delay the activation.
     const willCopy = record === null || (record.phase === 'leaving' && record.cluster === target?.id);
     if (action !== 'abort' && target !== null && willCopy)
-      await checkMove({ tenantId, source, target, advertised, skipped: options.skipped, signal: options.stop });
+      await checkMove({
+        tenantId,
+        source,
+        target,
+        advertised,
+        skipped: options.skipped,
+        signal: options.stop,
+        reporter: options.reporter,
+      });
     return await drive(options, source, target, {
       tenantId,
       move: randomBytes(16).toString('hex'),
