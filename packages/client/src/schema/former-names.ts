@@ -68,25 +68,30 @@ export function renameNote(log: Log, steps: readonly Step[], step: Step, version
   return JSON.stringify({ names: step.rename, order, version } satisfies Note);
 }
 
+/** A table's names at one time. */
+interface Naming {
+  readonly toStored: ReadonlyMap<string, string>;
+  /** The names that no column had then, because a later rename introduced them. */
+  readonly unused: ReadonlySet<string>;
+}
+
 /** The names before a rename, given those after it. Each pair is exchanged, so that no two names ever lead to one column. */
-function undo(
-  after: ReadonlyMap<string, string>,
-  { names, isDone }: RecordedRename,
-  stored: StoredColumns,
-): ReadonlyMap<string, string> {
-  const before = new Map(after);
+function undo(after: Naming, { names, isDone }: RecordedRename, stored: StoredColumns): Naming {
+  const [before, unused] = [new Map(after.toStored), new Set(after.unused)];
   for (const [from, to] of Object.entries(names)) {
     const [renamed, successor] = [before.get(to) ?? to, before.get(from) ?? from];
-    if (stored.has(renamed) && (isDone || !stored.has(successor))) before.set(from, renamed).set(to, successor);
+    if (!stored.has(renamed) || (!isDone && stored.has(successor))) continue;
+    before.set(from, renamed).set(to, successor);
+    unused.add(to).delete(from);
   }
-  return new Map([...before].filter(([name, storedName]) => name !== storedName));
+  return { toStored: new Map([...before].filter(([name, storedName]) => name !== storedName)), unused };
 }
 
 /** How many defined columns are missing under these names, or have a type that no migration could have given them. */
-const misfits = ({ columns }: TableDefinition, names: ReadonlyMap<string, string>, stored: StoredColumns): number =>
+const misfits = ({ columns }: TableDefinition, { toStored, unused }: Naming, stored: StoredColumns): number =>
   Object.entries(columns).filter(([name, column]) => {
-    const [defined, type] = [typeOf(column) as ColumnType, stored.get(names.get(name) ?? name)?.type];
-    return type !== defined && !conversions[defined]?.includes(type as ColumnType);
+    const [defined, type] = [typeOf(column) as ColumnType, stored.get(toStored.get(name) ?? name)?.type];
+    return unused.has(name) || (type !== defined && !conversions[defined]?.includes(type as ColumnType));
   }).length;
 
 /**
@@ -115,7 +120,7 @@ export function storedNames(
   definition: TableDefinition,
   module?: ExportedSchema,
 ): ReadonlyMap<string, string> {
-  let names: ReadonlyMap<string, string> = new Map();
+  let names: Naming = { toStored: new Map(), unused: new Set() };
   const namings = [names];
   for (const rename of [...renames].reverse())
     if (!module?.steps.includes(rename.step)) namings.push((names = undo(names, rename, stored)));
@@ -126,5 +131,5 @@ export function storedNames(
   const exported = module?.tables.find(({ name }) => name === definition.name);
   const lacks = (name: string): boolean => stored.has(name) && !Object.hasOwn(exported?.columns ?? {}, name);
   const known = module ? renames.findLastIndex((rename) => !predates(module, rename, lacks)) + 1 : renames.length;
-  return namings[bestFor(definition, exported ? bestFor(exported, renames.length - known) : 0)] ?? names;
+  return (namings[bestFor(definition, exported ? bestFor(exported, renames.length - known) : 0)] ?? names).toStored;
 }
