@@ -121,7 +121,7 @@ export class DeployPlan {
       for (const [i, tenant] of this.tenants.filter((each) => each.phases.has(phase)).entries()) {
         // A rollback may begin at any time after the switch, and needs the columns that are left.
         if (i === 0 || phase === phases.afterSwitch) await confirm();
-        const { changes, kept = [] } = await tenant.run(phase);
+        const { changes, kept = [] } = await tenant.run(phase, confirm);
         reportOnce(tenant.tenantId, [...changes, ...kept.map((each) => `left out: ${each}`)]);
       }
     };

@@ -1,8 +1,9 @@
 import { type Database, KimberliteError, type Migration } from '@kimberlite/client';
-import { readCatalogue, refusalOf, TenantMigration } from '@kimberlite/client/embedded';
+import { readCatalogue, refusalOf, TenantMigration, type Work } from '@kimberlite/client/embedded';
 import { migrateModule, type ModuleSchema } from './migrate-module.ts';
 import { forecast, forecastRollback, type Releases } from './forecast.ts';
 import { lastPasses, orderStages } from './order-stages.ts';
+import { commandOf } from './planned-tables.ts';
 import type { Misfit, Role } from './release-fit.ts';
 import { phases } from './stage-timing.ts';
 
@@ -15,7 +16,8 @@ export interface TenantDeploy {
   readonly misfits: Readonly<Record<Role, readonly Misfit[]>>;
   /** The phases in which it has work. */
   readonly phases: ReadonlySet<number>;
-  readonly run: (phase: number) => Promise<Migration>;
+  /** Calls `confirm` right before it destroys data, because a rollback may have begun during a long backfill. */
+  readonly run: (phase: number, confirm: () => Promise<void>) => Promise<Migration>;
 }
 
 const unchanged = (tenantId: number): TenantDeploy => ({
@@ -29,6 +31,12 @@ const unchanged = (tenantId: number): TenantDeploy => ({
 function nullIfNoTenant(error: unknown): null {
   if (error instanceof KimberliteError && error.code === 'TenantNotFound') return null;
   throw error;
+}
+
+function destroysData(work: Work): boolean {
+  if (work.kind === 'backfill') return work.fill.overwrite === true;
+  const command = commandOf(work);
+  return command?.type === 'AlterTable' && command.drop !== undefined;
 }
 
 export async function planRollback(client: Database, tenantId: number, releases: Releases): Promise<TenantDeploy> {
@@ -62,10 +70,15 @@ export async function planDeploy(
     misfits: forecast(releases, survey.catalogue, ordered),
     // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever remains.
     phases: new Set([phases.add, ...ordered.flatMap(({ phase }) => [phase, phases.handOver])]),
-    run: (now) =>
-      migration.run((current) => {
-        if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
-        return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
-      }),
+    run: (now, confirm) =>
+      migration.run(
+        (current) => {
+          if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
+          return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
+        },
+        async ({ works }) => {
+          if (works.some(destroysData)) await confirm();
+        },
+      ),
   };
 }

@@ -171,6 +171,9 @@ const isRefusal = (error: unknown): error is KimberliteError =>
   error instanceof KimberliteError &&
   (error.code === 'PermissionDenied' || (error.position !== null && !error.retryable));
 
+/** Runs before each stage, and rejects to end the migration there. */
+type StageGuard = (stage: Stage) => Promise<void>;
+
 /** Applies the plans of one call, and collects what it has changed. */
 class Migrator {
   readonly changes: string[] = [];
@@ -187,7 +190,7 @@ class Migrator {
   }
 
   /** Returns false if the rest must be planned again: after a lost race, and after each stage with an entry. */
-  async apply(stages: readonly Stage[], { log }: Catalogue): Promise<boolean> {
+  async apply(stages: readonly Stage[], { log }: Catalogue, guard?: StageGuard): Promise<boolean> {
     for (const stage of stages) {
       const id = stage.onceAs ?? fingerprintOf(stage.entry ?? stage.works);
       if (this.left.has(id) || this.doneOnce.has(id)) continue;
@@ -197,6 +200,7 @@ class Migrator {
         const message = `migrate: another client keeps undoing this change: ${stage.texts.join(', ')}; give all instances a version`;
         throw new KimberliteError({ ...invalidOption(message), code: 'Conflict' });
       }
+      await guard?.(stage);
       try {
         if (await this.runner.run(stage, stage.entry && findEntry(log, stage.entry))) this.changes.push(...stage.texts);
         if (stage.onceAs !== undefined) this.doneOnce.add(id);
@@ -263,7 +267,7 @@ export class TenantMigration {
   }
 
   /** Applies the stages that `choose` takes from each plan. A deploy calls it once for each of its phases. */
-  async run(choose = ({ plan }: Survey): readonly Stage[] => plan.stages): Promise<Migration> {
+  async run(choose = ({ plan }: Survey): readonly Stage[] => plan.stages, guard?: StageGuard): Promise<Migration> {
     const { migrator } = this;
     const { database, tenantId, call } = this.migrating;
     for (;;) {
@@ -272,7 +276,7 @@ export class TenantMigration {
       if (this.isDryRun) return summaryOf(plan);
       if (plan.refused.length > 0) throw refusalOf(plan);
       const stages = choose(survey);
-      if (!(await migrator.apply(stages, catalogue))) continue;
+      if (!(await migrator.apply(stages, catalogue, guard))) continue;
       // An index may still be building, whichever client created it.
       const ready = catalogue.indexes.filter(({ state }) => state === 'ready').map(({ index }) => index);
       const postponed = plan.stages.filter((stage) => !stages.includes(stage)).flatMap(indexesCreatedBy);
