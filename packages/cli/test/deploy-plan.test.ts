@@ -140,3 +140,61 @@ test('a drop that makes space under a limit precedes the addition', async () => 
   await fixture.begin(release(text, [], indexes(0)));
   await fixture.deploy(release(text, [{ dropIndexes: ['i0'] }], indexes(1)));
 });
+
+const pair = { a: 'text?', b: 'text?' };
+const swap = [{ rename: { a: 'spare' } }, { rename: { b: 'a' } }, { rename: { spare: 'b' } }];
+const inVersion = (version: number, { tables, migration }: Release) => ({
+  tables,
+  migration: { ...migration, version },
+});
+
+test('a release without a version keeps its columns when it removes the step that freed a name', async () => {
+  await fixture.begin(release({ a: 'text?' }));
+  await fixture.deploy(release(pair, [{ rename: { a: 'b' } }]));
+  await fixture.deploy(release(pair));
+  await insert({ id: 1, a: 'a', b: 'b' });
+  expect(await stored()).toEqual([{ id: 1, a: 'a', b: 'b' }]);
+});
+
+test('removing the steps of a swap is a conflict without a version', async () => {
+  await fixture.begin(release(pair));
+  await fixture.deploy(release(pair, swap));
+  await expect(fixture.deploy(release(pair))).rejects.toThrow('would use t.b as its column a');
+  await fixture.deploy(inVersion(1, release(pair)));
+});
+
+test.each([
+  ['a swap', swap, 'would take another column for t.a'],
+  ['a drop', [{ drop: ['a'] }], 'cannot find the column t.a'],
+])('%s that reuses a name within one version is a conflict in both directions', async (_name, steps, problem) => {
+  const [first, next] = [inVersion(1, release(pair)), inVersion(1, release(pair, steps))];
+  await fixture.begin(first);
+  await expect(fixture.deploy(next)).rejects.toThrow(problem);
+  await fixture.deploy(next, forced);
+  await expect(fixture.deploy(first, { isRollback: true })).rejects.toThrow(problem);
+});
+
+test.each([{}, { tables: [] }])('a rename is announced to a release that exports %j', async (exports) => {
+  await fixture.begin(release({ a: 'text?' }));
+  const steps = [{ rename: { a: 'b' } }];
+  const plain = await summary(release({ b: 'text?' }, steps), { outgoing: exports });
+  expect(plain).toMatchObject({ conflicts: [], warnings: containing('does not export') });
+  const conflicts = containing('would take another column for t.a');
+  expect(await summary(release(pair, steps), { outgoing: exports })).toMatchObject({ conflicts });
+  await fixture.deploy(release(pair, steps));
+  expect(await summary(exports as Release, { isRollback: true })).toMatchObject({ conflicts });
+});
+
+test('a deploy that is overtaken during its last backfill drops nothing', async () => {
+  await fixture.begin(release({ a: 'int?' }));
+  let isOvertaken = false;
+  const b = (): number => ((isOvertaken = true), 2);
+  const plan = await fixture.plan(release({ b: 'int?' }, [{ backfill: { b } }, { drop: ['a'] }]), forced);
+  const confirm = async (): Promise<void> => {
+    if (isOvertaken) throw new Error('overtaken');
+  };
+  const finish = await plan.start(() => {}, confirm);
+  await insert({ id: 1, a: 1 });
+  await expect(finish()).rejects.toThrow('overtaken');
+  expect(await stored()).toEqual([{ id: 1, a: 1, b: 2 }]);
+});

@@ -32,7 +32,7 @@ export { answerOf } from './calls/read-results.ts';
 export { retryableWithKey } from './calls/retryable.ts';
 export { failedReport, successText } from './functions/json-call.ts';
 export { droppedSince } from './schema/dropped-columns.ts';
-export type { Step } from './schema/migration-steps.ts';
+export { nameAfter, type Step } from './schema/migration-steps.ts';
 export type { Catalogue, Stage, Work } from './schema/plan-types.ts';
 export * from './schema/table-shape.ts';
 export { type WantedTable, wantedTables } from './schema/wanted-tables.ts';

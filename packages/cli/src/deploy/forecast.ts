@@ -2,6 +2,8 @@ import {
   type Catalogue,
   definitionsOf,
   droppedSince,
+  nameAfter,
+  type Step,
   type WantedTable,
   wantedTables,
   type Work,
@@ -61,6 +63,10 @@ export interface Releases {
   readonly hasFormerNames: boolean;
 }
 
+const wrongColumn = (table: string, column: string, reason: string): Misfit =>
+  conflict(`would take another column for ${table}.${column}, because ${reason}`);
+const sameVersion = 'the release that renames it does not raise `migration.version`';
+
 /** The tables as the releases see them while the stages are applied. */
 class Rehearsal {
   readonly tables: PlannedTables;
@@ -101,7 +107,42 @@ class Rehearsal {
     ]);
   }
 
-  private renamesOf(table: string): readonly RecordedRename[] {
+  has(table: string, column: string): boolean {
+    return this.tables.shapes.get(table)?.columns.has(column) === true;
+  }
+
+  /** Where the nodes cannot lead a release to the columns that these later steps have renamed. */
+  *misdirected(release: Defined, steps: readonly Step[]): Iterable<Misfit> {
+    if (!this.releases.hasFormerNames) return;
+    for (const { table, rename = {} } of steps) {
+      const own = steps.filter((step) => step.table === table);
+      const binding = release.wanted.has(table) ? this.bind(release, table) : undefined;
+      for (const name of Object.keys(rename)) {
+        const reached = binding === undefined ? name : binding.get(name);
+        if (reached === undefined || reached === nameAfter(own, name)) continue;
+        if (this.has(table, reached))
+          yield wrongColumn(table, name, binding ? sameVersion : 'it does not export that table');
+        else if (binding === undefined)
+          yield {
+            text: `does not export ${table}, so only calls with a definition find its column ${name}`,
+            isConflict: false,
+          };
+      }
+    }
+  }
+
+  /** A release without a version that has removed the steps of a swap looks like one from before the swap. */
+  *takenForOlder(release: Defined): Iterable<Misfit> {
+    if (release.version !== undefined) return;
+    for (const table of release.wanted.keys())
+      for (const [name, stored] of this.bind(release, table)) {
+        if (name === stored || !this.has(table, name)) continue;
+        const fix = 'unless it is older than that step, list the step or set `migration.version`';
+        yield conflict(`lacks a rename step, and would use ${table}.${stored} as its column ${name}; ${fix}`);
+      }
+  }
+
+  renamesOf(table: string): readonly RecordedRename[] {
     return this.renames.get(table) ?? recordedRenames(this.log, table);
   }
 }
@@ -133,15 +174,11 @@ function tableOf({ stage, step }: TimedStage): string {
 }
 
 const noRelease: Defined = { tables: [], steps: [], wanted: new Map() };
+const exportsOf = ({ outgoing }: Releases): Defined => (outgoing === 'unknown' ? noRelease : (outgoing ?? noRelease));
 const textsOf = (misfits: readonly Misfit[]): Set<string> => new Set(misfits.map(({ text }) => text));
 
 /** What is wrong already is no conflict, so that it cannot hold up the deploy that ends it. */
-export function forecast(
-  releases: Releases,
-  catalogue: Catalogue,
-  ordered: readonly TimedStage[],
-): Record<Role, Misfit[]> {
-  const rehearsal = new Rehearsal(releases, catalogue);
+function rehearse(releases: Releases, rehearsal: Rehearsal, ordered: readonly TimedStage[]): Record<Role, Misfit[]> {
   const running = releases.outgoing === 'unknown' ? definedAs(rehearsal.tables) : (releases.outgoing ?? noRelease);
   const present = textsOf(rehearsal.misfits(running, 'incoming'));
   const data = new Map([...running.wanted.keys()].map((table) => [table, rehearsal.bind(running, table)]));
@@ -166,11 +203,42 @@ export function forecast(
   return { outgoing: outgoing.filter(({ text }) => !present.has(text)), incoming };
 }
 
+/** Whether the nodes can tell that a release is older than a table's rename in this version. */
+const isKnownAge = ({ wanted, version }: Defined, table: string, renamedIn: number | undefined): boolean =>
+  wanted.has(table) && (version === undefined || version !== renamedIn);
+
+export function forecast(
+  releases: Releases,
+  catalogue: Catalogue,
+  ordered: readonly TimedStage[],
+): Record<Role, Misfit[]> {
+  const rehearsal = new Rehearsal(releases, catalogue);
+  const running = exportsOf(releases);
+  const present = textsOf([...rehearsal.takenForOlder(running)]);
+  const { outgoing, incoming } = rehearse(releases, rehearsal, ordered);
+  const unclear = ordered.flatMap(({ step }) =>
+    step?.rename && !isKnownAge(running, step.table, releases.incoming.version) ? step : [],
+  );
+  if (releases.outgoing !== null) outgoing.push(...rehearsal.misdirected(running, unclear));
+  incoming.push(...[...rehearsal.takenForOlder(releases.incoming)].filter(({ text }) => !present.has(text)));
+  return { outgoing, incoming };
+}
+
 export function forecastRollback(releases: Releases, catalogue: Catalogue): Record<Role, Misfit[]> {
-  const { incoming } = forecast(releases, catalogue, []);
+  const rehearsal = new Rehearsal(releases, catalogue);
+  const { incoming } = rehearse(releases, rehearsal, []);
+  const earlier = releases.incoming;
+  const newerSteps = exportsOf(releases).steps.filter((name) => !earlier.steps.includes(name));
+  const unclear = [...rehearsal.tables.shapes.keys()].flatMap((table): Step[] => {
+    const renames = rehearsal.renamesOf(table).filter(({ isDone }) => isDone);
+    const first = renames.findIndex(({ step }) => newerSteps.includes(step));
+    if (first === -1 || isKnownAge(earlier, table, renames[first]?.version)) return [];
+    return renames.slice(first).map(({ step, names }) => ({ name: step, table, rename: names }));
+  });
+  incoming.push(...rehearsal.misdirected(earlier, unclear));
   const found = textsOf(incoming);
   const replaced = releases.incoming.tables.flatMap(({ name, columns }) =>
-    droppedSince(catalogue.log, releases.incoming, name, Object.keys(columns)).map((column) =>
+    droppedSince(catalogue.log, releases.incoming, name, Object.keys(columns), newerSteps).map((column) =>
       missingColumn(name, column),
     ),
   );

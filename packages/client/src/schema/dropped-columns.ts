@@ -18,19 +18,25 @@ export function parseDropNote(text: string | null): { readonly drop: string[]; r
   }
 }
 
-/** Which of a module's columns the steps of a newer module have dropped. */
+/**
+ * Which of a module's columns the steps of a newer module have dropped.
+ * @param newerSteps Those of a later release, which count even if it has not raised the version.
+ */
 export function droppedSince(
   log: readonly Entry[],
   module: ExportedSchema,
   table: string,
   columns: readonly string[],
+  newerSteps: readonly string[],
 ): string[] {
   const later = log
     .filter((entry) => entry.table === table && entry.state === 'done' && !module.steps.includes(entry.name))
     .sort((a, b) => a.$version - b.$version)
     .flatMap(({ name, progress }): Step[] => {
       const note = parseDropNote(progress) ?? parseRenameNote(progress);
-      if (note === undefined || (module.version ?? -1) >= (note.version ?? 0)) return [];
+      if (note === undefined) return [];
+      const versionsAhead = (note.version ?? 0) - (module.version ?? -1);
+      if (versionsAhead < (newerSteps.includes(name) ? 0 : 1)) return [];
       if ('drop' in note) return [{ name, table, drop: note.drop }];
       return [{ name, table, rename: note.names }];
     });
