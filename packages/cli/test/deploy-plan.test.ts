@@ -198,3 +198,25 @@ test('a deploy that is overtaken during its last backfill drops nothing', async 
   await expect(finish()).rejects.toThrow('overtaken');
   expect(await stored()).toEqual([{ id: 1, a: 1, b: 2 }]);
 });
+
+// The index of the larger table is built in the background.
+test.each([500, 12_000])(
+  'without the edition, a full tenant of %i rows drops an index to afford another',
+  async (size) => {
+    const columns = { a: 'int', b: 'int' };
+    const indexOn = (column: string) => ({ indexes: { [`by_${column}`]: { columns: [column] } } });
+    await fixture.begin(release(columns, [], indexOn('a')));
+    const { db, tenantId } = fixture;
+    for (let from = 0; from < size; from += 500) {
+      const rows = Array.from({ length: 500 }, (_, i) => ({ id: from + i, a: i, b: i }));
+      await db.tenant(tenantId).table('t').insertMany(rows);
+    }
+    const [{ usedBytes }] = (await db.query({ tenantId: 0, table: '$tenants', where: { tenantId } })).rows;
+    await db.exec({ type: 'SetQuota', tenantId, quotaBytes: Number(usedBytes) + size * 16 });
+    const next = release(columns, [{ dropIndexes: ['by_a'] }], indexOn('b'));
+    const lines: string[] = [];
+    await fixture.deploy(next, { mayDropEarly: true, report: (line) => lines.push(line) });
+    expect(lines[0]).toContain('lacks the space');
+    expect((await db.query({ tenantId, table: '$indexes' })).rows).toMatchObject([{ index: 'by_b', state: 'ready' }]);
+  },
+);

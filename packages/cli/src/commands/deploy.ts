@@ -120,6 +120,7 @@ async function planOf(
     outgoing: running ? decode(running) : areCurrent ? null : {},
     hasFormerNames: areCurrent,
     isRollback,
+    mayDropEarly: !isGuarded,
     stopsAtConflict: isGuarded && flags.force !== true,
   });
 }

@@ -4,7 +4,7 @@ import { fail } from '@kimberlite/tooling';
 import { type ModuleSchema, schemaOf } from './migrate-module.ts';
 import { type Defined, definedBy, type Releases } from './forecast.ts';
 import { phases } from './stage-timing.ts';
-import { planDeploy, planRollback, type TenantDeploy } from './tenant-deploy.ts';
+import { lacksSpace, planDeploy, planRollback, type TenantDeploy } from './tenant-deploy.ts';
 
 type Exports = Readonly<Record<string, unknown>>;
 
@@ -19,6 +19,8 @@ export interface PlanOptions {
   readonly isRollback: boolean;
   /** Whether a conflict stops the command, as it does in the edition without `--force`. */
   readonly stopsAtConflict: boolean;
+  /** Whether a tenant that runs out of space gets its drops before the switch, as it does without the edition. */
+  readonly mayDropEarly?: boolean;
 }
 
 /** What `--dry-run` prints. Each line begins with the tenants that it applies to. */
@@ -121,7 +123,14 @@ export class DeployPlan {
       for (const [i, tenant] of this.tenants.filter((each) => each.phases.has(phase)).entries()) {
         // A rollback may begin at any time after the switch, and needs the columns that are left.
         if (i === 0 || phase === phases.afterSwitch) await confirm();
-        const { changes, kept = [] } = await tenant.run(phase, confirm);
+        const { changes, kept = [] } = await tenant.run(phase, confirm).catch((error: unknown) => {
+          const mayRetry = this.options.mayDropEarly === true && phase < phases.afterSwitch && lacksSpace(error);
+          if (!mayRetry || tenant.runDropsFirst === undefined) throw error;
+          report(
+            `warning: Tenant ${tenant.tenantId} lacks the space to postpone its drops. They run now, so the release in force may fail.`,
+          );
+          return tenant.runDropsFirst(confirm);
+        });
         reportOnce(tenant.tenantId, [...changes, ...kept.map((each) => `left out: ${each}`)]);
       }
     };

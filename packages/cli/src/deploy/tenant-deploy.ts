@@ -1,5 +1,5 @@
 import { type Database, KimberliteError, type Migration } from '@kimberlite/client';
-import { readCatalogue, refusalOf, TenantMigration, type Work } from '@kimberlite/client/embedded';
+import { readCatalogue, refusalOf, type Stage, TenantMigration, type Work } from '@kimberlite/client/embedded';
 import { migrateModule, type ModuleSchema } from './migrate-module.ts';
 import { forecast, forecastRollback, type Releases } from './forecast.ts';
 import { lastPasses, orderStages } from './order-stages.ts';
@@ -18,6 +18,8 @@ export interface TenantDeploy {
   readonly phases: ReadonlySet<number>;
   /** Calls `confirm` right before it destroys data, because a rollback may have begun during a long backfill. */
   readonly run: (phase: number, confirm: () => Promise<void>) => Promise<Migration>;
+  /** Runs all that remains in the migration's own order, where drops free space first. Absent if nothing is dropped. */
+  readonly runDropsFirst?: ((confirm: () => Promise<void>) => Promise<Migration>) | undefined;
 }
 
 const unchanged = (tenantId: number): TenantDeploy => ({
@@ -37,6 +39,27 @@ function destroysData(work: Work): boolean {
   if (work.kind === 'backfill') return work.fill.overwrite === true;
   const command = commandOf(work);
   return command?.type === 'AlterTable' && command.drop !== undefined;
+}
+
+const confirming =
+  (confirm: () => Promise<void>) =>
+  async ({ works }: Stage): Promise<void> => {
+    if (works.some(destroysData)) await confirm();
+  };
+
+/** Whether a byte quota or the budget caused a problem. One from background work has no code, but its text is replicated state. */
+export const lacksSpace = (problem: unknown): boolean =>
+  /the (tenant|cluster) uses \d+ of \d+ bytes/.test(String(problem));
+
+/** A migration refuses to go on while one of its indexes has failed. */
+async function dropIndexesThatLackedSpace(client: Database, migration: TenantMigration): Promise<void> {
+  const { goal, catalogue } = await migration.survey();
+  for (const { tenantId, index } of goal.wanted.flatMap(({ indexes }) => indexes)) {
+    if (
+      catalogue.indexes.some((row) => row['index'] === index && row['state'] === 'failed' && lacksSpace(row['problem']))
+    )
+      await client.exec({ type: 'DropIndex', tenantId, index });
+  }
 }
 
 export async function planRollback(client: Database, tenantId: number, releases: Releases): Promise<TenantDeploy> {
@@ -60,7 +83,13 @@ export async function planDeploy(
   const { kept, refused } = survey.plan;
   if (refused.length > 0) return { ...idle, texts: { ...idle.texts, refused }, refusal: refusalOf(survey.plan) };
   const ordered = orderStages(survey);
-  const passes = lastPasses(ordered);
+  let passes = lastPasses(ordered);
+  const runDropsFirst = async (confirm: () => Promise<void>): Promise<Migration> => {
+    // The columns that they read will be gone.
+    passes = [];
+    await dropIndexesThatLackedSpace(client, migration);
+    return migration.run(undefined, confirming(confirm));
+  };
   const listed = (isAfter: boolean): string[] => [
     ...new Set(ordered.flatMap(({ stage, phase }) => ((phase === phases.afterSwitch) === isAfter ? stage.texts : []))),
   ];
@@ -71,14 +100,10 @@ export async function planDeploy(
     // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever remains.
     phases: new Set([phases.add, ...ordered.flatMap(({ phase }) => [phase, phases.handOver])]),
     run: (now, confirm) =>
-      migration.run(
-        (current) => {
-          if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
-          return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
-        },
-        async ({ works }) => {
-          if (works.some(destroysData)) await confirm();
-        },
-      ),
+      migration.run((current) => {
+        if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
+        return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
+      }, confirming(confirm)),
+    runDropsFirst: ordered.some(({ step }) => step?.drop ?? step?.dropIndexes) ? runDropsFirst : undefined,
   };
 }
