@@ -24,12 +24,27 @@ function currentContext(): Context {
   return context;
 }
 
+/**
+ * better-auth clears the cookie of a session that has ended. But a page asks for a token as soon as its old one is revoked, so this
+ * response can arrive just after one that replaced the session, as a change of password does. It must not clear the new cookie.
+ */
+async function keepSessionCookie(auth: Auth, headers: Headers): Promise<void> {
+  const { sessionToken, dontRememberToken } = (await auth.$context).authCookies;
+  const cookies = headers.getSetCookie();
+  headers.delete('set-cookie');
+  for (const cookie of cookies) {
+    if (![sessionToken, dontRememberToken].some(({ name }) => cookie.startsWith(`${name}=`)))
+      headers.append('set-cookie', cookie);
+  }
+}
+
 /** Answers with a token for the session of the request's cookie, or with null. */
 async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptions<AuthOptions>): Promise<Response> {
   // A session that is cached in a cookie may have ended.
   const query = { disableCookieCache: true };
   const { headers, response } = await auth.api.getSession({ headers: request.headers, query, returnHeaders: true });
   headers.set('cache-control', 'no-store');
+  if (response === null) await keepSessionCookie(auth, headers);
   const leftMs = response === null ? 0 : new Date(response.session.expiresAt).getTime() - Date.now();
   // A token's times are whole seconds.
   if (response === null || leftMs < 1000) return Response.json(null, { headers });

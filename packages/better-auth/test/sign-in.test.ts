@@ -119,6 +119,16 @@ test.each([
   expect([await userIn(1), await userIn(2)]).toEqual([undefined, 'Ada']);
 });
 
+test("asking for a replaced session's token does not clear the cookie of the new one", async () => {
+  const { send } = await start();
+  const { cookie } = await send('sign-up/email', ada);
+  const change = { currentPassword: ada.password, newPassword: 'another horse', revokeOtherSessions: true };
+  expect((await send('change-password', change, { cookie })).cookie).toContain('session_token');
+  const late = await send('kimberlite-token', undefined, { cookie });
+  expect(late.body).toBeNull();
+  expect(late.cookie ?? '').not.toContain('session_token');
+});
+
 test('a password reset works once, and revokes every session', async () => {
   const { enter, send, links, rowsOf } = await start();
   const old = await enter('up');
