@@ -254,6 +254,18 @@ describe('a new token', () => {
     await eventually(() => seen).toEqual([visitor, 'ada,ada,members', blank, 'bob,bob,members', blank, visitor]);
   });
 
+  test('with keepResults, hides the results unless the function names the same user', async () => {
+    const { connect, token } = await start();
+    let user = 'ada';
+    const current = () => (user === 'unknown' ? Promise.reject(new Error('offline')) : token(user));
+    const { api, setToken } = await connect({ token: current, keepResults: true });
+    const seen = await record([api.me.live()], ({ value }) => value?.id ?? 'hidden');
+    await Promise.all([setToken(current), setToken(current)]);
+    expect(seen).toEqual(['ada']);
+    for (user of ['bob', 'unknown']) await setToken(current);
+    await eventually(() => seen).toEqual(['ada', 'hidden', 'bob', 'hidden']);
+  });
+
   test('leaves queued calls with their user, and in order', async () => {
     const { client, api, token, table } = await start();
     let user = 'ada';

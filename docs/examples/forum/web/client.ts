@@ -11,5 +11,11 @@ const token = () => auth.$fetch<string | null, false>('/kimberlite-token', { thr
 
 // The node that served this page tells the client where the others are.
 const endpoints = [location.origin.replace('http', 'ws')];
-export const client = await connectFunctions<typeof app>({ endpoints, tenantId: 103, token, waitForConnection: false });
+export const client = await connectFunctions<typeof app>({
+  endpoints,
+  tenantId: 103,
+  token,
+  keepResults: true,
+  waitForConnection: false,
+});
 auth.$store.atoms.$sessionSignal?.listen(() => void client.setToken(token));

@@ -8,7 +8,13 @@ const token = () => auth.$fetch<string | null, false>('/kimberlite-token', { thr
 
 // The node that served this page tells the client where the others are.
 const endpoints = [location.origin.replace('http', 'ws')];
-export const client = await connectFunctions<typeof app>({ endpoints, tenantId: 1, token, waitForConnection: false });
+export const client = await connectFunctions<typeof app>({
+  endpoints,
+  tenantId: 1,
+  token,
+  keepResults: true,
+  waitForConnection: false,
+});
 auth.$store.atoms.$sessionSignal?.listen(() => void client.setToken(token));
 
 // If the session ends while the token cannot be fetched, the user continues as a visitor.

@@ -145,6 +145,12 @@ export interface ConnectFunctionsOptions extends TenantClientOptions {
    * @default true
    */
   readonly waitForConnection?: boolean | undefined;
+  /**
+   * After `setToken(token)` with the function given here, results stay if it names the same user within five seconds. Without this
+   * option they become `loading` at once, and the components that show them lose their state.
+   * @default false
+   */
+  readonly keepResults?: boolean | undefined;
 }
 
 /** The members of a {@link FunctionsClient} that a user interface needs. A fake client may omit them. */

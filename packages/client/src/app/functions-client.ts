@@ -47,6 +47,8 @@ export function functionsClient(
   let closed: Promise<void> | undefined;
   /** The user of the preloaded results, until a token function has named its own. */
   let preloadedFor: string | undefined;
+  /** The identity whose results `keepResults` has kept, until the token function has named its own. */
+  let keptFor: Login['identity'];
   /** Each stops holding one preloaded query. The oldest comes first. */
   const holds: (() => void)[] = [];
   /** Ended calls that wait for a frame. Later ones must not overtake them. */
@@ -77,10 +79,13 @@ export function functionsClient(
   /** A visitor's results are public, so they may stay until the user's arrive. */
   function loginChanged(before?: Login): void {
     const { current } = logins;
+    const areOthers =
+      (preloadedFor !== undefined && preloadedFor !== current.subject) || (keptFor && keptFor !== current.identity);
     for (const each of [lagging, results]) {
-      if (before) each.restart(before !== current, before !== current && before.identity !== null);
-      else if (preloadedFor !== undefined && preloadedFor !== current.subject) each.restart(true);
+      if (before) each.restart(before !== current, before !== current && before.identity !== null && !keptFor);
+      else if (areOthers) each.restart(true);
     }
+    if (!before) keptFor = undefined;
     preloadedFor = undefined;
   }
 
@@ -180,7 +185,13 @@ export function functionsClient(
   }
 
   function setToken(token: Token | null): Promise<void> {
-    if (!closed) logins.set(token ?? undefined);
+    if (closed) return shown();
+    const mayKeep = options.keepResults && typeof token === 'function' && token === options.token;
+    keptFor = mayKeep ? (keptFor ?? logins.current.identity) : undefined;
+    logins.set(token ?? undefined);
+    const { current } = logins;
+    // The user may have signed out, so the results must not outlast a function that keeps failing.
+    if (keptFor) inBackground(() => !closed && keptFor && logins.current === current && loginChanged(), frameWaitMsMax);
     return shown();
   }
 
