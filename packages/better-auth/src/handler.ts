@@ -5,7 +5,7 @@ import { Limiter, withLimiter } from './limiter.ts';
 import { boundedLogger } from './log.ts';
 import { editionHas } from './node-run.ts';
 import { Turns } from './turns.ts';
-import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMax, type Visit } from './visit.ts';
+import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMaxOf, type Visit } from './visit.ts';
 
 /** Bodies beyond either size take turns, so that few of them are in memory as values. */
 const large = { bytes: 262_144, values: 1000, runningMax: 2 } as const;
@@ -74,8 +74,9 @@ export function createHandler(options: BetterAuthOptions) {
     const { tenantId, params } = context;
     const { url, method, headers } = given;
     const [format, hasEdition] = [formatOf(given), editionHas(context, 'bounded-profiles')];
+    const path = `/${(params['*'] ?? '').split('/').filter(Boolean).join('/')}`;
     const body = new Uint8Array(await given.arrayBuffer());
-    const [values, most] = [countValues(body, format), hasEdition ? valuesMax.edition : valuesMax.otherwise];
+    const [values, most] = [countValues(body, format), valuesMaxOf(path, hasEdition)];
     if (values > most) return refusal(413, 'TOO_MANY_VALUES', `the body has more than ${most} values; send fewer`);
     const agent = headers.get('user-agent') ?? '';
     if (agent.length > userAgentLengthMax) headers.set('user-agent', agent.slice(0, userAgentLengthMax));
@@ -83,7 +84,6 @@ export function createHandler(options: BetterAuthOptions) {
     const end = isLarge ? await turns.take('', () => large.runningMax) : null;
     try {
       const request = new Request(url, { method, headers, body: body.length > 0 ? body : null, signal: given.signal });
-      const path = `/${(params['*'] ?? '').split('/').filter(Boolean).join('/')}`;
       return await answer(auth, tenantId, {
         request,
         path,

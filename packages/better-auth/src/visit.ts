@@ -11,8 +11,13 @@ export interface Visit {
   readonly hasEdition: boolean;
 }
 
-/** Values in a body. Without the edition, it is the most that a row can hold as JSON. */
-export const valuesMax = { edition: 10_000, otherwise: 131_072 } as const;
+/** These take lists of scopes, roles or permissions, and better-auth describes each invalid item. */
+const takesLists = /^\/(sign-in\/(social|sso)|link-social|(admin|organization)\/.*(permission|role|member))/;
+
+/** Values in a body. Without the edition, an additional field may have as many as a row can hold as JSON. */
+export const valuesMaxOf = (path: string, hasEdition: boolean): number =>
+  hasEdition || takesLists.test(path) ? 10_000 : 131_072;
+
 export const nameLengthMax = 1024;
 const nameMembers = ['name', 'email', 'newEmail', 'username', 'displayUsername', 'phoneNumber', 'slug'];
 

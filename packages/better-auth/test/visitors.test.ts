@@ -126,6 +126,7 @@ test.each([
 test('a body with too many values, or with text that cannot be stored, gets a 4xx', async () => {
   const { status, cookie } = await start({ plugins: [organization()], rateLimit: { enabled: false } });
   expect(await status('sign-in/email', { ...ada, more: Array(70_000).fill({}) })).toBe(413);
+  expect(await status('sign-in/social', { scopes: Array(10_000).fill(0) })).toBe(413);
   expect(await status('sign-in/email', 'a&'.repeat(140_000), form)).toBe(413);
   expect(await status('update-user', { name: '{,'.repeat(100_000) }, { cookie })).toBe(200);
   for (const name of ['x'.repeat(300_000), 'x'.repeat(2_000_000), '\ud800']) {
