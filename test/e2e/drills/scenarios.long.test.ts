@@ -45,7 +45,11 @@ describe('a drill passes, with evidence of its fault', () => {
     ['lost-zone', {}, /without zone a, zone [bc] took over and writes took \d+ ms.*the primary returned/],
     ['move-tenant', { secure: true, workload: 'mixed' }, /^killed the command at [1-9]\d* copied rows.* moved back/],
     ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
-    ['web-flood', { clients: 1, concurrency: 2 }, /[1-9]\d* slow downloads.* started [1-9]\d* actions; [1-9]\d* moved/],
+    [
+      'web-flood',
+      { clients: 1, concurrency: 2 },
+      /[1-9]\d* slow downloads.* started [1-9]\d* actions; [1-9]\d* moved.* [1-9]\d* sign-ins succeeded/,
+    ],
   ])('%s %j', async (name, options, evidence) => {
     expect(await runScenario(name, short(options))).toMatchObject({
       verdict: 'pass',

@@ -37,7 +37,7 @@ export interface Setup extends Pick<Sizes, 'dataBytes'> {
   /** Whether each data directory is one of the rig's `volumes`, which needs root. */
   readonly hasVolumes?: boolean;
   /** The JavaScript of the nodes' module of functions. */
-  readonly functions?: string;
+  readonly functions?: string | ((bin: string) => Promise<string>);
   readonly settings?: ProcessClusterOptions['settings'];
   readonly nodeSettings?: ProcessClusterOptions['nodeSettings'];
 }
@@ -105,7 +105,8 @@ export class Rig {
     const machines = new Machines(directory);
     const routes = { peers: { peer: network.routePeer }, clients: { client: network.routeClient } };
     const functions = resolve(directory, 'functions.mjs');
-    if (setup.functions !== undefined) writeFileSync(functions, setup.functions);
+    const source = typeof setup.functions === 'function' ? await setup.functions(bin) : setup.functions;
+    if (source !== undefined) writeFileSync(functions, source);
     const settings = { ...setup.settings, ...(setup.functions !== undefined && { functions }) };
     const volumes: Volume[] = [];
     try {

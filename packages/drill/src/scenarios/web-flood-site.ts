@@ -4,6 +4,7 @@ import { type Agent, request } from 'node:https';
 import { dirname, join } from 'node:path';
 import { socketTls } from '../cluster-access.ts';
 import type { Rig, Setup } from '../rig/rig.ts';
+import { type SignIn, signInOf } from './web-flood-sign-in.ts';
 
 // The application of `web-flood`, and how its callers reach it.
 
@@ -17,9 +18,11 @@ export const residentBytesMax = 512 * mebibyte;
 /** It takes its URL apart from `import.meta`, because the CLI's bundler rewrites the usual form, also in text. */
 const moduleOf = (
   release: number,
+  signIn: SignIn | null,
 ): string => `import { action, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+${signIn?.source ?? 'const auth = {};'}
 
 const byId = z.object({ id: z.int() });
 const line = z.object({ sku: z.string(), count: z.int() });
@@ -27,6 +30,7 @@ const open = { public: true };
 const { url } = import.meta;
 
 export default defineFunctions({
+  ...auth.functions,
   order: mutation(byId, ({ tx }, { id }) => {
     tx.table('orders').insert({ id });
     tx.start('mail', { id });
@@ -53,10 +57,11 @@ export default defineFunctions({
 
 export const webSite: Setup = {
   secure: true,
-  functions: moduleOf(0),
+  functions: async (bin) => moduleOf(0, await signInOf(bin)),
   settings: {
     cacheBytes: 32 * mebibyte,
-    actionMemoryBytes: 256 * mebibyte,
+    // A third of it is for better-auth, whose hash of a password takes 32 MiB.
+    actionMemoryBytes: 384 * mebibyte,
     publicTenants: [tenants[0]],
     // A deploy starts a process for each node at once, on cores that all nodes and visitors share.
     failureTimeoutMs: 1000,
@@ -67,7 +72,7 @@ const fileOf = ({ cluster }: Rig, name: string): string => join(dirname(cluster.
 
 /** Replaces the module, and has every node reload it. */
 export async function deploy(rig: Rig, release: number): Promise<void> {
-  writeFileSync(fileOf(rig, 'functions.mjs'), moduleOf(release));
+  writeFileSync(fileOf(rig, 'functions.mjs'), moduleOf(release, await signInOf(rig.bin)));
   for (const { replica } of rig.cluster.members) await rig.cluster.signal(replica, 'SIGHUP');
 }
 

@@ -3,12 +3,16 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Rig } from '../rig/rig.ts';
 import { repeat } from './rigged.ts';
+import { account } from './web-flood-sign-in.ts';
 import { type Sent, send } from './web-flood-site.ts';
 
 const pauseMs = 100;
+/** Each sign-in computes a password's hash. */
+const signInPauseMs = 500;
 
 interface Reply {
   readonly result?: unknown;
+  readonly user?: { readonly email: string };
   readonly release?: number;
   readonly error?: { readonly outcome?: string };
 }
@@ -21,6 +25,7 @@ export class Users {
   /** The release of the module with which each node has last answered. */
   readonly releases = new Map<number, number>();
   requests = 0;
+  signIns = 0;
   moves = 0;
   longestMs = 0;
   /** The node that is being restarted, from its SIGTERM until it has caught up. */
@@ -53,8 +58,23 @@ export class Users {
     return () => Promise.all(stops.map((stop) => stop())).finally(() => agent.destroy());
   }
 
+  /** Signs up, and then signs in at the nodes in turn. The result stops that. */
+  async startSignIns(): Promise<() => Promise<unknown>> {
+    const enter = (how: 'up' | 'in', replica: number): Promise<boolean> =>
+      this.succeeds(
+        replica,
+        { line: `POST /api/auth/sign-${how}/email`, body: JSON.stringify(account) },
+        account.email,
+      );
+    await enter('up', 0);
+    return repeat(this.rig, 1, async (time) => {
+      if (await enter('in', time % this.rig.cluster.members.length)) this.signIns++;
+      await sleep(signInPauseMs);
+    });
+  }
+
   /** Orders have no idempotency key, so one that a node has applied before the user moved on fails as a duplicate. */
-  private async succeeds(replica: number, sent: Sent, id: number): Promise<boolean> {
+  private async succeeds(replica: number, sent: Sent, id: number | string): Promise<boolean> {
     const startMs = performance.now();
     const wasRestarting = this.restarting === replica;
     let [mayMove, problem] = [false, ''];
@@ -64,7 +84,7 @@ export class Users {
         throw error;
       });
       const body = await text(response);
-      const { result, release, error } = JSON.parse(body) as Reply;
+      const { user, result = user?.email, release, error } = JSON.parse(body || '{}') as Reply;
       if (release !== undefined) this.releases.set(replica, release);
       mayMove = response.statusCode === 503 && error?.outcome === 'not-applied';
       if (response.statusCode !== 200 || result !== id) problem = `${response.statusCode} ${body.trim()}`;

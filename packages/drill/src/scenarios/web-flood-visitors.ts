@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import type { Rig } from '../rig/rig.ts';
 import { repeat } from './rigged.ts';
+import { account } from './web-flood-sign-in.ts';
 import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './web-flood-site.ts';
 
 /** Resolves with how many requests got the answer that their kind must get, or with a wrong answer. */
@@ -10,7 +11,7 @@ type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number
 
 const pipelinedRequests = 300;
 /** Together they are larger than the process of the routes may be. */
-const downloadsAtOnce = 80;
+const downloadsAtOnce = 102;
 /** A download pauses after each of its first chunks, and is then abandoned. */
 const slowReads = { count: 4, pauseMs: 250 } as const;
 const downloadsMs = 2000;
@@ -63,21 +64,45 @@ const createVisits = (): Record<string, Visit> => ({
   'oversized inputs': expecting(413, { line: 'POST /v1/call/quote', body: emptyObjects(1_390_000) }),
 });
 
+const signInLine = 'POST /api/auth/sign-in/email';
+/** If they were parsed, they would take most of the memory of the routes' process. */
+const signInsAtOnce = 4;
+/** Only Linux has further loopback addresses by default. */
+const hasAddresses = process.platform === 'linux';
+
+function createSignInVisits(): Record<string, Visit> {
+  const oversized = expecting(413, { line: signInLine, body: emptyObjects(1_350_000) });
+  const guess = { email: hasAddresses ? account.email : 'bob@example.com', password: 'wrong horse' };
+  return {
+    async 'wrong passwords'(rig, replica, localAddress) {
+      const response = await send(rig, replica, { line: signInLine, body: JSON.stringify(guess), localAddress });
+      const { statusCode = 0 } = response.on('error', () => {}).resume();
+      return [401, 429].includes(statusCode) ? 1 : statusCode === 503 ? 0 : `${statusCode} instead of 401 or 429`;
+    },
+    async 'oversized sign-ins'(...where) {
+      const answers = await Promise.all(Array.from({ length: signInsAtOnce }, () => oversized(...where)));
+      await sleep(signInsAtOnce * pauseMs);
+      return answers.find((each) => typeof each === 'string') ?? answers.filter(Boolean).length;
+    },
+  };
+}
+
 /** Callers without a token. Each kind visits the nodes in turn, and ignores broken connections. */
 export class Visitors {
   readonly wrongAnswers: string[] = [];
   private readonly restarting: () => number | null;
-  private readonly visits = Object.entries(createVisits()).map(([kind, visit]) => ({ kind, visit, answered: 0 }));
+  private readonly visits: readonly { readonly kind: string; readonly visit: Visit; answered: number }[];
 
-  constructor(restarting: () => number | null) {
+  constructor(restarting: () => number | null, hasSignIn: boolean) {
+    const visits = { ...createVisits(), ...(hasSignIn && createSignInVisits()) };
+    this.visits = Object.entries(visits).map(([kind, visit]) => ({ kind, visit, answered: 0 }));
     this.restarting = restarting;
   }
 
   /** The result stops them. */
   start(rig: Rig): () => Promise<unknown> {
     const stops = this.visits.map((each, place) => {
-      // Only Linux has further loopback addresses by default.
-      const address = `127.0.0.${process.platform === 'linux' ? place + 2 : 1}`;
+      const address = `127.0.0.${hasAddresses ? place + 2 : 1}`;
       return repeat(rig, 1, async (time) => {
         const replica = time % rig.cluster.members.length;
         const answered = await each.visit(rig, replica, address).catch(() => 0);

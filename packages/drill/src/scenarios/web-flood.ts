@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { answering, awaitSign, highestView, newestVersionInForce, newProcesses } from '../evidence.ts';
 import { primaryLast, roll } from './restarts.ts';
 import { repeat, type RiggedInject, type RiggedStage } from './rigged.ts';
+import { signInOf } from './web-flood-sign-in.ts';
 import { deploy, mailed, mebibyte, residentBytesMax, tenants } from './web-flood-site.ts';
 import { Users } from './web-flood-users.ts';
 import { Visitors } from './web-flood-visitors.ts';
@@ -67,8 +68,10 @@ export const webFlood: RiggedInject = async (stage) => {
   const { cluster } = rig;
   await newestVersionInForce(stage);
   const tokens = await signUp(stage);
+  const signIn = await signInOf(rig.bin);
+  if (signIn !== null) await (await rig.connect()).tenant(tenants[0]).migrate(signIn.tables);
   const users = new Users(rig);
-  const visitors = new Visitors(() => users.restarting);
+  const visitors = new Visitors(() => users.restarting, signIn !== null);
   const before = await answering(stage);
   const at = performance.now();
   const residentBytes = before.map(() => 0);
@@ -78,7 +81,8 @@ export const webFlood: RiggedInject = async (stage) => {
     residentBytes[replica] = Math.max(residentBytes[replica] ?? 0, bytes);
     await sleep(sampleMs / before.length);
   };
-  const stops = [users.start(tokens), visitors.start(rig), repeat(rig, before.length, sample)];
+  const stops = signIn === null ? [] : [await users.startSignIns()];
+  stops.push(users.start(tokens), visitors.start(rig), repeat(rig, before.length, sample));
 
   await awaitTraffic(stage, visitors, users);
   const release = Date.now();
@@ -120,6 +124,9 @@ export const webFlood: RiggedInject = async (stage) => {
   const found = [
     `beside ${visits.join(', ')} and a deploy, users made ${requests} requests and started ${orders.length} actions`,
     `${moves} moved to another node, and the longest took ${Math.ceil(longestMs)} ms`,
+    signIn === null
+      ? 'sign-in was left out: install better-auth 1.7 beside Kimberlite'
+      : `${users.signIns} sign-ins succeeded`,
     `a node took at most ${inMiB(Math.max(...residentBytes))}`,
     `view changes: ${viewChanges.before + viewChanges.after}`,
   ].join('; ');
