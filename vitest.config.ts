@@ -94,20 +94,22 @@ const parts = {
     project('smoke', { include: smoke, maxWorkers: 2, sequence: { groupOrder: 1 } }),
   ],
   rest: [
-    // Replacing a module works only on source that Vitest loads itself.
-    project('mocking', { include: [named('mock')] }, true),
-    project('slow', {
-      include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
-      exclude: [named('mock')],
-    }),
-    // Clusters of real processes.
+    // Clusters of real processes. They come first because they often wait, and `.ci/run` starts other tests beside them.
     project('end-to-end', {
       include: ['test/**/*.test.ts'],
       exclude: [named('alone'), ...smoke],
       maxWorkers: 2,
       sequence: { groupOrder: 1 },
     }),
-    project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 2 } }),
+    // Replacing a module works only on source that Vitest loads itself.
+    project('mocking', { include: [named('mock')], sequence: { groupOrder: 2 } }, true),
+    project('slow', {
+      include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
+      exclude: [named('mock')],
+      sequence: { groupOrder: 2 },
+      ...shared,
+    }),
+    project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 3 } }),
   ],
 };
 const part = process.env['TEST_PART'];

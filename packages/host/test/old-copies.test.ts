@@ -2,6 +2,9 @@ import type { LogHistory } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { Hosts } from './hosts.ts';
 
+/** Every restart reads the whole log, and with files of the usual size that would be most of a test. */
+const geometry = { segmentBytes: 4 * 2 ** 20, headerSlots: 8192 };
+
 /** Hosts whose disks can be copied and rolled back. */
 function cluster(settings: { count?: number; versionMax?: number; checkpointInterval?: number } = {}) {
   const histories: (LogHistory | undefined)[] = [];
@@ -13,7 +16,7 @@ function cluster(settings: { count?: number; versionMax?: number; checkpointInte
       saves.push(replica);
     },
   });
-  const hosts = new Hosts({ logHistory, ...settings });
+  const hosts = new Hosts({ logHistory, geometry, ...settings });
   let isolated: readonly number[] = [];
   hosts.drops = (from, to) => isolated.includes(from) || isolated.includes(to);
   const primary = () =>

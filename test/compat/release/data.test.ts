@@ -6,7 +6,7 @@ import { createCodec, createKernelStateMachine, decodeOutcomes, type ServerMessa
 import { isCompact } from '@kimberlite/wire/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { cli, startCli } from '../../support/cli.ts';
+import { cliInProcess, startCli } from '../../support/cli.ts';
 import { createCluster, type TestCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
@@ -110,7 +110,7 @@ describe.each(releases)('release $name', (release) => {
   });
 
   test.each(fixtures.copies)('the copy "%s" verifies with the same report', async (name) => {
-    const { code, out } = await cli(['verify', path(name), ...fixtures.flagsFor(name), '--json']);
+    const { code, out } = await cliInProcess(['verify', path(name), ...fixtures.flagsFor(name), '--json']);
     expect({ code, report: JSON.parse(out) }).toMatchObject({
       code: 0,
       report: JSON.parse(fixtures.text(`${name}-verify.txt`)),
@@ -197,7 +197,7 @@ describe.each(releases)('release $name', (release) => {
       await archiver.prints('verified the base');
       archiver.child.kill('SIGINT');
       await archiver.ended;
-      const { code, out } = await cli(['verify', path('continued'), '--json']);
+      const { code, out } = await cliInProcess(['verify', path('continued'), '--json']);
       expect(code, out).toBe(0);
       expect(JSON.parse(out).position).toBeGreaterThan(JSON.parse(fixtures.text('directory-verify.txt')).position);
     });
@@ -227,7 +227,7 @@ describe.each(releases)('release $name', (release) => {
 
     test('leaves a directory that verifies across the version change', async () => {
       await node.signal(0, 'SIGTERM');
-      expect(await cli(['verify', join(node.directory, 'node-0')])).toMatchObject({ code: 0 });
+      expect(await cliInProcess(['verify', join(node.directory, 'node-0')])).toMatchObject({ code: 0 });
     });
   });
 
@@ -237,7 +237,7 @@ describe.each(releases)('release $name', (release) => {
     onTestFinished(() => node.close());
     rmSync(path(name, 'node-0'), { recursive: true });
     expect(
-      await cli(['restore', path(copy), ...fixtures.flagsFor(copy), '--config', path(name, 'node-0.json')]),
+      await cliInProcess(['restore', path(copy), ...fixtures.flagsFor(copy), '--config', path(name, 'node-0.json')]),
     ).toMatchObject({
       code: 0,
     });
@@ -251,7 +251,7 @@ describe.each(releases)('release $name', (release) => {
     onTestFinished(() => node.close());
     await start(node);
     const endpoints = ['--endpoints', node.endpoints.join()];
-    expect(await cli(['import', '-', ...endpoints], { stdin: fixtures.text('export.jsonl') })).toMatchObject({
+    expect(await cliInProcess(['import', '-', ...endpoints], { stdin: fixtures.text('export.jsonl') })).toMatchObject({
       code: 0,
     });
     await using db = await connect({ endpoints: node.endpoints });
@@ -262,6 +262,8 @@ describe.each(releases)('release $name', (release) => {
     expect(comparable(await readRows(db, protocol))).toEqual(comparable(fixtures.lines('rows.txt')));
     // Each export has keys of its own for its timers.
     const withoutKeys = (text: string): string => text.replace(/exported-timers:\w+/g, '');
-    expect(withoutKeys((await cli(['export', ...endpoints])).out)).toBe(withoutKeys(fixtures.text('export.jsonl')));
+    expect(withoutKeys((await cliInProcess(['export', ...endpoints])).out)).toBe(
+      withoutKeys(fixtures.text('export.jsonl')),
+    );
   });
 });
