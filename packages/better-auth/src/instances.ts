@@ -1,10 +1,11 @@
-import type { ActionContext } from '@kimberlite/functions';
+import type { ActionContext, RouteContext } from '@kimberlite/functions';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { betterAuth } from 'better-auth/minimal';
 import { createAdapter } from './adapter.ts';
 import { handlerOptions } from './handler.ts';
 import { EncryptedValues } from './encrypted-values.ts';
 import { endingAccess } from './ending-access.ts';
+import { type Hashing, hashingInTurns } from './hashing.ts';
 import { editionHas } from './node-run.ts';
 import { warnOfReadableCredentials } from './readable-credentials.ts';
 import { type Secrets, secretsOf } from './secrets.ts';
@@ -18,14 +19,20 @@ export const addressHeader = 'kimberlite-address';
 const instancesMax = 100;
 
 /** better-auth ties several protections to `NODE_ENV`, which a node need not set. */
-function withDefaults(options: BetterAuthOptions): BetterAuthOptions {
+function withDefaults(options: BetterAuthOptions, hashing: Hashing): BetterAuthOptions {
   const { advanced, emailAndPassword, verification } = options;
+  const { hash = hashing.hash, verify = hashing.verify } = emailAndPassword?.password ?? {};
   return {
     telemetry: { enabled: false },
     ...options,
     ...handlerOptions(options),
     verification: { storeIdentifier: 'hashed', ...verification },
-    emailAndPassword: { enabled: false, revokeSessionsOnPasswordReset: true, ...emailAndPassword },
+    emailAndPassword: {
+      enabled: false,
+      revokeSessionsOnPasswordReset: true,
+      ...emailAndPassword,
+      password: { hash, verify },
+    },
     advanced: {
       disableOriginCheck: false,
       ...advanced,
@@ -41,10 +48,11 @@ export function instancesOf(
 ): (tenantId: number, baseURL: NonNullable<BetterAuthOptions['baseURL']>) => Promise<Auth> {
   const instances = new Map<string, Auth>();
   const call = ((name: string, input: unknown) => context().call(name, input)) as Call;
+  const hashing = hashingInTurns(() => (context() as Partial<RouteContext>).address ?? '');
 
   function create(secrets: Secrets, baseURL: BetterAuthOptions['baseURL'], sweeps: boolean): Auth {
     warnOfReadableCredentials(options, secrets);
-    const given = withDefaults(options);
+    const given = withDefaults(options, hashing);
     const auth = betterAuth<BetterAuthOptions>({
       ...given,
       ...secrets.options,
