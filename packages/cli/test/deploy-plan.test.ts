@@ -42,6 +42,19 @@ test('a unique index on a backfilled column fails before that column is required
   await insert({ id: 3 });
 });
 
+test('a deploy that fails halfway reports what it has changed, and the old code can be deployed again', async () => {
+  const first = release({ a: 'int' });
+  await fixture.begin(first);
+  for (const id of [1, 2]) await insert({ id, a: 0 });
+  const lines: string[] = [];
+  const next = release({ b: 'int' }, [{ rename: { a: 'b' } }], unique('b'));
+  await expect(fixture.deploy(next, { report: (line) => lines.push(line) })).rejects.toThrow('once');
+  expect(lines).toContainEqual(expect.stringContaining('rename'));
+  await fixture.deploy({ ...first, migration: { steps: [], extraColumns: 'keep' } });
+  await insert({ id: 3, a: 7 });
+  expect(await stored()).toContainEqual({ id: 3, b: 7 });
+});
+
 const text = { a: 'text' };
 const words = (...columns: string[]) => ({ indexes: { words: { columns, search: true } } });
 const parent = { references: { parent: { columns: ['a'], table: 't' } } };

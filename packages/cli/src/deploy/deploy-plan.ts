@@ -125,7 +125,10 @@ export class DeployPlan {
         if (i === 0 || phase === phases.afterSwitch) await confirm();
         const { changes, kept = [] } = await tenant.run(phase, confirm).catch((error: unknown) => {
           const mayRetry = this.options.mayDropEarly === true && phase < phases.afterSwitch && lacksSpace(error);
-          if (!mayRetry || tenant.runDropsFirst === undefined) throw error;
+          if (!mayRetry || tenant.runDropsFirst === undefined) {
+            reportOnce(tenant.tenantId, tenant.takeChanges());
+            throw error;
+          }
           report(
             `warning: Tenant ${tenant.tenantId} lacks the space to postpone its drops. They run now, so the release in force may fail.`,
           );

@@ -18,6 +18,8 @@ export interface TenantDeploy {
   readonly phases: ReadonlySet<number>;
   /** Calls `confirm` right before it destroys data, because a rollback may have begun during a long backfill. */
   readonly run: (phase: number, confirm: () => Promise<void>) => Promise<Migration>;
+  /** What a failed run has changed. */
+  readonly takeChanges: () => readonly string[];
   /** Runs all that remains in the migration's own order, where drops free space first. Absent if nothing is dropped. */
   readonly runDropsFirst?: ((confirm: () => Promise<void>) => Promise<Migration>) | undefined;
 }
@@ -28,6 +30,7 @@ const unchanged = (tenantId: number): TenantDeploy => ({
   misfits: { outgoing: [], incoming: [] },
   phases: new Set(),
   run: async () => ({ changes: [], refused: [] }),
+  takeChanges: () => [],
 });
 
 function nullIfNoTenant(error: unknown): null {
@@ -104,6 +107,7 @@ export async function planDeploy(
         if (now === phases.afterSwitch) return [...passes, ...current.plan.stages];
         return orderStages(current).flatMap(({ stage, phase }) => (phase <= now ? stage : []));
       }, confirming(confirm)),
+    takeChanges: () => migration.takeChanges(),
     runDropsFirst: ordered.some(({ step }) => step?.drop ?? step?.dropIndexes) ? runDropsFirst : undefined,
   };
 }

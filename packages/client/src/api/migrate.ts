@@ -285,8 +285,13 @@ export class TenantMigration {
       for (const { index } of builds)
         await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, deadlineOf(call));
       const kept = [...plan.kept, ...migrator.left.values()];
-      return { ...summaryOf({ ...plan, kept }), changes: migrator.changes.splice(0) };
+      return { ...summaryOf({ ...plan, kept }), changes: this.takeChanges() };
     }
+  }
+
+  /** The changes that no result has listed yet, as after a run that failed halfway. */
+  takeChanges(): string[] {
+    return this.migrator.changes.splice(0);
   }
 }
 
