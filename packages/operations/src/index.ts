@@ -21,5 +21,20 @@ export { type Authority, readAuthority, readCredential, readSigningKey } from '.
 export { replaceWithBackup } from './directory/replace-files.ts';
 export { reissuedFiles, withPublicAuthorities } from './directory/public-certificate.ts';
 export { exportLines, shellWord } from './directory/shell-lines.ts';
+export {
+  clientEndpoints,
+  clusterFiles,
+  type ClusterKeys,
+  type ClusterPlan,
+  dataDirOf,
+  issuedPair,
+  nodeConfig,
+} from './init/cluster-files.ts';
+export { basePortDefault, dataDirDefault, deploySettings, newClusterId, portsOf } from './init/defaults.ts';
+export { addressValues, type ConfigValues, nodeConfigFile } from './init/node-config.ts';
+export { isNodeKey, type OldCluster, type OldNode, readOldCluster } from './init/old-cluster.ts';
+export { memberConfig } from './member/member-config.ts';
+export { memberCertificate, setupToken } from './member/member-files.ts';
+export { Roster } from './member/roster.ts';
 export type { Messages } from './messages.ts';
 export { askPrimary, newestOf, pause, relayAction } from './operate.ts';

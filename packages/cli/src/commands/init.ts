@@ -1,10 +1,18 @@
 import { resolve } from 'node:path';
-import { fileNames, writeNewFiles } from '@kimberlite/operations';
+import {
+  basePortDefault,
+  clientEndpoints,
+  clusterFiles,
+  type ClusterPlan,
+  dataDirDefault,
+  deploySettings,
+  newClusterId,
+  writeNewFiles,
+} from '@kimberlite/operations';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
-import { clientEndpoints, clusterFiles, type ClusterPlan } from '../init/cluster-files.ts';
 import { readFleet } from '../init/fleet.ts';
-import { basePortDefault, checkLayout, dataDirDefault, layoutOptions, newClusterId } from '../init/init-options.ts';
+import { checkLayout, layoutOptions } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
@@ -18,8 +26,6 @@ interface Flags extends Omit<ClusterPlan, 'clusterId' | 'basePort' | 'settings'>
   readonly out: string;
   readonly json?: boolean;
 }
-
-const deploySettings = { deploys: 'allow', publicTenants: ['1'], authSigningKey: fileNames.signingKey };
 
 export function addInit(program: Command, context: Context): void {
   const command = program

@@ -1,16 +1,22 @@
 import { resolve } from 'node:path';
 import { escapeControls, replicasMax } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
-import { ClusterDirectory, DirectoryLogin, replaceWithBackup, retiredName } from '@kimberlite/operations';
+import {
+  ClusterDirectory,
+  DirectoryLogin,
+  memberCertificate,
+  memberConfig,
+  nodeConfigFile,
+  replaceWithBackup,
+  retiredName,
+  Roster,
+  setupToken,
+} from '@kimberlite/operations';
 import { fail } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { type DirectoryFlags, withDirectory } from '../directory-flags.ts';
-import { nodeConfigFile } from '../init/node-config.ts';
-import { memberConfig } from '../member/member-config.ts';
-import { memberCertificate, setupToken } from '../member/member-files.ts';
 import { filesOfMember, memberSteps } from '../member/member-steps.ts';
-import { Roster } from '../member/roster.ts';
 import { parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from 'node:path';
 import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
-import { fileNames, securityKeys } from '@kimberlite/operations';
+import { fileNames, portsOf, securityKeys } from '@kimberlite/operations';
 import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
@@ -34,12 +34,6 @@ export interface DevNode {
   readonly peer: number;
   readonly admin: number;
 }
-
-export const portsOf = (basePort: number, replica: number): Pick<DevNode, 'client' | 'peer' | 'admin'> => ({
-  client: basePort + replica,
-  peer: basePort + 10 + replica,
-  admin: basePort + 20 + replica,
-});
 
 export const nodesOf = (directory: string, basePort: number, nodes: number): readonly DevNode[] =>
   Array.from({ length: nodes }, (_, replica) => ({

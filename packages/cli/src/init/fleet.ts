@@ -1,8 +1,11 @@
-import { ClusterDirectory, rotationFiles } from '@kimberlite/operations';
+import {
+  ClusterDirectory,
+  type ClusterKeys,
+  type ConfigValues,
+  readOldCluster,
+  rotationFiles,
+} from '@kimberlite/operations';
 import { fail, UsageFailure } from '@kimberlite/tooling';
-import { readOldCluster } from '../restore/old-cluster.ts';
-import type { ClusterKeys } from './cluster-files.ts';
-import type { ConfigValues } from './node-config.ts';
 
 export const fleetDirectory = (path: string): ClusterDirectory =>
   new ClusterDirectory(path, 'Give --fleet the directory that `kimberlite init` wrote for a cluster of the fleet.');

@@ -1,18 +1,12 @@
-import { randomBytes } from 'node:crypto';
 import { isLoopback } from '@kimberlite/node';
+import { basePortDefault, type ClusterPlan } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
 import { Option } from 'commander';
 import { type Context, wholeNumber } from '../context.ts';
 import { listOf, parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
-import type { ClusterPlan } from './cluster-files.ts';
 
 // What `init` and `restore --hosts` share.
-
-export const basePortDefault = 7001;
-export const dataDirDefault = 'data';
-
-export const newClusterId = (): string => randomBytes(16).toString('hex');
 
 export const layoutOptions = {
   hosts: (): Option =>

@@ -1,8 +1,15 @@
 import { join } from 'node:path';
 import { certificateDaysDefault } from '@kimberlite/auth/certificates';
 import { isLoopback } from '@kimberlite/node';
-import { adminTokenDays, exportLines, fileNames, shellWord } from '@kimberlite/operations';
-import { clientEndpoints, type ClusterPlan, issuedPair } from './cluster-files.ts';
+import {
+  adminTokenDays,
+  clientEndpoints,
+  type ClusterPlan,
+  exportLines,
+  fileNames,
+  issuedPair,
+  shellWord,
+} from '@kimberlite/operations';
 
 const signsOnNodes = ({ settings }: ClusterPlan): boolean => settings?.['authSigningKey'] === fileNames.signingKey;
 

@@ -1,6 +1,5 @@
 import type { NodeConfig } from '@kimberlite/node';
-import { configName, fileNames, pairName, shellWord } from '@kimberlite/operations';
-import type { ConfigValues } from '../init/node-config.ts';
+import { configName, type ConfigValues, fileNames, pairName, shellWord } from '@kimberlite/operations';
 
 export interface PreparedMember {
   readonly host: string;

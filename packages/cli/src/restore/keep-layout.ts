@@ -1,9 +1,13 @@
 import { posix } from 'node:path';
 import { formatAddress } from '@kimberlite/node';
-import type { ClusterPlan } from '../init/cluster-files.ts';
-import { basePortDefault, dataDirDefault } from '../init/init-options.ts';
-import { addressValues, type ConfigValues } from '../init/node-config.ts';
-import type { OldNode } from './old-cluster.ts';
+import {
+  addressValues,
+  basePortDefault,
+  type ClusterPlan,
+  type ConfigValues,
+  dataDirDefault,
+  type OldNode,
+} from '@kimberlite/operations';
 
 /** What the command line says about the layout. It takes precedence over the old cluster's. */
 interface LayoutFlags {

@@ -1,11 +1,20 @@
 import { basename, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '@kimberlite/node';
-import { fileNames, type NewFile, pairName, readable, readCredential, securityKeys } from '@kimberlite/operations';
-import type { ClusterPlan } from '../init/cluster-files.ts';
-import type { ConfigValues } from '../init/node-config.ts';
+import {
+  type ClusterPlan,
+  type ConfigValues,
+  fileNames,
+  isNodeKey,
+  type NewFile,
+  type OldCluster,
+  type OldNode,
+  pairName,
+  readable,
+  readCredential,
+  securityKeys,
+} from '@kimberlite/operations';
 import { peerOf } from './keep-layout.ts';
-import { isNodeKey, type OldCluster, type OldNode } from './old-cluster.ts';
 
 type Warn = (text: string) => void;
 type Values = Record<string, ConfigValues[string]>;

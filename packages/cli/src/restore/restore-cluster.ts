@@ -1,20 +1,30 @@
 import { join, posix, resolve } from 'node:path';
 import { restoreNodes, type RestoreOptions } from '@kimberlite/backup';
 import { configKeys, flagOf, isLoopback } from '@kimberlite/node';
-import { fileNames } from '@kimberlite/operations';
+import {
+  clientEndpoints,
+  clusterFiles,
+  type ClusterPlan,
+  type ConfigValues,
+  dataDirDefault,
+  dataDirOf,
+  fileNames,
+  isNodeKey,
+  newClusterId,
+  nodeConfig,
+  type OldCluster,
+  readOldCluster,
+} from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
-import { clientEndpoints, clusterFiles, type ClusterPlan, dataDirOf, nodeConfig } from '../init/cluster-files.ts';
-import { checkLayout, dataDirDefault, newClusterId } from '../init/init-options.ts';
+import { checkLayout } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
-import type { ConfigValues } from '../init/node-config.ts';
 import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 import { layoutOf } from './keep-layout.ts';
 import { ownFilesIn, withOwnSettings } from './keep-settings.ts';
-import { isNodeKey, type OldCluster, readOldCluster } from './old-cluster.ts';
 import { restoreSummary } from './restore-summary.ts';
 import { writeCluster } from './write-cluster.ts';
 

@@ -10,9 +10,8 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { lockDirectory } from '@kimberlite/node';
-import { type NewFile, refuseExisting, writeNewFiles } from '@kimberlite/operations';
+import { dataDirDefault, type NewFile, refuseExisting, writeNewFiles } from '@kimberlite/operations';
 import { fail, reportOf, syncPath } from '@kimberlite/tooling';
-import { dataDirDefault } from '../init/init-options.ts';
 
 // The nodes' data is restored in a staging directory, and one rename completes the cluster. Until then no node can start on
 // the other files, so a later restore may remove them.

@@ -2,19 +2,19 @@ import { posix } from 'node:path';
 import { generateSigningKey, type SigningKeyPair } from '@kimberlite/auth';
 import { certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
 import { formatAddress, type NodeConfig } from '@kimberlite/node';
+import { namesOfConfig } from '../directory/certificate-names.ts';
 import {
   adminTokenFile,
-  type Authority,
   certificateFiles,
   issueNodeCertificate,
   loopbackHosts,
-  namesOfConfig,
   newAuthorityName,
-  type NewFile,
   securityKeys,
   signingKeyFiles,
-} from '@kimberlite/operations';
-import { portsOf } from '../dev/layout.ts';
+} from '../directory/credential-files.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import type { Authority } from '../directory/read-keys.ts';
+import { portsOf } from './defaults.ts';
 import { addressValues, type ConfigValues, nodeConfigFile } from './node-config.ts';
 
 export interface ClusterPlan {

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { checkConfig, explainProblems, formatAddress, isLoopback, type NodeConfig } from '@kimberlite/node';
-import type { NewFile } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
-import { portsOf } from '../dev/layout.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { portsOf } from './defaults.ts';
 
 /** A configuration as its file has it. */
 export type ConfigValues = Readonly<Record<string, string | readonly string[]>>;

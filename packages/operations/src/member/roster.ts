@@ -1,8 +1,9 @@
 import { replicasMax } from '@kimberlite/base';
 import type { ReplicaStatus } from '@kimberlite/client';
 import { advertisedUrls, formatAddress } from '@kimberlite/node';
-import { type ClusterDirectory, configName, type DirectoryLogin } from '@kimberlite/operations';
 import { fail, UsageFailure } from '@kimberlite/tooling';
+import { type ClusterDirectory, configName } from '../directory/cluster-directory.ts';
+import type { DirectoryLogin } from '../directory/directory-login.ts';
 
 /** The `replicas` that a running node has. Empty if it does not say. */
 async function replicasOf(login: DirectoryLogin, row: ReplicaStatus): Promise<readonly string[]> {

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '@kimberlite/base';
 import { formatAddress, type NodeConfig, parseConfigText } from '@kimberlite/node';
-import { type ClusterDirectory, configName, securityKeys } from '@kimberlite/operations';
-import { portsOf } from '../dev/layout.ts';
+import { type ClusterDirectory, configName } from '../directory/cluster-directory.ts';
+import { securityKeys } from '../directory/credential-files.ts';
+import { portsOf } from '../init/defaults.ts';
 import { addressValues, type ConfigValues } from '../init/node-config.ts';
 import type { Roster } from './roster.ts';
 

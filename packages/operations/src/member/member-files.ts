@@ -1,20 +1,19 @@
 import { certificateDaysDefault, dayMs } from '@kimberlite/auth/certificates';
 import type { NodeConfig } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import { namesOfConfig } from '../directory/certificate-names.ts';
+import type { ClusterDirectory } from '../directory/cluster-directory.ts';
 import {
   adminTokenFile,
-  type ClusterDirectory,
   fileNames,
   issueNodeCertificate,
   loopbackHosts,
-  namesOfConfig,
-  type NewFile,
   pairName,
-  readable,
-  readAuthority,
-  readSigningKey,
-  reissuedFiles,
-} from '@kimberlite/operations';
-import { fail } from '@kimberlite/tooling';
+} from '../directory/credential-files.ts';
+import { readable } from '../directory/directory-login.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { reissuedFiles } from '../directory/public-certificate.ts';
+import { readAuthority, readSigningKey } from '../directory/read-keys.ts';
 
 /** The token is left on a node's host, so it lasts only long enough to set the node up. */
 const setupTokenDays = 1;

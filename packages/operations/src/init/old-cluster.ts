@@ -2,10 +2,12 @@ import { createPublicKey } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { explainProblems, type NodeConfig, parseConfigText } from '@kimberlite/node';
-import { configOfFile, fileNames, readAuthority, readCredential, readSigningKey } from '@kimberlite/operations';
 import { fail } from '@kimberlite/tooling';
-import type { ClusterKeys } from '../init/cluster-files.ts';
-import type { ConfigValues } from '../init/node-config.ts';
+import { configOfFile } from '../directory/config-file.ts';
+import { fileNames } from '../directory/credential-files.ts';
+import { readAuthority, readCredential, readSigningKey } from '../directory/read-keys.ts';
+import type { ClusterKeys } from './cluster-files.ts';
+import type { ConfigValues } from './node-config.ts';
 
 /** Keys that `init` derives for each node. */
 export const isNodeKey = (key: string): boolean =>
