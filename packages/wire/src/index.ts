@@ -8,6 +8,12 @@ export {
   stateAgreement,
   type StateComparison,
 } from './client/state-agreement.ts';
+export {
+  type ClusterWarning,
+  clusterWarnings,
+  describeMissingBackup,
+  type SurveyedReplica,
+} from './client/cluster-warnings.ts';
 export { describeModuleDifference } from './client/module-agreement.ts';
 export { type VoterZones, zoneWarnings } from './client/zone-warnings.ts';
 export type { ActionCaller, ActionEnd, ActionQueue, ActionStep, StartedAction } from './state-machine/action-queue.ts';

@@ -1,6 +1,6 @@
-import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
+import { epochOf, formatView, viewInEpoch } from '@kimberlite/base';
 import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
-import { describeAgreement, describeDivergence, describeStateSync, type StateAgreement } from '@kimberlite/wire';
+import { type ClusterWarning, clusterWarnings, describeAgreement, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
@@ -66,35 +66,11 @@ export function statusShown({ colors }: Terminal, { status, health }: ReachableR
   return health?.isCaughtUp === false ? colors.yellow('catching up') : colors.green(status);
 }
 
-/** Names broken links between replicas that both answered. */
-function printBrokenLinks(terminal: Terminal, { replicas }: StatusDocument): void {
-  const answered = replicas.filter((row) => row.reachable);
-  for (const { replica, health } of answered) {
-    const lost = answered.filter(
-      (other) => other.replica !== replica && health?.contacts.includes(other.replica) === false,
-    );
-    if (lost.length === 0) continue;
-    const names = lost.map((other) => other.replica).join(' or ');
-    line(terminal.out, terminal.colors.yellow(`Replica ${replica} has no contact with replica ${names}.`));
-  }
-}
-
-function printZones({ out, colors }: Terminal, document: StatusDocument): void {
-  const placement = describePlacement(document);
-  if (placement !== null) line(out, placement);
-  for (const { message } of document.zoneWarnings ?? []) line(out, colors.yellow(message));
-}
-
 function stateShown({ colors }: Terminal, { replicas }: StateAgreement, row: ReachableRow): string {
   const result = replicas.find(({ replica }) => replica === row.replica)?.result;
   if (result === 'differs') return colors.red('DIFFERS');
   if (result === 'quarantined') return colors.red('untrusted');
   return result === 'agrees' ? result : '–';
-}
-
-function printAgreement({ out, colors }: Terminal, { states, replicas }: StatusDocument): void {
-  if (states.verdict === 'differ') line(out, colors.red(describeAgreement(states)));
-  else if (states.replicas.length > 1 && !replicas.some(isBlanked)) line(out, describeAgreement(states));
 }
 
 function cells(terminal: Terminal, row: ReplicaRow, states: StateAgreement): string[] {
@@ -143,19 +119,6 @@ const head = [
   'version',
 ];
 
-/** Describes a pending protocol upgrade. Null if no reachable node speaks a newer version than is in force. */
-function upgradeShown({ replicas }: StatusDocument): string | null {
-  const rows = replicas.flatMap((row) => (row.reachable ? [row] : []));
-  const inForce = Math.max(0, ...rows.map((row) => row.versionInForce));
-  const newest = Math.max(0, ...rows.map((row) => row.versionNewest));
-  if (inForce === 0 || newest <= inForce) return null;
-  // A node that holds the version says so in its warning.
-  if (rows.some(({ warnings }) => warnings?.some(({ code }) => code === 'protocol-held'))) return null;
-  const behind = replicas.filter((row) => !row.reachable || row.versionNewest < newest).map((row) => row.replica);
-  const wait = behind.length === 0 ? 'it will be activated shortly' : `upgrade or start node ${behind.join(', ')}`;
-  return `Protocol version ${newest} is not active yet: ${wait}. After activation, nodes cannot be downgraded.`;
-}
-
 export function printStatus(terminal: Terminal, document: StatusDocument): void {
   const { colors } = terminal;
   line(terminal.out, `cluster ${document.cluster}, ${formatView(document.view)}`);
@@ -167,44 +130,27 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
     ...(hasFunctions ? [row.reachable ? (row.functionsHash ?? colors.yellow('none')) : ''] : []),
   ]);
   line(terminal.out, table(terminal, withZone(hasFunctions ? [...head, 'functions'] : head, 'zone'), rows));
-  for (const row of document.replicas) {
-    if (row.reachable) continue;
-    const problem = row.code === undefined ? 'does not answer' : 'refused the token';
-    line(terminal.out, colors.red(`Replica ${row.replica} ${problem}: ${escapeControls(row.trouble)}.`));
-  }
-  for (const row of document.replicas) {
-    if (!row.reachable || row.divergence === null) continue;
-    line(terminal.out, colors.red(`Replica ${row.replica} is quarantined: ${describeDivergence(row.divergence)}.`));
-  }
-  for (const row of document.replicas) {
-    if (!row.reachable || (row.status !== 'recovering' && row.stateSync === undefined)) continue;
-    const doing = row.stateSync
-      ? describeStateSync(row.stateSync)
-      : `recovering: see ${row.adminUrl}/readyz for its progress`;
-    line(terminal.out, colors.yellow(`Replica ${row.replica} is ${doing}.`));
-  }
-  for (const row of document.replicas) {
-    for (const { code, message } of row.reachable ? (row.warnings ?? []) : []) {
-      line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${escapeControls(message)}`));
-    }
-  }
-  if (document.replicas.some(isBlanked))
-    line(terminal.out, 'Disk use, state hashes and warnings need a token for all tenants.');
-  if (document.backupWarning !== undefined) line(terminal.out, colors.yellow(document.backupWarning));
-  printAgreement(terminal, document);
-  if (document.functionsWarning !== undefined) line(terminal.out, colors.yellow(document.functionsWarning));
-  printZones(terminal, document);
-  printBrokenLinks(terminal, document);
-  const pending = upgradeShown(document);
-  if (pending !== null) line(terminal.out, colors.yellow(pending));
-  if (document.primary === null) {
-    line(terminal.out, colors.red('No primary: writes wait until a majority of the nodes elects one.'));
-  } else if (!document.canCommit) {
-    line(terminal.out, colors.red(`Writes cannot commit: ${document.problem}.`));
-  } else if (document.canLose === 0) {
-    line(terminal.out, colors.yellow('Writes will stop if another node fails.'));
-  } else {
-    const nodes = document.canLose === 1 ? 'One more node' : `${document.canLose} more nodes`;
-    line(terminal.out, colors.green(`${nodes} can fail without stopping writes.`));
-  }
+  const warnings = clusterWarnings(document.replicas).filter(({ kind }) => kind !== 'column');
+  const verdict = warnings.find(({ kind }) => kind === 'verdict');
+  for (const warning of warnings) if (warning !== verdict) line(terminal.out, warningShown(terminal, warning));
+  for (const note of notesOf(document)) line(terminal.out, note);
+  const nodes = document.canLose === 1 ? 'One more node' : `${document.canLose} more nodes`;
+  line(
+    terminal.out,
+    verdict ? warningShown(terminal, verdict) : colors.green(`${nodes} can fail without stopping writes.`),
+  );
+}
+
+function warningShown({ colors }: Terminal, { kind, replica, code, severity, message }: ClusterWarning): string {
+  const text = kind === 'reported' ? `Warning from replica ${replica} (${code}): ${message}` : message;
+  return severity === 'critical' ? colors.red(text) : colors.yellow(text);
+}
+
+/** The lines that need no action. */
+function* notesOf(document: StatusDocument): Iterable<string> {
+  const { replicas, states } = document;
+  if (replicas.some(isBlanked)) yield 'Disk use, state hashes and warnings need a token for all tenants.';
+  else if (states.verdict !== 'differ' && states.replicas.length > 1) yield describeAgreement(states);
+  const placement = describePlacement(document);
+  if (placement !== null) yield placement;
 }

@@ -2,6 +2,7 @@ import { epochOf, viewInEpoch } from '@kimberlite/base';
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
 import {
   clusterHealth,
+  describeMissingBackup,
   describeModuleDifference,
   primaryRow,
   stateAgreement,
@@ -38,9 +39,6 @@ export interface StatusDocument {
   readonly replicas: readonly ReplicaRow[];
 }
 
-const backupWarning =
-  'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host.';
-
 /** Null if no node answered. */
 export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const { cluster, view } = status;
@@ -52,6 +50,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const { canLose, hasQuorum, problem } = clusterHealth(answered);
   const primary = primaryRow(answered)?.replica ?? null;
   const functionsWarning = describeModuleDifference(answered);
+  const backupWarning = describeMissingBackup(answered);
   const voters = answered.find((row) => row.view === view)?.voters ?? [];
   const aboutZones = zoneWarnings(replicas.filter(({ replica }) => voters.includes(replica)));
   return {
@@ -66,7 +65,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
     problem,
     states: stateAgreement(answered),
     ...(functionsWarning !== null && { functionsWarning }),
-    ...(answered.every(({ hasBackup }) => hasBackup === false) && { backupWarning }),
+    ...(backupWarning !== null && { backupWarning }),
     ...(aboutZones.length > 0 && { zoneWarnings: aboutZones }),
     replicas,
   };
