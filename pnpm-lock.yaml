@@ -535,6 +535,12 @@ importers:
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
 
   packages/packaging:
     devDependencies:

@@ -15,7 +15,8 @@ export {
   type LogLevel,
   type NodeConfig,
 } from './config/config.ts';
-export { type ConfigKey, configKeys, flagOf, variableOf } from './config/config-keys.ts';
+export { type ConfigKey, configKeys, flagOf, keyDefinitions, variableOf } from './config/config-keys.ts';
+export { nearestName } from './config/nearest-name.ts';
 export { parseConfigText } from './config/config-sources.ts';
 export type { ConfigKeyKind } from './config/value-types.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';

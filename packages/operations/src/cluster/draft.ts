@@ -1,0 +1,46 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { NewFile } from '../directory/new-files.ts';
+import { readCredential } from '../directory/read-keys.ts';
+import { replaceFile } from '../directory/replace-files.ts';
+
+/** The cluster's directory with the changes that a run intends. Nothing is written before the operator accepts the plan. */
+export class DraftDirectory {
+  /** Absolute. It does not exist before the first run. */
+  readonly path: string;
+  private readonly changes = new Map<string, NewFile>();
+
+  constructor(path: string) {
+    this.path = resolve(path);
+  }
+
+  get changed(): readonly string[] {
+    return [...this.changes.keys()];
+  }
+
+  names(): readonly string[] {
+    return [...new Set([...(existsSync(this.path) ? readdirSync(this.path) : []), ...this.changed])].toSorted();
+  }
+
+  file(name: string): string {
+    return join(this.path, name);
+  }
+
+  has(name: string): boolean {
+    return this.changes.has(name) || existsSync(resolve(this.path, name));
+  }
+
+  read(name: string): string {
+    return this.changes.get(name)?.text ?? readCredential(resolve(this.path, name));
+  }
+
+  write(...files: readonly NewFile[]): void {
+    for (const file of files) this.changes.set(file.name, file);
+  }
+
+  /** Writes the files one by one, in the order in which they were first given. */
+  save(): void {
+    for (const file of this.changes.values()) replaceFile(this.path, file);
+    this.changes.clear();
+  }
+}

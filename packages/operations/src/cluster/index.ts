@@ -1,0 +1,2 @@
+export type * from './model.ts';
+export { type ClusterSpec, specName } from './spec.ts';

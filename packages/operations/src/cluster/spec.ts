@@ -1,0 +1,88 @@
+import { isIP } from 'node:net';
+import { configKeys, nearestName } from '@kimberlite/node';
+import { z } from 'zod';
+import { canonicalHost } from '../directory/canonical-host.ts';
+
+// The schema of cluster.yaml. YAML's scalars all arrive as text, so that `version: 1.10` and `zone: no` stay as typed.
+// A message continues the name of its key, and ends with the remedy.
+
+export const specName = 'cluster.yaml';
+
+/** The version of a problem's message that suits a missing value or a wrong one. */
+const expected = (what: string) => ({
+  error: ({ input }: { readonly input?: unknown }) =>
+    input === undefined ? `is missing. Give ${what}.` : `must be ${what}.`,
+});
+
+const text = (what: string, isValid: (value: string) => boolean = () => true) =>
+  z.string(expected(what)).refine((value) => !/\p{Cc}/u.test(value) && isValid(value), {
+    error: ({ input }) => `must be ${what}, not ${JSON.stringify(input)}.`,
+  });
+
+function unknownKey(key: string, known: readonly string[]): string {
+  const near = nearestName(key, known);
+  if (near === undefined && configKeys.some((each) => each.key === key)) return 'belongs under `settings`.';
+  return `is not a known key. ${near === undefined ? `Use ${known.join(', ')}.` : `Did you mean "${near}"?`}`;
+}
+
+const section = <Shape extends z.ZodRawShape>(shape: Shape) =>
+  z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === 'unrecognized_keys'
+        ? unknownKey(issue.keys[0] ?? '', Object.keys(shape))
+        : `must hold keys, one "key: value" per line: ${Object.keys(shape).join(', ')}.`,
+  });
+
+/** Lets a single value stand for the section that has only this key. */
+const orOnly = <Schema extends z.ZodType>(key: string, schema: Schema) =>
+  z.preprocess((value) => (typeof value === 'string' ? { [key]: value } : value), schema);
+
+const hostName = (what: string, isValid: (host: string) => boolean = () => true) =>
+  text(what, (value) => canonicalHost(value) !== null && isValid(value)).transform(
+    (value) => canonicalHost(value) ?? value,
+  );
+
+const duration = text('a duration such as 12h or 30d', (value) => /^(?=.*[1-9])(\d+(\.\d+)?[smhdwy])+$/.test(value));
+
+/** Keys of a node's configuration. The node's own rules check their values. */
+const settings = z
+  .record(
+    z.string(),
+    z.union([z.string(), z.array(z.string())], expected('a value or a list of values')),
+    expected('keys of a node, one "key: value" per line'),
+  )
+  .default({});
+
+const host = section({
+  /** The destination for `ssh`. */
+  ssh: text('a destination for ssh, such as db-0 or admin@10.0.0.1', (value) => /^[^-\s,][^\s,]*$/.test(value)),
+  /** Where the other hosts and the clients reach the host. It identifies the member. */
+  address: hostName('a name or IP address without a port').optional(),
+  zone: text('the name of a zone').optional(),
+  settings,
+});
+
+export const specSchema = section({
+  hosts: z.array(orOnly('ssh', host), expected('a list of three or five hosts, such as [db-0, db-1, db-2]')),
+  domain: hostName('a name such as app.example, without https://', (name) => isIP(name) === 0).optional(),
+  acme: section({
+    directory: text('an https:// URL', (value) => URL.canParse(value) && value.startsWith('https://')).optional(),
+    email: text('an email address', (value) => /^[^@\s]+@[^@\s]+$/.test(value)).optional(),
+    /** Verifies the ACME server. A relative path starts at the cluster's directory. */
+    ca: text('the path of a PEM file').optional(),
+  }).optional(),
+  backup: orOnly(
+    'to',
+    section({
+      to: text('a location such as s3://backups/app'),
+      retain: duration.optional(),
+      verifyEvery: duration.optional(),
+    }),
+  ).optional(),
+  settings,
+  packages: z.array(text('a package such as sharp@0.34.1'), expected('a list such as [sharp@0.34.1]')).default([]),
+  version: text('a version such as 0.6.0').optional(),
+});
+
+export type ClusterSpec = z.output<typeof specSchema>;
+export type HostSpec = ClusterSpec['hosts'][number];
