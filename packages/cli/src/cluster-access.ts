@@ -1,21 +1,50 @@
+// `--cluster DIR` stands in for the endpoints, the CA and the token of any command.
 import { resolve } from 'node:path';
-import { ClusterDirectory, DirectoryLogin } from '@kimberlite/operations';
+import type { ClusterDirectory, LoginContext, LoginOptions } from '@kimberlite/operations';
 import type { Endpoints } from '@kimberlite/tooling';
-import { type ClusterOptions, type Context, endpointsOf } from './context.ts';
+import { type Command, Option } from 'commander';
 
-export interface ClusterAccessFlags extends ClusterOptions {
-  readonly cluster?: string;
+/** What the token may do that a command signs for itself. */
+export type Rights = 'admin' | 'deploy';
+
+/** The `--cluster` of a command that connects. `logInBefore` acts on it. */
+export class LoginOption extends Option {
+  readonly rights: Rights;
+
+  constructor(rights: Rights = 'admin') {
+    super('--cluster <dir>', "take the endpoints and credentials from this cluster's directory");
+    this.rights = rights;
+  }
 }
 
-export const clusterOption = [
-  '--cluster <dir>',
-  'take the endpoints, the CA and the key for a token from this directory, which `kimberlite init` wrote',
-] as const;
+/** Loaded on demand, so that a command without `--cluster` starts without the node's code. */
+const operations = () => import('@kimberlite/operations');
 
-/** With `--cluster`, the token has the right to deploy. */
-export async function deployEndpoints(context: Context, flags: ClusterAccessFlags): Promise<Endpoints> {
-  if (flags.cluster === undefined) return endpointsOf(context, flags);
-  const advice = 'Pass --cluster the directory that `kimberlite init` wrote.';
-  const directory = new ClusterDirectory(resolve(context.directory, flags.cluster), advice);
-  return (await DirectoryLogin.open(context, directory, flags, 'deploy')).endpoints;
+export async function openDirectory(
+  context: LoginContext,
+  path: string,
+  flag = '--cluster',
+): Promise<ClusterDirectory> {
+  const advice = `Pass ${flag} the directory that \`kimberlite init\` wrote, or that of \`kimberlite cluster up\`.`;
+  return new (await operations()).ClusterDirectory(resolve(context.directory, path), advice);
+}
+
+export async function logIn(
+  context: LoginContext,
+  directory: ClusterDirectory,
+  options: LoginOptions,
+  rights: Rights = 'admin',
+): Promise<Endpoints> {
+  return (await (await operations()).DirectoryLogin.open(context, directory, options, rights)).endpoints;
+}
+
+/** Runs before every command. With `--cluster`, it adds `login` to the flags, which `endpointsOf` then returns. */
+export async function logInBefore(context: LoginContext, command: Command): Promise<void> {
+  const option = command.options.find((each) => each instanceof LoginOption);
+  const flags = command.opts<LoginOptions & { readonly cluster?: string }>();
+  if (option === undefined || flags.cluster === undefined) return;
+  command.setOptionValue(
+    'login',
+    await logIn(context, await openDirectory(context, flags.cluster), flags, option.rights),
+  );
 }

@@ -1,5 +1,6 @@
 import { type Endpoints, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
+import { LoginOption, type Rights } from './cluster-access.ts';
 import { type EndpointFlags, endpointsHelp, resolveEndpoints } from './endpoints.ts';
 import { line, type Terminal } from './terminal.ts';
 
@@ -22,16 +23,17 @@ export interface ClusterOptions extends EndpointFlags {
 export const withJson = (command: Command, prints = 'one JSON document'): Command =>
   command.option('--json', `print only ${prints} on stdout`);
 
-export const withCredentials = (command: Command): Command =>
+export const withCredentials = (command: Command, rights?: Rights): Command =>
   command
+    .addOption(new LoginOption(rights))
     .option(
       '--token-file <file>',
       'read the access token from this file (default: KIMBERLITE_TOKEN, else KIMBERLITE_TOKEN_FILE)',
     )
     .option('--ca <file>', 'trust this certificate authority for wss:// endpoints (default: KIMBERLITE_CA)');
 
-export const withCluster = (command: Command, prints?: string): Command =>
-  withJson(withCredentials(command.option('--endpoints <list>', endpointsHelp)), prints);
+export const withCluster = (command: Command, prints?: string, rights?: Rights): Command =>
+  withJson(withCredentials(command.option('--endpoints <list>', endpointsHelp), rights), prints);
 
 export const endpointsOf = (context: Context, options: ClusterOptions): Endpoints =>
   resolveEndpoints(options, context.env, context.directory);

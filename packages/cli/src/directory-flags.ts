@@ -9,6 +9,8 @@ export interface DirectoryFlags extends LoginOptions {
 export const withDirectory = (command: Command): Command =>
   command
     .option('--dir <dir>', 'work in this directory, which `kimberlite init` wrote', '.')
+    .option('--cluster <dir>', 'do the same as --dir')
+    .on('option:cluster', (path: string) => command.setOptionValue('dir', path))
     .option(
       '--endpoints <list>',
       "find the members at these endpoints (default: those in the directory's configurations)",

@@ -14,6 +14,9 @@ type Urls = Endpoints['urls'];
 type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface EndpointFlags {
+  readonly cluster?: string;
+  /** What `--cluster` has led to. The other flags are already part of it. */
+  readonly login?: Endpoints;
   readonly endpoints?: string;
   readonly tokenFile?: string;
   readonly ca?: string;
@@ -69,6 +72,7 @@ const hasTls = (url: string): boolean => url.startsWith('wss:');
 
 /** Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave. */
 export function resolveEndpoints(flags: EndpointFlags, env: Environment, directory: string): Endpoints {
+  if (flags.login !== undefined) return flags.login;
   const urls = chooseEndpoints(flags.endpoints, env, directory);
   const isSecureDev = !hasGivenEndpoints(flags, env) && urls.some(hasTls);
   const file = (source: string, path: string | undefined): NamedFile | undefined =>

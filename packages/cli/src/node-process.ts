@@ -13,7 +13,7 @@ import type { Context } from './context.ts';
 export type NodeFlags = Readonly<Record<string, unknown>> & { readonly config?: string };
 
 export function readConfig(context: Context, flags: NodeFlags): ReturnType<typeof loadConfig> {
-  const { config: given, json: _json, ...keys } = flags;
+  const { config: given, json: _json, cluster: _cluster, login: _login, ...keys } = flags;
   return loadConfig({ file: given ?? context.env['KIMBERLITE_CONFIG'], env: context.env, flags: keys });
 }
 

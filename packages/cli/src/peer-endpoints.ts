@@ -24,6 +24,7 @@ export function peerEndpoints(config: NodeConfig): readonly string[] {
 
 /** The endpoints of the cluster that a node's configuration describes, unless a flag or a variable names them. */
 export function endpointsFor({ env, directory }: Context, flags: EndpointFlags, config: NodeConfig): Endpoints {
+  if (flags.login !== undefined) return flags.login;
   const urls = peerEndpoints(config);
   // Only `--ca` excludes the public authorities. Deployments set KIMBERLITE_CA to the cluster's own for every command.
   const trusting = (found: Endpoints): Endpoints =>

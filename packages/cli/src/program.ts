@@ -1,5 +1,6 @@
 import { exitCodeOf, printableMessage, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { Command, CommanderError } from 'commander';
+import { logInBefore } from './cluster-access.ts';
 import { type Context, printJson } from './context.ts';
 import { line } from './terminal.ts';
 import { version } from './version.ts';
@@ -72,6 +73,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         name: 'status',
         summary: 'show node status and how many more failures the cluster tolerates',
         load: async () => (await import('./commands/status.ts')).addStatus,
+      },
+      {
+        name: 'dashboard',
+        summary: "print the dashboard's address and a token for it",
+        load: async () => (await import('./commands/dashboard.ts')).addDashboard,
       },
       {
         name: 'exec',
@@ -247,7 +253,8 @@ export async function buildProgram(context: Context, argv: readonly string[]): P
     .version(version, '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show this help')
     .helpCommand('help [command]', 'show help for a command')
-    .showSuggestionAfterError(true);
+    .showSuggestionAfterError(true)
+    .hook('preAction', (_, command) => logInBefore(context, command));
   const named = namedIn(argv);
   for (const { title, entries } of groups) {
     program.commandsGroup(title);

@@ -15,7 +15,7 @@ export {
   securityKeys,
   signingKeyFiles,
 } from './directory/credential-files.ts';
-export { DirectoryLogin, type LoginOptions, readable } from './directory/directory-login.ts';
+export { DirectoryLogin, type LoginContext, type LoginOptions, readable } from './directory/directory-login.ts';
 export { type NewFile, refuseExisting, writeNewFiles } from './directory/new-files.ts';
 export { type Authority, readAuthority, readCredential, readSigningKey } from './directory/read-keys.ts';
 export { replaceWithBackup } from './directory/replace-files.ts';

@@ -13,7 +13,8 @@ import {
   writeNewFiles,
 } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { openDirectory } from '../cluster-access.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
@@ -26,6 +27,7 @@ interface OutputFlags {
 
 interface CreateFlags extends OutputFlags {
   readonly ca: string;
+  readonly cluster?: string;
   readonly caKey?: string;
   readonly config?: string;
   readonly clusterId?: string;
@@ -49,6 +51,9 @@ export function addCert(program: Command, context: Context): void {
     .summary('issue a node certificate')
     .description('Issue a certificate for a renewal, an added member or a restored cluster.')
     .option('--config <file>', "take the cluster id and host names from this node's configuration")
+    .addOption(
+      new Option('--cluster <dir>', "take the cluster id and the CA from this cluster's directory").conflicts('ca'),
+    )
     .option('--cluster-id <id>', 'issue it for this cluster', parseClusterId)
     .option('--hosts <a,b>', 'add these names or IP addresses', listOf('--hosts', parseHost))
     .option('--ca <file>', 'issue it from this CA', fileNames.ca)
@@ -75,13 +80,15 @@ async function createCertificate(context: Context, flags: CreateFlags): Promise<
   const { out, err } = context.terminal;
   const path = (given: string): string => resolve(context.directory, given);
   const config = flags.config === undefined ? undefined : configOfFile(path(flags.config));
-  const cluster = flags.clusterId ?? config?.clusterId;
+  const directory = flags.cluster === undefined ? undefined : await openDirectory(context, flags.cluster);
+  const ca = directory?.file(fileNames.ca) ?? flags.ca;
+  const cluster = flags.clusterId ?? config?.clusterId ?? directory?.clusterId;
   if (cluster === undefined || (config ?? flags.hosts) === undefined) {
     throw new UsageFailure('No node was named. Pass --config, or both --cluster-id and --hosts.');
   }
   const names = config && namesOfConfig(config);
   const hosts = [...new Set([...(names?.hosts ?? []), ...(flags.hosts ?? []), ...loopbackHosts])];
-  const authority = readAuthority(path(flags.ca), path(flags.caKey ?? join(dirname(flags.ca), fileNames.caKey)));
+  const authority = readAuthority(path(ca), path(flags.caKey ?? join(dirname(ca), fileNames.caKey)));
   const days = Math.min(flags.days, (authority.expiresAtMs - Date.now()) / dayMs);
   const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, uris: names?.uris, days });
   const name = config === undefined ? 'node' : `node-${config.replica}`;

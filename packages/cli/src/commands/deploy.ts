@@ -6,9 +6,17 @@ import { decodeSchemaExports, type LoadedFunctions, type Withdrawal, withdrawals
 import { listTenants, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
-import { type Context, examples, type ExitCode, printJson, wholeNumber, withCluster } from '../context.ts';
+import {
+  type ClusterOptions,
+  type Context,
+  endpointsOf,
+  examples,
+  type ExitCode,
+  printJson,
+  wholeNumber,
+  withCluster,
+} from '../context.ts';
 import { buildRelease, type Project } from '../deploy/build-release.ts';
-import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
 import type { Loaded } from '../deploy/ask-nodes.ts';
 import { DeployPlan } from '../deploy/deploy-plan.ts';
 import { printPlan } from '../print-deploy-plan.ts';
@@ -18,7 +26,7 @@ import { requireFunctions } from '../machine-option.ts';
 import { listOf } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
-interface Flags extends ClusterAccessFlags {
+interface Flags extends ClusterOptions {
   readonly site?: string | false;
   readonly include?: readonly string[];
   readonly external?: readonly string[];
@@ -69,11 +77,10 @@ export function addDeploy(program: Command, context: Context): void {
     )
     .option('--dry-run', 'load the release on trial, print the plan and change nothing')
     .option('--force', 'go on although the tables cannot fit both releases')
-    .option(...clusterOption)
     .action(async (module: string | undefined, flags: Flags) => {
       process.exitCode = (await besideModule(context, () => deploy(context, module, flags))) ?? 0;
     });
-  examples(withCluster(command), [
+  examples(withCluster(command, undefined, 'deploy'), [
     ['deploy to the cluster from `kimberlite init --deploys --out cluster`', 'kimberlite deploy --cluster cluster'],
     ['undo that', 'kimberlite deploy --cluster cluster --rollback'],
   ]);
@@ -126,7 +133,7 @@ async function planOf(
 }
 
 async function withdraw(context: Context, withdrawal: Withdrawal, flags: Flags): Promise<void> {
-  const [endpoints, isDryRun] = [await deployEndpoints(context, flags), flags.dryRun === true];
+  const [endpoints, isDryRun] = [endpointsOf(context, flags), flags.dryRun === true];
   const withdrawn = await withClient(endpoints, (client) => withdrawFiles(client, endpoints, withdrawal, isDryRun));
   if (flags.json === true) return printJson(context, { ok: true, withdrawn });
   const summary = `${isDryRun ? 'Would withdraw' : 'Withdrew'} ${withdrawn.length} file(s) that the release in force lacks.`;
@@ -139,7 +146,7 @@ async function deploy(context: Context, given: string | undefined, flags: Flags)
   if (flags.withdraw !== undefined) return withdraw(context, flags.withdraw, flags);
   const module = given ?? defaults.module;
   const report = (text: string): void => line(context.terminal.err, escapeControls(text));
-  const endpoints = await deployEndpoints(context, flags);
+  const endpoints = endpointsOf(context, flags);
   const release = flags.rollback === true ? null : await buildRelease(projectOf(context, module, flags));
   for (const note of release?.notes ?? []) report(note);
 

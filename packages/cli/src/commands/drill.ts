@@ -24,6 +24,7 @@ import {
 import { askPrimary } from '@kimberlite/operations';
 import { type Command, Option } from 'commander';
 import {
+  type ClusterOptions,
   type Context,
   endpointsOf,
   examples,
@@ -152,7 +153,12 @@ const handOver: HandOver = async (urls, { token, tls }) => {
   return answer['ok'] === true ? null : String(answer['reason']);
 };
 
-async function act(context: Context, names: readonly DrillName[], flags: DrillFlags): Promise<ExitCode> {
+async function act(
+  context: Context,
+  names: readonly DrillName[],
+  given: DrillFlags & ClusterOptions,
+): Promise<ExitCode> {
+  const flags = given.login === undefined ? given : { ...given, endpoints: given.login.urls.join() };
   const { terminal, directory, env } = context;
   const { out, err, colors } = terminal;
   const endpoints = flags.endpoints === undefined ? undefined : endpointsOf(context, flags);

@@ -1,32 +1,30 @@
 import { escapeControls } from '@kimberlite/base';
 import { onInterrupt } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type Context, examples, wholeNumber, withCluster } from '../context.ts';
-import { type ClusterAccessFlags, clusterOption, deployEndpoints } from '../cluster-access.ts';
+import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { LogFollower, type NodeEntry } from '../logs/log-follower.ts';
 import { type Colors, line, stdoutOf } from '../terminal.ts';
 
-interface Flags extends ClusterAccessFlags {
+interface Flags extends ClusterOptions {
   readonly lines: number;
   readonly follow: boolean;
 }
 
 export function addLogs(program: Command, context: Context): void {
-  const command = withCluster(program.command('logs'), 'one line of JSON per entry')
+  const command = withCluster(program.command('logs'), 'one line of JSON per entry', 'deploy')
     .summary('follow what functions print on all nodes')
     .description(
       'Print the output and the uncaught errors of mutations, queries, actions and routes, until Ctrl-C.\n' +
         "The token needs the right to deploy, because the output may hold any tenant's secrets.\n" +
         'With --json, each line is { time, replica, stream, text }, with function and tenantId where they are known.',
     )
-    .option(...clusterOption)
     .option('--lines <n>', 'print this many recent entries first', wholeNumber('--lines', 0, 1_000_000), 100)
     .option('--no-follow', 'exit after the recent entries')
     .action(async (flags: Flags) => {
       const { terminal } = context;
       const stdout = stdoutOf(terminal);
       const follower: LogFollower = new LogFollower({
-        endpoints: await deployEndpoints(context, flags),
+        endpoints: endpointsOf(context, flags),
         recent: flags.lines,
         follows: flags.follow,
         print: async (entries) => {

@@ -63,7 +63,8 @@ async function readSources(context: Context, options: SysdumpOptions): Promise<S
   const loaded = configFile ? await open('--config', configFile, readConfig) : undefined;
   const config = loaded?.ok ? loaded.value.config : undefined;
   const configProblems = loaded?.ok ? loaded.value.warnings : (loaded?.error ?? []);
-  const hasEndpoints = options.endpoints !== undefined || Boolean(context.env['KIMBERLITE_ENDPOINTS']);
+  const hasEndpoints =
+    (options.endpoints ?? options.cluster) !== undefined || Boolean(context.env['KIMBERLITE_ENDPOINTS']);
   if (hasEndpoints || loaded === undefined) {
     return { endpoints: endpointsOf(context, options), config, configProblems, logs };
   }

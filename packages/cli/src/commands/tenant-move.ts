@@ -1,6 +1,8 @@
 import { type CheckName, checkNames, runMove } from '@kimberlite/backup';
+import { withTls } from '@kimberlite/base';
 import { type Endpoints, fail, parseEndpoints, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
+import { logIn, openDirectory } from '../cluster-access.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson } from '../context.ts';
 import { onSignals } from '../dev/stop-signals.ts';
 import { listOf } from '../security-arguments.ts';
@@ -10,6 +12,7 @@ import { line } from '../terminal.ts';
 export interface DestinationFlags extends ClusterOptions {
   readonly to?: readonly string[];
   readonly advertise?: readonly string[];
+  readonly toCluster?: string;
   readonly toCa?: string;
   readonly toTokenFile?: string;
 }
@@ -26,21 +29,34 @@ export const withDestination = (command: Command): Command =>
     .option('--to <list>', 'reach the target at these comma-separated endpoints', (text) =>
       parseEndpoints(text, '--to'),
     )
+    .option('--to-cluster <dir>', "take the target's endpoints and credentials from its directory")
     .option('--advertise <list>', 'send clients to these endpoints (default: --to)', (text) =>
       parseEndpoints(text, '--advertise'),
     )
     .option('--to-token-file <file>', "log in to the target with this token (default: the source's)")
     .option('--to-ca <file>', "trust this certificate authority for the target (default: the source's)");
 
-export function loginAt(context: Context, flags: DestinationFlags, urls: readonly string[]): Endpoints {
-  const { toCa: ca, toTokenFile: tokenFile } = flags;
-  const login = {
-    ...flags,
-    endpoints: urls.join(),
+interface Destination {
+  /** Undefined if no flag names the target, as when a move continues. */
+  readonly to: readonly string[] | undefined;
+  readonly loginAt: (urls: readonly string[]) => Endpoints;
+}
+
+export async function destinationOf(context: Context, flags: DestinationFlags): Promise<Destination> {
+  const { toCluster, toCa: ca, toTokenFile: tokenFile } = flags;
+  const own = {
     ...(ca !== undefined && { ca, caFlag: '--to-ca' }),
     ...(tokenFile !== undefined && { tokenFile, tokenFlag: '--to-token-file' }),
   };
-  return endpointsOf(context, login);
+  const path = toCluster ?? flags.cluster;
+  if (path === undefined)
+    return { to: flags.to, loginAt: (urls) => endpointsOf(context, { ...flags, ...own, endpoints: urls.join() }) };
+  const directory = await openDirectory(context, path, '--to-cluster');
+  // The source's directory serves for a target of the same fleet, which shares its CA and signing key.
+  const options = toCluster === undefined ? { ...flags, ...own, isForFleet: true } : own;
+  const login = await logIn(context, directory, options);
+  const to = flags.to ?? (toCluster === undefined ? undefined : login.urls);
+  return { to, loginAt: (urls) => ({ ...login, urls: login.tls === undefined ? urls : urls.map(withTls) }) };
 }
 
 function parseCheck(name: string): string {
@@ -65,6 +81,7 @@ export function defineMove(command: Command, context: Context): void {
     .action((tenantId: number, flags: Flags) => move(context, tenantId, flags));
   examples(command, [
     ['move tenant 7', 'kimberlite tenant move 7 --endpoints wss://a.internal:7001 --to wss://b.internal:7001'],
+    ['move it by the directories', 'kimberlite tenant move 7 --cluster a --to-cluster b'],
     ['give up an unfinished move', 'kimberlite tenant move 7 --endpoints wss://a.internal:7001 --abort'],
   ]);
 }
@@ -73,6 +90,7 @@ async function move(context: Context, tenantId: number, flags: Flags): Promise<v
   const { abort = false, targetLost: isTargetLost = false } = flags;
   if (isTargetLost && !abort) throw new UsageFailure('--target-lost needs --abort.');
   const source = endpointsOf(context, flags);
+  const destination = await destinationOf(context, flags);
   const startMs = performance.now();
   const [stop, insist] = [new AbortController(), new AbortController()];
   const restoreSignals = onSignals({ onStop: () => stop.abort(), onKill: () => insist.abort() });
@@ -80,8 +98,7 @@ async function move(context: Context, tenantId: number, flags: Flags): Promise<v
     tenantId,
     action: abort ? 'abort' : flags.resume === true ? 'resume' : 'move',
     source,
-    to: flags.to,
-    loginAt: (urls) => loginAt(context, flags, urls),
+    ...destination,
     advertised: flags.advertise,
     skipped: flags.skipCheck ?? [],
     isTargetLost,

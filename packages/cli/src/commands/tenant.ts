@@ -14,7 +14,7 @@ import {
 } from '../context.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
-import { defineMove, type DestinationFlags, loginAt, withDestination } from './tenant-move.ts';
+import { defineMove, type DestinationFlags, destinationOf, withDestination } from './tenant-move.ts';
 
 type RedirectFlags = DestinationFlags & { readonly skipCheck?: 'endpoints' };
 
@@ -123,10 +123,11 @@ async function forget(context: Context, tenantId: number, flags: ClusterOptions)
 }
 
 async function redirect(context: Context, tenantId: number, flags: RedirectFlags): Promise<void> {
-  if (flags.to === undefined) throw new UsageFailure("Missing --to. Give it the endpoints of the tenant's cluster.");
-  const endpoints = flags.advertise ?? flags.to;
-  refuseDowngrade(endpointsOf(context, flags), [...flags.to, ...endpoints]);
-  const target = await openCluster('target', loginAt(context, flags, flags.to));
+  const { to, loginAt } = await destinationOf(context, flags);
+  if (to === undefined) throw new UsageFailure("Missing --to. Give it the endpoints of the tenant's cluster.");
+  const endpoints = flags.advertise ?? to;
+  refuseDowngrade(endpointsOf(context, flags), [...to, ...endpoints]);
+  const target = await openCluster('target', loginAt(to));
   const { rows } = await target.client
     .query({ tenantId: 0, table: '$tenants', where: { tenantId } })
     .finally(() => target.client.close());

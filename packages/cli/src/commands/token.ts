@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createToken, generateSigningKey, readUnverifiedToken, type Role } from '@kimberlite/auth';
 import { readUnverifiedHolder } from '@kimberlite/auth/verifier';
 import { roles } from '@kimberlite/base';
@@ -19,7 +19,8 @@ import { listOf, parseTtl } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
 interface CreateFlags {
-  readonly key: string;
+  readonly key?: string;
+  readonly cluster?: string;
   readonly role: Role;
   readonly tenant?: number | 'all';
   readonly tables?: readonly string[];
@@ -45,9 +46,9 @@ type Revocation =
 const example = {
   create: [
     'let an application write to tenant 7',
-    'kimberlite token create --key signing-key.pem --role write --tenant 7 --subject billing --ttl 30d',
+    'kimberlite token create --cluster cluster --role write --tenant 7 --subject billing --ttl 30d',
   ],
-  revoke: ['revoke a leaked token', 'kimberlite token revoke --file leaked.token --token-file admin.token --ca ca.pem'],
+  revoke: ['revoke a leaked token', 'kimberlite token revoke --file leaked.token --cluster cluster'],
   keygen: ['create a key for another issuer of tokens', 'kimberlite token keygen --out new-key'],
 } as const;
 
@@ -66,7 +67,8 @@ export function addToken(program: Command, context: Context): void {
     .command('create')
     .summary('print a signed token')
     .description('Print a signed JWT. This needs no connection to the cluster.')
-    .requiredOption('--key <file>', 'sign with this private key')
+    .option('--key <file>', 'sign with this private key')
+    .addOption(new Option('--cluster <dir>', "sign with the key in this cluster's directory").conflicts('key'))
     .addOption(
       new Option('--role <role>', 'grant this role; call allows only functions').choices(roles).makeOptionMandatory(),
     )
@@ -103,7 +105,9 @@ export function addToken(program: Command, context: Context): void {
 }
 
 async function printToken(context: Context, flags: CreateFlags): Promise<void> {
-  const { key: file, tenant: tenantId = 'all', ttl, json, ...claims } = flags;
+  const { key: named, cluster, tenant: tenantId = 'all', ttl, json, ...claims } = flags;
+  const file = cluster === undefined ? named : join(cluster, fileNames.signingKey);
+  if (file === undefined) throw new UsageFailure("required option '--key <file>' not specified. Pass it or --cluster.");
   const ttlMs = parseTtl(ttl);
   const key = readSigningKey(resolve(context.directory, file));
   const token = await createToken({ ...claims, key, tenantId, ttlMs }).catch((error: unknown) => {

@@ -81,6 +81,8 @@ export class LogFollower {
       for await (const answer of readLogs(request, from, signal)) {
         if (!answer.ok) {
           if (answer.again) throw new Error(answer.reason);
+          // The connection's token has expired, and the next one has its successor.
+          if (answer.code === 'Unauthenticated' && endpoints.token?.() !== request.token) return;
           this.refusal = fail(answer.code, `${answer.reason}.`);
           return this.stop();
         }

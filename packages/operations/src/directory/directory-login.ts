@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { createToken } from '@kimberlite/auth';
+import { createTokenNow } from '@kimberlite/auth/sign-now';
 import { type Role, withTls } from '@kimberlite/base';
 import { type ClusterStatus, clusterStatus } from '@kimberlite/client';
 import { advertisedUrls, andPublicAuthorities } from '@kimberlite/node';
@@ -21,6 +21,8 @@ export interface LoginOptions {
   readonly endpoints?: string;
   readonly tokenFile?: string;
   readonly ca?: string;
+  /** Signs tokens that the other clusters with this signing key accept too. */
+  readonly isForFleet?: boolean;
 }
 
 /** The subject of the tokens that a command signs for its own use. */
@@ -29,6 +31,8 @@ export const ownSubject = 'kimberlite cli';
 const ownTokenTtlMs = 2 * 3_600_000;
 /** Outlasts a long migration. */
 const deployTokenTtlMs = 24 * 3_600_000;
+/** How often a command that keeps running signs a new token, and notices a rotated key or CA. */
+const renewMs = 60_000;
 const statusTimeoutMs = 2000;
 
 /** Leaves out what cannot be read. A lost or damaged key is a reason to rotate, and must not prevent it. */
@@ -42,13 +46,27 @@ export function readable<T>(names: readonly string[], read: (name: string) => T)
   });
 }
 
+/** Keeps the last value while `read` fails. It goes by the wall clock, which also counts while a laptop sleeps. */
+function renewing<T>(read: () => T): () => T {
+  let [value, readAtMs] = [read(), Date.now()];
+  return () => {
+    if (Math.abs(Date.now() - readAtMs) < renewMs) return value;
+    try {
+      [value, readAtMs] = [read(), Date.now()];
+    } catch {
+      // The file may just be being replaced.
+    }
+    return value;
+  };
+}
+
 /** The likeliest first. During a rotation, the nodes differ in which keys they trust. */
-async function tokensOf(
+function tokensOf(
   context: LoginContext,
   directory: ClusterDirectory,
   options: LoginOptions,
   role: Role | 'deploy',
-): Promise<readonly string[]> {
+): readonly string[] {
   const tokenIn = (path: string): string =>
     tokenReader({ source: '--token-file', path: resolve(context.directory, path) })();
   if (options.tokenFile !== undefined) return [tokenIn(options.tokenFile)];
@@ -56,11 +74,12 @@ async function tokensOf(
     readSigningKey(directory.file(name)),
   );
   const rights = role === 'deploy' ? ({ role: 'admin', deploy: true, ttlMs: deployTokenTtlMs } as const) : { role };
-  const claims = { ...rights, tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
-  const signed = [...new Set(keys)].map((key) => createToken({ key, ttlMs: ownTokenTtlMs, ...claims }).catch(() => []));
+  const audience = options.isForFleet === true ? {} : { audience: directory.clusterId };
+  const claims = { ...rights, ...audience, tenantId: 'all', subject: ownSubject } as const;
+  const signed = readable([...new Set(keys)], (key) => createTokenNow({ key, ttlMs: ownTokenTtlMs, ...claims }));
   const { KIMBERLITE_TOKEN: text = '', KIMBERLITE_TOKEN_FILE: file = '' } = context.env;
   return [
-    ...(await Promise.all(signed)).flat(),
+    ...signed,
     ...readable(role === 'deploy' ? [file] : [directory.file(fileNames.adminToken), file], tokenIn),
     ...readable([text], (token) => checkToken(token, 'KIMBERLITE_TOKEN')),
   ];
@@ -98,8 +117,7 @@ export class DirectoryLogin {
   private readonly clusterId: string;
   private readonly urls: readonly string[];
   private readonly tls: Endpoints['tls'];
-  /** Undefined stands for logging in without a token. */
-  private readonly tokens: readonly (string | undefined)[];
+  private readonly tokens: () => readonly string[];
 
   /** @param role That of the tokens that it signs for itself. */
   static async open(
@@ -109,26 +127,31 @@ export class DirectoryLogin {
     role: Role | 'deploy' = 'read',
   ): Promise<DirectoryLogin> {
     const hasTls = directory.configs.some(({ tlsCert }) => tlsCert !== undefined);
-    const ca = hasTls ? authoritiesOf(context, directory, options) : undefined;
+    const ca = hasTls ? renewing(() => authoritiesOf(context, directory, options)) : undefined;
     const urls =
       options.endpoints === undefined
         ? directory.configs.map((config) => advertisedUrls(config, config).endpoint)
         : parseEndpoints(options.endpoints, '--endpoints');
-    const tokens = await tokensOf(context, directory, options, role);
+    const tokens = renewing(() => [...new Set(tokensOf(context, directory, options, role))]);
     return new DirectoryLogin(directory.clusterId, hasTls ? urls.map(withTls) : urls, ca, tokens);
   }
 
-  private constructor(clusterId: string, urls: readonly string[], ca: string | undefined, tokens: readonly string[]) {
+  private constructor(
+    clusterId: string,
+    urls: readonly string[],
+    ca: (() => string) | undefined,
+    tokens: () => readonly string[],
+  ) {
     this.clusterId = clusterId;
     this.urls = urls;
-    this.tls = ca === undefined ? undefined : { ca: () => ca };
-    this.tokens = tokens.length === 0 ? [undefined] : [...new Set(tokens)];
+    this.tls = ca === undefined ? undefined : { ca };
+    this.tokens = tokens;
   }
 
-  /** With the likeliest token. */
+  /** With the likeliest token, which is renewed for as long as the command runs. */
   get endpoints(): Endpoints {
-    const [token] = this.tokens;
-    return { urls: this.urls, tls: this.tls, token: token === undefined ? undefined : () => token };
+    const [token] = this.tokens();
+    return { urls: this.urls, tls: this.tls, token: token === undefined ? undefined : () => this.tokens()[0] ?? token };
   }
 
   /** Its `cluster` is null if no node answered. */
@@ -174,7 +197,7 @@ export class DirectoryLogin {
     use: (token: string | undefined) => Promise<T>,
     isRefusal: (result: T) => boolean,
   ): Promise<T> {
-    const [first, ...rest] = this.tokens;
+    const [first, ...rest] = this.tokens();
     const result = await use(first);
     for (const token of isRefusal(result) ? rest : []) {
       const next = await use(token);
