@@ -86,7 +86,9 @@ const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.
 const core = 'packages/{base,language,kernel,vsr,log,host}/test/**/*.test.ts';
 const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 
-/** `npm test` runs the first part, and `npm run test:rest` the second. */
+const onHosts = 'test/hosts/**/*.test.ts';
+
+/** The tests of `npm test`, `npm run test:rest` and `npm run test:hosts`. */
 const parts = {
   quick: [
     project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
@@ -97,7 +99,7 @@ const parts = {
     // Clusters of real processes. They come first because they often wait, and `.ci/run` starts other tests beside them.
     project('end-to-end', {
       include: ['test/**/*.test.ts'],
-      exclude: [named('alone'), ...smoke],
+      exclude: [named('alone'), onHosts, ...smoke],
       maxWorkers: 2,
       sequence: { groupOrder: 1 },
     }),
@@ -111,12 +113,14 @@ const parts = {
     }),
     project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 3 } }),
   ],
+  // The files share one workstation, which has one lab at a time.
+  hosts: [project('hosts', { include: [onHosts], maxWorkers: 1, testTimeout: 1_800_000, hookTimeout: 600_000 })],
 };
 const part = process.env['TEST_PART'];
 
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    projects: part === 'quick' || part === 'rest' ? parts[part] : [...parts.quick, ...parts.rest],
+    projects: part === 'quick' || part === 'rest' || part === 'hosts' ? parts[part] : [...parts.quick, ...parts.rest],
   },
 });

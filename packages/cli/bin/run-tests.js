@@ -47,7 +47,7 @@ export async function runTests(vitestArgs) {
   // Arguments select among all tests. vitest.config.ts defines the parts.
   const part = process.env.TEST_PART ?? (vitestArgs.length > 0 ? 'all' : 'quick');
   let failedChecks = 0;
-  for (const check of vitestArgs.length > 0 || part === 'rest' ? [] : checks) {
+  for (const check of vitestArgs.length > 0 || part === 'rest' || part === 'hosts' ? [] : checks) {
     process.stdout.write(`kimberlite: ${check.name} …\n`);
     if (run(node, check.args, {}) !== 0) {
       failedChecks += 1;
