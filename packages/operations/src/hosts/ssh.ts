@@ -1,5 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { type AddressInfo, createServer, isIPv6, type Server } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fail } from '@kimberlite/tooling';
@@ -43,7 +45,7 @@ export class Ssh {
   }
 
   /** `destination` is an alias, `user@host` or `ssh://user@host:port`. The first command connects. */
-  host(destination: string): Host {
+  host(destination: string): SshHost {
     // ssh puts the name into a ProxyCommand without quoting it.
     if (!/^[\p{L}\p{N}_.:@%+=/[\]-]+$/u.test(destination) || /(^|[@/])-/.test(destination)) {
       throw fail(
@@ -73,11 +75,12 @@ export class Ssh {
   }
 }
 
-class SshHost implements Host {
+export class SshHost implements Host {
   readonly name: string;
   private readonly flags: readonly string[];
   private readonly env: NodeJS.ProcessEnv;
   private readonly children = new Set<ChildProcessWithoutNullStreams>();
+  private readonly tunnels: Server[] = [];
   private connecting: Promise<unknown> | undefined;
 
   constructor(name: string, options: readonly string[], env: NodeJS.ProcessEnv) {
@@ -113,7 +116,35 @@ class SshHost implements Host {
     return { send: (line) => void child.stdin.write(`${line}\n`), close: () => endSoon(child), ended: endOf(child) };
   };
 
+  /** The name or address that the user's configuration gives this destination. It does not connect. */
+  async hostname(): Promise<string> {
+    const child = this.start(['-G', '--', this.name]);
+    const output = { stdout: '', stderr: '' };
+    for (const stream of streams) child[stream].on('data', (bytes) => (output[stream] += String(bytes)));
+    endSoon(child, timeoutDefaultMs);
+    await once(child, 'close').catch((error: Error) => Promise.reject(cannotRun(error)));
+    const name = /^hostname (.+)$/m.exec(output.stdout)?.[1];
+    if (name === undefined) throw sshFailure(this.name, null, output.stderr);
+    return name;
+  }
+
+  /** Returns a port on 127.0.0.1 whose connections the host makes to `address`. */
+  async tunnel(address: string, port: number): Promise<number> {
+    const server = createServer({ noDelay: true }, (socket) => {
+      const child = this.start(['-W', `${isIPv6(address) ? `[${address}]` : address}:${port}`, '--', this.name]);
+      child.stderr.resume();
+      socket.on('error', () => {}).on('close', () => stop(child));
+      socket.pipe(child.stdin);
+      child.stdout.pipe(socket);
+      void endOf(child).then(() => socket.destroySoon());
+    });
+    this.tunnels.push(server);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return (server.address() as AddressInfo).port;
+  }
+
   async close(): Promise<void> {
+    for (const server of this.tunnels) server.close();
     for (const child of this.children) stop(child);
     const child = this.start(['-O', 'exit', '--', this.name]);
     endSoon(child);
@@ -148,16 +179,14 @@ class SshHost implements Host {
           fail('HostTimeout', `A command on ${this.name} did not end ${within}.`, "Check the host's load and disks."),
         );
       }, timeoutMs);
-      for (const stream of ['stdout', 'stderr'] as const) {
+      for (const stream of streams) {
         child[stream].setEncoding('utf8').on('data', (text: string) => {
           output[stream] += text;
           if (output[stream].length > outputBytesMax)
             abort(fail('HostCommandFailed', `A command on ${this.name} wrote more than ${outputBytesMax} bytes.`));
         });
       }
-      child.on('error', ({ message }) =>
-        abort(fail('HostRefused', `Cannot run ssh: ${message}.`, "Install OpenSSH's client, and put it on the PATH.")),
-      );
+      child.on('error', (error) => abort(cannotRun(error)));
       child.on('close', (code) => {
         clearTimeout(timer);
         const result = envelope.resultOf(output.stdout, output.stderr);
@@ -169,6 +198,11 @@ class SshHost implements Host {
   }
 }
 
+const streams = ['stdout', 'stderr'] as const;
+
+const cannotRun = ({ message }: Error): Error =>
+  fail('HostRefused', `Cannot run ssh: ${message}.`, "Install OpenSSH's client, and put it on the PATH.");
+
 const endOf = (child: ChildProcessWithoutNullStreams): Promise<void> =>
   new Promise((resolve) => child.on('error', () => resolve()).on('close', () => resolve()));
 
@@ -178,7 +212,7 @@ function stop(child: ChildProcessWithoutNullStreams): void {
   for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
 }
 
-function endSoon(child: ChildProcessWithoutNullStreams): void {
+function endSoon(child: ChildProcessWithoutNullStreams, timeoutMs = closeTimeoutMs): void {
   child.stdin.end();
-  setTimeout(() => stop(child), closeTimeoutMs).unref();
+  setTimeout(() => stop(child), timeoutMs).unref();
 }

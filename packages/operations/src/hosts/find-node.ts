@@ -1,0 +1,61 @@
+import { fail } from '@kimberlite/tooling';
+import { type Host, runChecked, script } from './host.ts';
+
+export interface NodeCandidate {
+  readonly path: string;
+  /** Without symbolic links. */
+  readonly realPath: string;
+  /** Such as `v24.1.0`, or empty if a user without privileges cannot run it. */
+  readonly version: string;
+}
+
+// Version managers' directories are searched only to explain why they do not serve.
+const search = `
+home=$(getent passwd "\${SUDO_USER:-root}" | cut -d: -f6)
+for node in "$@" /usr/bin/node /usr/local/bin/node "$(command -v node)" \\
+  "$(timeout 5 sh -lc 'echo; command -v node' 2> /dev/null | tail -n 1)" \\
+  /opt/*/bin/node /usr/local/*/bin/node /usr/local/lib/nodejs/*/bin/node /snap/node/current/bin/node \\
+  "$home"/.nvm/versions/node/*/bin/node "$home"/.volta/tools/image/node/*/bin/node "$home"/.asdf/installs/nodejs/*/bin/node \\
+  "$home"/.local/share/fnm/node-versions/*/installation/bin/node "$home"/.local/share/mise/installs/node/*/bin/node; do
+  if [ -f "$node" ]; then
+    printf '%s\\t%s\\t%s\\n' "$node" "$(readlink -f -- "$node")" "$(runuser -u nobody -- "$node" --version 2> /dev/null)"
+  fi
+done`;
+
+/** The units' sandbox hides these directories, and snap's launcher needs privileges. */
+const outsideSandbox = /^\/(home|root|run\/user|tmp|var\/tmp)\/|\/snap$/;
+
+const isUsable = ({ path, realPath, version }: NodeCandidate): boolean =>
+  version !== '' && !outsideSandbox.test(path) && !outsideSandbox.test(realPath);
+
+function isRecent({ version }: NodeCandidate): boolean {
+  const [major = 0, minor = 0] = version.slice(1).split('.').map(Number);
+  return major > 20 || (major === 20 && minor >= 19);
+}
+
+export function chooseNode(name: string, candidates: readonly NodeCandidate[]): NodeCandidate {
+  const chosen = candidates.find((each) => isUsable(each) && isRecent(each));
+  if (chosen !== undefined) return chosen;
+  const reasons = candidates.map((each) =>
+    isUsable(each)
+      ? `${each.realPath} is ${each.version}.`
+      : `${each.realPath} is out of reach for a sandboxed service.`,
+  );
+  throw fail(
+    'NodeMissing',
+    [`${name} needs Node.js 20.19 or later for all users.`, ...new Set(reasons)].join(' '),
+    "Install it with the system's package manager, or unpack the archive from nodejs.org into /usr/local.",
+  );
+}
+
+/** Finds a Node.js that the services can run. */
+export async function locateNode(host: Host, ...preferred: readonly string[]): Promise<NodeCandidate> {
+  const lines = (await runChecked(host, 'look for Node.js', script(search, ...preferred))).split('\n').slice(0, -1);
+  const candidates = lines.map((line) => {
+    const [path = '', realPath = '', version = ''] = line.split('\t');
+    return { path, realPath, version };
+  });
+  return chooseNode(host.name, candidates);
+}
+
+export const findNode = async (host: Host): Promise<string> => (await locateNode(host)).path;

@@ -1,0 +1,51 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { shellWord } from '../directory/shell-lines.ts';
+import type { HostFile } from './files.ts';
+import { cliEntry, dropInPath, kimberlite, layout, type Software } from './layout.ts';
+import { ownPackage } from './own-build.ts';
+
+type TextFile = HostFile & { readonly content: string };
+
+/** How the shipped units start the CLI. */
+const shippedCommand = `/usr/bin/node /opt/kimberlite/${cliEntry}`;
+
+export const generatedNote = '# Written by `kimberlite cluster up`, which undoes any edit.';
+
+export const shippedUnit = (unit: string): string => readFileSync(join(ownPackage(), 'deploy/systemd', unit), 'utf8');
+
+/** Quotes a path for a unit's file. */
+export const unitWord = (text: string): string =>
+  /^[\w./+-]+$/.test(text) ? text : JSON.stringify(text).replaceAll('%', '%%');
+
+const rootFile = (path: string, content: string, mode = 0o644): TextFile => ({
+  path,
+  content,
+  owner: 'root',
+  group: 'root',
+  mode,
+});
+
+/** Its name sorts after the `override.conf` of `systemctl edit`, which may name an earlier installation. */
+export const buildDropIn = (unit: string): string => dropInPath(unit, 'zz-build');
+
+/** A shipped unit, and the drop-in that makes it run `software`. Replacing that one file switches to another build. */
+export function unitFiles(unit: string, software: Software, text = shippedUnit(unit)): readonly [TextFile, TextFile] {
+  const command = kimberlite(software).map(unitWord).join(' ');
+  const lines = text
+    .split('\n')
+    .filter((line) => line.startsWith('Exec') && line.includes(shippedCommand))
+    .flatMap((line) => [line.slice(0, line.indexOf('=') + 1), line.replace(shippedCommand, () => command)]);
+  return [
+    rootFile(`${layout.units}/${unit}`, text),
+    rootFile(buildDropIn(unit), [generatedNote, '[Service]', ...lines, ''].join('\n')),
+  ];
+}
+
+/** Puts `kimberlite` on the host's PATH. */
+export const commandFile = (software: Software): TextFile =>
+  rootFile(
+    layout.command,
+    `#!/bin/sh\n${generatedNote}\nexec ${kimberlite(software).map(shellWord).join(' ')} "$@"\n`,
+    0o755,
+  );
