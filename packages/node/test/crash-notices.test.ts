@@ -9,14 +9,14 @@ import { CrashNotices } from '../src/peers/crash-notices.ts';
 
 const running = 'hash "größe"';
 
-function startNode(directory: string | null = null, hash = 'hash') {
+function startNode(directory: string | null = null, hash = 'hash', relay = (_relayed: unknown) => {}) {
   const owner = new Owner('the functions module', 'größe');
   const refusals = new Refusals(directory, { write: () => {} });
   refusals.start(hash, [owner]);
-  const notices = new CrashNotices({ watchdog: { whenWatching: () => {} }, crashes: refusals.peers });
-  const connect = () => {
+  const notices = new CrashNotices({ watchdog: { whenWatching: () => {}, relay }, crashes: refusals.peers });
+  const connect = (peer = 1) => {
     const socket = new Duplex({ read: () => {}, write: (_bytes, _encoding, done) => done() });
-    notices.accept(1, socket);
+    notices.accept(peer, socket);
     const send = (notice: unknown): void => {
       for (const byte of Buffer.from(`${JSON.stringify(notice)}\n`)) socket.emit('data', Buffer.of(byte));
     };
@@ -69,9 +69,27 @@ test('a refusal outlasts a restart, but neither a new module nor the return of a
   expect([state(), startNode(directory).state()]).toEqual(['open', 'open']);
 });
 
+test('a node that the victim has not reached learns from another, until the victim itself connects', async () => {
+  const relayedAgain = vi.fn();
+  const unreached = startNode(null, 'hash', relayedAgain);
+  const witness = unreached.connect(2);
+  const victim = startNode(null, 'hash', (relayed) => witness.send({ relayed })).connect();
+  victim.send({ running, isBlamed: true });
+  expect(unreached.state()).toBe('held');
+  await victim.close();
+  expect(unreached.state()).toBe('refused');
+  expect(relayedAgain).not.toHaveBeenCalled();
+  unreached.connect().send({ running: null, died: [] });
+  witness.send({ relayed: { peer: 1, notice: { running, isBlamed: true } } });
+  expect(unreached.state()).toBe('open');
+});
+
 test('malformed notices refuse nothing, and an endless one ends its connection', () => {
   const { connect, state } = startNode();
-  const notice = fc.dictionary(fc.constantFrom('running', 'isBlamed', 'died'), fc.jsonValue({ maxDepth: 1 }));
+  const notice = fc.dictionary(
+    fc.constantFrom('running', 'isBlamed', 'died', 'relayed'),
+    fc.jsonValue({ maxDepth: 1 }),
+  );
   fc.assert(
     fc.property(notice, fc.uint8Array(), (value, bytes) => {
       connect().send(value);

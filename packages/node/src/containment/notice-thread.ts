@@ -12,6 +12,12 @@ export interface CrashNotice {
   readonly died?: readonly string[] | undefined;
 }
 
+/** A peer's notice that is passed on to the other peers. Null says that its connection has ended. */
+export interface RelayedNotice {
+  readonly peer: number;
+  readonly notice: CrashNotice | null;
+}
+
 /** How to open the connection for notices to one peer. The main thread has resolved its name and signed the request. */
 export interface NoticeTarget {
   readonly host: string;
@@ -27,6 +33,7 @@ export interface NoticeLinks {
   /** Replaces the connection to a peer, or with null closes it. */
   readonly dial: (peer: number, target: NoticeTarget | null) => void;
   readonly send: (notice: CrashNotice) => void;
+  readonly relay: (relayed: RelayedNotice) => void;
 }
 
 /**
@@ -79,5 +86,10 @@ export function noticeLinks(
     for (const { socket, isOpen } of links.values()) if (isOpen) socket.write(`${JSON.stringify(notice)}\n`);
   }
 
-  return { dial, send };
+  function relay(relayed: RelayedNotice): void {
+    for (const [peer, { socket, isOpen }] of links)
+      if (isOpen && peer !== relayed.peer) socket.write(`${JSON.stringify({ relayed })}\n`);
+  }
+
+  return { dial, send, relay };
 }

@@ -1,6 +1,6 @@
 /// <reference lib="es2024.sharedmemory" />
 import type { kinds, steps, words } from './activity.ts';
-import type { NoticeLinks, NoticeTarget } from './notice-thread.ts';
+import type { NoticeLinks, NoticeTarget, RelayedNotice } from './notice-thread.ts';
 
 /** What the thread starts with. */
 export interface WatchdogData {
@@ -27,6 +27,7 @@ export interface CrashMarkers {
 export type WatchdogOrder =
   | CrashMarkers
   | { readonly peer: number; readonly target: NoticeTarget | null }
+  | { readonly relayed: RelayedNotice }
   | { readonly survived: number };
 
 /** What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has ended. */
@@ -163,6 +164,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
 
   parentPort?.on('message', (order: WatchdogOrder) => {
     if ('peer' in order) return links.dial(order.peer, order.target);
+    if ('relayed' in order) return links.relay(order.relayed);
     if ('survived' in order) return named?.serial === order.survived ? clearName() : undefined;
     markers = order;
     links.send({ died: order.died });

@@ -4,7 +4,7 @@ import { oldSpaceLimitBytes } from '../platform/heap-limit.ts';
 import { collectAtOnce } from '../platform/process-heap.ts';
 import { hasName } from '../security/certificates.ts';
 import { activity, kinds, steps, words } from './activity.ts';
-import { noticeLinks, type NoticeTarget } from './notice-thread.ts';
+import { noticeLinks, type NoticeTarget, type RelayedNotice } from './notice-thread.ts';
 import { type CrashMarkers, type WatchdogData, type WatchdogReport, watchdogThread } from './watchdog-thread.ts';
 
 /** How often the watchdog samples the main thread while the application's code is in use. */
@@ -95,6 +95,11 @@ export class Watchdog {
   dial(peer: number, target: NoticeTarget | null, closed: (wasOpen: boolean) => void): void {
     this.linkClosed.set(peer, closed);
     this.worker?.postMessage({ peer, target });
+  }
+
+  /** Passes one peer's notice on to the others. */
+  relay(relayed: RelayedNotice): void {
+    this.worker?.postMessage({ relayed });
   }
 }
 

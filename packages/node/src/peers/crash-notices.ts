@@ -1,12 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
-import type { CrashNotice, NoticeTarget } from '../containment/notice-thread.ts';
+import type { CrashNotice, NoticeTarget, RelayedNotice } from '../containment/notice-thread.ts';
 import type { PeerCrashes } from '../containment/peer-crashes.ts';
 import type { Watchdog } from '../containment/watchdog.ts';
 
 // While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to the next
 // primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the function first.
+// A node that has just started may serve before it has reached every peer, so each peer also passes its notices on, once.
 
 /** Characters of a notice: the names of thousands of functions. */
 const noticeLengthMax = 1_048_576;
@@ -19,17 +20,20 @@ const noticeSchema = z.object({
   isBlamed: z.boolean().optional(),
   died: z.array(z.string()).optional(),
 });
+const lineSchema = noticeSchema.extend({
+  relayed: z.object({ peer: z.number().int().nonnegative(), notice: noticeSchema.nullable() }).optional(),
+});
 
-function parseNotice(line: string): CrashNotice | undefined {
+function parseNotice(line: string): z.infer<typeof lineSchema> | undefined {
   try {
-    return noticeSchema.safeParse(JSON.parse(line)).data;
+    return lineSchema.safeParse(JSON.parse(line)).data;
   } catch {
     return undefined;
   }
 }
 
 export interface CrashNoticesOptions {
-  readonly watchdog: Pick<Watchdog, 'dial' | 'whenWatching'>;
+  readonly watchdog: Pick<Watchdog, 'dial' | 'relay' | 'whenWatching'>;
   readonly crashes: Pick<PeerCrashes, 'received' | 'lost'>;
   /** Gives null if the peer cannot be dialled now. Each `attempt` may take another of its addresses. */
   readonly findTarget: (peer: number, attempt: number, done: (target: NoticeTarget | null) => void) => void;
@@ -71,7 +75,6 @@ export class CrashNotices {
 
   /** Takes over an upgrade that this peer has signed. */
   accept(peer: number, socket: Duplex): void {
-    const { crashes } = this.options;
     this.incoming.get(peer)?.destroy();
     this.incoming.set(peer, socket);
     const decoder = new StringDecoder();
@@ -81,7 +84,9 @@ export class CrashNotices {
       unread = lines.pop() ?? '';
       for (const notice of lines.map(parseNotice)) {
         if (notice === undefined) return void socket.destroy();
-        crashes.received(peer, notice);
+        if (notice.relayed === undefined) this.heard(peer, notice);
+        // A direct connection has later news.
+        else if (!this.incoming.has(notice.relayed.peer)) this.record(notice.relayed);
       }
       if (unread.length > noticeLengthMax) socket.destroy();
     });
@@ -89,9 +94,19 @@ export class CrashNotices {
     socket.once('close', () => {
       if (this.incoming.get(peer) !== socket) return;
       this.incoming.delete(peer);
-      crashes.lost(peer);
+      this.heard(peer, null);
     });
     socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n');
+  }
+
+  private heard(peer: number, notice: CrashNotice | null): void {
+    this.options.watchdog.relay({ peer, notice });
+    this.record({ peer, notice });
+  }
+
+  private record({ peer, notice }: RelayedNotice): void {
+    if (notice === null) this.options.crashes.lost(peer);
+    else this.options.crashes.received(peer, notice);
   }
 
   private dial(peer: number, link: Outgoing): void {
