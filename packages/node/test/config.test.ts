@@ -112,6 +112,8 @@ describe('sources', () => {
       startedActionsProcess: ['own', 'shared', 'own'],
       cacheBytes: ['5000001', '5000002', '5000003'],
       archiveHoldBytes: ['1', '2', '3'],
+      webhookFile: ['/a', '/b', '/c'],
+      webhookDelaySeconds: ['1', '2', '3'],
       scrubSeconds: ['1', '2', '3'],
       zone: ['a', 'b', 'c'],
       primaryZones: ['a,b', 'b', 'c'],

@@ -378,6 +378,18 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
+  webhookFile: optional(type.urlFile, {
+    help: "file with the URL that receives the cluster's warnings",
+    details: 'see [Webhook](../operations/monitoring.md#webhook)',
+    reloads: true,
+    report: presence,
+  }),
+  webhookDelaySeconds: optional(type.integer('seconds', 1, 3600), {
+    help: 'seconds that a warning, or its end, must last before the webhook receives it (default 60)',
+    defaultText: '`60`',
+    reloads: true,
+    report: asIs,
+  }),
   scrubSeconds: defaulted(type.integer('seconds', 1, yearSeconds), {
     help: 'seconds for one scrub of the data directory; small directories finish sooner (default 86400, a day)',
     details: 'the slowest rate is 256 KiB/s',

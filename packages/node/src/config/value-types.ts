@@ -226,6 +226,13 @@ export const pemFile = parsedPath((value, refuse) =>
     : resolve(value),
 );
 
+/** The value is never quoted: the secret URL may have been pasted in place of its file. */
+export const urlFile = parsedPath((value, refuse) =>
+  /^$|^~\/|https?:|[\0\n]/i.test(value)
+    ? refuse('is not a path', 'Put the URL into a private file, and give its path without a leading ~.')
+    : resolve(value),
+);
+
 export const modulePath = parsedPath((value, refuse) =>
   /^$|^~\/|\0/.test(value)
     ? refuse('is not a path', 'Give the path of a TypeScript or JavaScript module, without a leading ~.')

@@ -54,6 +54,11 @@ export const isForwarded = (request: IncomingMessage): boolean => request.header
 const callLinkSource = 'own calls';
 export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
 
+const questionSource = 'own questions';
+export const isQuestion = (request: IncomingMessage): boolean => request.headers[sourceHeader] === questionSource;
+/** A peer that speaks only earlier protocol versions would take a question for a client. */
+const questionsSinceVersion = 6;
+
 const noticeSource = 'crash notices';
 /** The replica whose watchdog has sent this upgrade, or null for any other. */
 export const noticeSenderOf = ({ headers }: IncomingMessage): number | null =>
@@ -123,17 +128,27 @@ export class PeerForwarding {
 
   /** Opens the link that carries this node's own calls. */
   openCallLink(to: ReplicaId, needsTls: boolean): Result<Wire, string> {
+    return this.openOwnLink(to, needsTls, callLinkSource);
+  }
+
+  openQuestionLink(to: ReplicaId): Result<Wire, string> {
+    const version = this.routes.get(to)?.peer.version;
+    if (version !== undefined && version < questionsSinceVersion) return err('it runs an older release');
+    return this.openOwnLink(to, false, questionSource);
+  }
+
+  private openOwnLink(to: ReplicaId, needsTls: boolean, source: string): Result<Wire, string> {
     let connected = (): void => {};
     const reached = this.reach(to, needsTls, () => connected());
     if (!reached.ok) return reached;
     const { target, peer, explain } = reached.value;
     const socket = new WebSocket('ws://peer/', {
       ...dialOptions,
-      headers: { [fromHeader]: String(this.replica), [sourceHeader]: callLinkSource },
+      headers: { [fromHeader]: String(this.replica), [sourceHeader]: source },
       createConnection: () => target,
       finishRequest: (request) => {
         const headers = Object.fromEntries(copiedHeaders.map((name) => [name, request.getHeader(name)?.toString()]));
-        request.setHeader(proofHeader, proofOf(peer.key, this.replica, { url: '/', headers }, callLinkSource));
+        request.setHeader(proofHeader, proofOf(peer.key, this.replica, { url: '/', headers }, source));
         connected = () => request.end();
       },
     });

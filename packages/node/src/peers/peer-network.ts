@@ -14,11 +14,12 @@ import type { CrashNotices } from './crash-notices.ts';
 import { ExitProbe } from './exit-probe.ts';
 import { type LinkListener, PeerConnector, type Purpose, purposeOf } from './peer-connector.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
-import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
+import { isForwarded, isQuestion, PeerForwarding } from './peer-forwarding.ts';
 import type { PeerLink, PeerLinkEnd } from './peer-link.ts';
 import { PeerLocator } from './peer-locator.ts';
 import { PeerNames } from './peer-names.ts';
 import { PeerProblemLog, type Whereabouts } from './peer-problem-log.ts';
+import { PeerQuestions } from './peer-questions.ts';
 import type { NodeTls } from '../security/node-tls.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { upgradeServerOptions } from '../network/socket-limits.ts';
@@ -89,6 +90,7 @@ const failuresBeforeLog = 4;
 /** The connections to the other replicas: one per pair, dialled by the higher id. Owns the peer port. */
 export class PeerNetwork implements Network {
   readonly forwarding: PeerForwarding;
+  readonly questions: PeerQuestions;
   private readonly options: PeerNetworkOptions;
   private readonly names: PeerNames;
   private readonly peers: readonly Peer[];
@@ -105,6 +107,7 @@ export class PeerNetwork implements Network {
     const { replica, addresses, directory = null, logger } = options;
     this.names = new PeerNames(logger);
     this.forwarding = new PeerForwarding(replica, this.names, logger, options.tls);
+    this.questions = new PeerQuestions(this.forwarding);
     const historyProblem = (their: PeerHello, purpose: Purpose): string | null => this.historyProblem(their, purpose);
     this.connector = new PeerConnector({ ...options, historyProblem, names: this.names });
     this.book = new AddressBook({ replica, configured: addresses, directory, logger });
@@ -344,7 +347,7 @@ export class PeerNetwork implements Network {
     if (isForwarded(request)) {
       if (!this.forwarding.accept(upgrade)) return refuse(403, 'only a connected replica may forward clients');
       this.options.budget.release(socket);
-      return this.options.forwarded(upgrade);
+      return isQuestion(request) ? this.questions.accept(upgrade) : this.options.forwarded(upgrade);
     }
     const purpose = purposeOf(request);
     if (purpose === undefined) return refuse(404, 'this port is for the other replicas of the cluster');
