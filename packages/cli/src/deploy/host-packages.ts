@@ -25,7 +25,8 @@ export class HostPackages {
   /** Names the packages, and what to do about them. */
   notes(): readonly string[] {
     const names = [...this.used].sort().join(', ');
-    const remedy = "Install them with npm in a directory above each node's dataDir.";
+    const remedy =
+      "Install them with npm in a directory above each node's dataDir, or list them under `packages` in cluster.yaml and run `kimberlite cluster up`.";
     return names === '' ? [] : [`Left to the hosts: ${names}.`, remedy];
   }
 

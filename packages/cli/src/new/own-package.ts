@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { fail } from '@kimberlite/tooling';
 
 interface Manifest {
@@ -14,14 +13,6 @@ interface Manifest {
 }
 
 const manifestIn = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-
-/** The root of the installation or checkout that this command runs from. */
-export function ownPackage(): string {
-  for (let path = fileURLToPath(import.meta.url); path !== dirname(path); path = dirname(path)) {
-    if (existsSync(join(path, 'package.json')) && manifestIn(path).name === 'kimberlite') return path;
-  }
-  throw fail('CannotPack', 'This command is not inside a kimberlite package.', 'Install Kimberlite again.');
-}
 
 function run(command: string, args: readonly string[], cwd: string): void {
   // On Windows, npm is a batch file.

@@ -1,7 +1,8 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { ownPackage } from '@kimberlite/operations/hosts';
 import { fail, reportOf } from '@kimberlite/tooling';
-import { ownPackage, pack } from './own-package.ts';
+import { pack } from './own-package.ts';
 
 /** What the manual's steps for deploying, backing up and restoring write into a project. */
 const secrets = ['.env', '*.token', '*.key', '*-key.pem', '/cluster/', '/restored/', '/archive/', '/backup/'];
