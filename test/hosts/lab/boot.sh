@@ -2,7 +2,7 @@
 # The first process of a test host. It mounts the host's files, and becomes systemd.
 set -euo pipefail
 [ $$ -eq 1 ] || { echo 'only a TestHost runs this' >&2 && exit 1; }
-name=$1 directory=$2 node=$3
+name=$1 directory=$2 node=$3 checkout=$4
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
 cd "$directory"
@@ -27,6 +27,7 @@ mkdir -p opt/node/{bin,lib}
 touch opt/node/bin/node
 mount --bind -o ro "$node" opt/node/bin/node
 mount --bind -o ro "$(dirname "$node")/../lib" opt/node/lib
+[ -z "$checkout" ] || { mkdir -p opt/kimberlite && mount --bind -o ro "$checkout" opt/kimberlite; }
 
 if [ ! -d home/alice ]; then
   rm -f etc/ssh/ssh_host_*

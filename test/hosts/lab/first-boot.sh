@@ -12,6 +12,7 @@ ln -s /opt/node/bin/node /usr/bin/node
 ln -s /opt/node/lib/node_modules/npm/bin/npm-cli.js /usr/bin/npm
 # A Node that conda installed under /root looks for openssl.cnf there, and stops if it may not look.
 chmod 711 /root
+echo 'DefaultEnvironment=OPENSSL_CONF=/dev/null' >>/etc/systemd/system.conf
 
 useradd --create-home --shell /bin/bash alice
 install -d -m 700 -o alice /home/alice/.ssh

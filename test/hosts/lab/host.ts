@@ -29,6 +29,7 @@ export class TestHost {
   private readonly number: number;
   private readonly node: string;
   private readonly directory = mkdtempSync('/run/lab/host-');
+  private checkout = '';
   /** The parent of the host's systemd, while the host is on. */
   private machine: TestProcess | null = null;
 
@@ -72,7 +73,7 @@ export class TestHost {
       `--net=/run/netns/${this.link}`,
       ...['unshare', '--mount', '--pid', '--uts', '--ipc', '--fork'],
       ...['sh', '-c', 'echo $$ >"$0/cgroup.procs" && exec unshare --cgroup "$@"', cgroup],
-      ...[join(import.meta.dirname, 'boot.sh'), this.name, this.directory, this.node],
+      ...[join(import.meta.dirname, 'boot.sh'), this.name, this.directory, this.node, this.checkout],
     ]);
     this.machine = machine;
     await until(`${this.name} has booted`, () => {
@@ -111,6 +112,13 @@ export class TestHost {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
+  /** Reboots with a built checkout in /opt/kimberlite, read-only. Copying one would take much longer. */
+  async mountCheckout(checkout: string): Promise<void> {
+    this.checkout = checkout;
+    await this.powerOff();
+    await this.boot();
+  }
+
   /** Pulls the network cable out, or puts it back. */
   async setLink(state: 'up' | 'down'): Promise<void> {
     await run(['ip', 'link', 'set', this.link, state]);
@@ -130,7 +138,7 @@ export class TestHost {
   /** Where the test finds a file of the running host. Absolute symbolic links do not resolve there. */
   path = (file: string): string => join(`/proc/${this.pid}/root`, file);
 
-  /** The journal of the units that match a pattern, over all boots. */
+  /** The journal of the units that match a pattern, over all boots. Without the second unit, no match is an error. */
   journal = (units = 'kimberlite*', lines: number | 'all' = 'all'): Promise<string> =>
-    this.run(`journalctl --no-pager --quiet --output=cat --unit='${units}' --lines=${lines}`);
+    this.run(`journalctl --no-pager --quiet --output=cat --unit='${units}' --unit=none --lines=${lines}`);
 }
