@@ -210,7 +210,13 @@ export class AccessGuard<State> {
     const caller = this.callers.get(connection);
     if (caller === undefined || clusterDenial(caller, 'status', 'read') === null) return row;
     const blank = { dataDir: '', pid: 0, stateHash: '', recentHashes: [], diskUsedBytes: 0, divergence: null };
-    const { memberPeers: _memberPeers, stateSync: _stateSync, hasBackup: _hasBackup, ...visible } = row;
+    const {
+      memberPeers: _memberPeers,
+      stateSync: _stateSync,
+      hasBackup: _hasBackup,
+      archives: _archives,
+      ...visible
+    } = row;
     return { ...visible, ...blank, warnings: [] };
   }
 

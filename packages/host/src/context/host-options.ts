@@ -104,7 +104,7 @@ export interface Admission {
 export interface ShellStatus
   extends Pick<
     StatusRow,
-    'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers' | 'hasBackup'
+    'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers' | 'hasBackup' | 'archives'
   > {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;

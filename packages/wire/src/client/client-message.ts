@@ -148,6 +148,16 @@ export interface StatusRow {
   readonly memberPeers?: readonly { readonly replica: number; readonly address: string }[];
   /** Whether a backup was ever reported to this node. Absent before protocol version 6, and for a limited token. */
   readonly hasBackup?: boolean;
+  /** The archives for which this node holds its log. Absent if there are none, and where `hasBackup` is. */
+  readonly archives?: readonly {
+    readonly location: string;
+    /** The host whose archiver is writing it. Null if none is, or it has given no name. */
+    readonly archiver: string | null;
+    /** The hosts whose archivers are ready to take over. */
+    readonly standbys: readonly string[];
+    /** The last scheduled verification, in milliseconds since 1970. */
+    readonly verification: { readonly atMs: number; readonly ok: boolean } | null;
+  }[];
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

@@ -44,6 +44,14 @@ const commandIndexes = list(natural, commandsPerRequestMax, 1);
 
 /** Warnings in one status row. A node reports each code at most once, and there are far fewer codes. */
 const warningsMax = 64;
+/** A node remembers no more archives than this, and no more standbys. */
+const archiversMax = 64;
+const archive = object({
+  location: messageText,
+  archiver: nullable(messageText),
+  standbys: list(messageText, archiversMax),
+  verification: nullable(object({ atMs: natural, ok: boolean })),
+});
 const recentHashesMax = 32;
 
 const statusRow = () =>
@@ -96,6 +104,7 @@ const statusRow = () =>
     memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
     memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
     hasBackup: optional(boolean),
+    archives: optional(list(archive, archiversMax)),
     health: optional(
       object({
         contacts: replicas,
