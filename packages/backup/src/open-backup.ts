@@ -2,6 +2,7 @@ import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
+import { isHex128 } from '@kimberlite/base';
 import { fail, onInterrupt } from '@kimberlite/tooling';
 import { type Archive, openArchive, type OpenArchive } from './archive/archive.ts';
 import { backupIncomplete, isArchive } from './archive/catalog.ts';
@@ -25,11 +26,24 @@ export interface BackupReader<T> {
   readonly workspace?: Workspace | undefined;
 }
 
+/** `cluster up` archives each cluster below its `backup.to`, under the cluster's id. */
+export async function clustersIn(store: ObjectStore): Promise<readonly string[]> {
+  const ids: string[] = [];
+  for await (const name of store.folders?.(neverAborted) ?? []) if (isHex128(name)) ids.push(name);
+  return ids;
+}
+
+async function noSuchBackup(store: ObjectStore): Promise<Error> {
+  const below = (await clustersIn(store)).map((id) => `${store.location}/${id}`);
+  const fix = below.length === 0 ? 'Check the bucket and prefix.' : `Name an archive below it: ${below.join(', ')}.`;
+  return fail('NoSuchBackup', `${store.location} holds no backup.`, fix);
+}
+
 async function requireStored(store: ObjectStore): Promise<FoundStored> {
   const stored = await findStored(store, neverAborted);
   if (stored === null && (await listObjects(store, neverAborted)).length > 0)
     throw catalogDamaged(store, 'it is missing, and the other objects are not those of one complete backup');
-  if (stored === null) throw fail('NoSuchBackup', `${store.location} holds no backup.`, 'Check the bucket and prefix.');
+  if (stored === null) throw await noSuchBackup(store);
   if (stored.head.content === null) throw backupIncomplete(store.location);
   return stored;
 }

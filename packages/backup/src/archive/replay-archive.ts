@@ -107,6 +107,15 @@ async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp
   }
 }
 
+/** Throws if the catalog shows that the archive lacks `until`. Returns the range to replay, unless none has a base. */
+export function expectTarget(archive: Archive, until: Until | undefined): Range | undefined {
+  const ranges = archive.catalog.ranges.filter(hasBase);
+  const range = ranges.findLast((each) => basesFor(each, until).length > 0);
+  if (until !== undefined && (range === undefined ? ranges.length > 0 : isKnownToEndBefore(range, until)))
+    throw outOfReach(archive, until, range);
+  return range;
+}
+
 type ArchiveOptions = Pick<Replaying, 'stateMachine' | 'workspace'> &
   Pick<ReplayOptions, 'until' | 'unchecked' | 'onDamage' | 'onGap'>;
 
@@ -117,10 +126,8 @@ export async function replayArchive(
   reporter: Reporter,
 ): Promise<Replay> {
   const { path, files, catalog } = archive;
-  const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
+  const range = expectTarget(archive, until);
   if (until === undefined) await warnOfEnd(archive, reporter, onGap);
-  else if (range === undefined ? catalog.ranges.some(hasBase) : isKnownToEndBefore(range, until))
-    throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);

@@ -35,6 +35,8 @@ export interface ObjectStore {
   /** Succeeds if the object is missing. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<void>;
   readonly list: (signal: AbortSignal) => AsyncIterable<string>;
+  /** The names of the prefixes directly below a bucket's. */
+  readonly folders?: (signal: AbortSignal) => AsyncIterable<string>;
   /** Frees what unfinished writes of the matching names have left. */
   readonly abortWrites: (matches: (name: string) => boolean, signal: AbortSignal) => Promise<void>;
   /** Throws as `readCatalog` does if the object is encrypted and the store has no keys, or the reverse. */

@@ -144,13 +144,21 @@ async function write(s3: Bucket, name: string, parts: ReturnType<typeof partsOf>
   }
 }
 
-async function* list({ client, request, bucket, prefix }: Bucket, signal: AbortSignal): AsyncGenerator<string> {
+async function* list(
+  { client, request, bucket, prefix }: Bucket,
+  kind: 'objects' | 'folders',
+  signal: AbortSignal,
+): AsyncGenerator<string> {
   let ContinuationToken: string | undefined;
   do {
     const command = new ListObjectsV2Command({ Bucket: bucket, Prefix: prefix, Delimiter: '/', ContinuationToken });
     const page = await request(signal, 0, (options) => client.send(command, options));
+    const keys =
+      kind === 'objects'
+        ? page.Contents?.map(({ Key }) => Key)
+        : page.CommonPrefixes?.map(({ Prefix }) => Prefix?.slice(0, -1));
     // A console creates a folder as an object with the name of the prefix.
-    yield* (page.Contents ?? []).map(({ Key = '' }) => Key.slice(prefix.length)).filter((name) => name !== '');
+    yield* (keys ?? []).map((key = '') => key.slice(prefix.length)).filter((name) => name !== '');
     ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
   } while (ContinuationToken !== undefined);
 }
@@ -206,7 +214,8 @@ export async function openS3Store(
       const problem = await checkLifecycle(client, path, signal);
       if (problem !== null) warn(problem);
     },
-    list: (signal) => list(s3, signal),
+    list: (signal) => list(s3, 'objects', signal),
+    folders: (signal) => list(s3, 'folders', signal),
     abortWrites: (matches, signal) => abortWrites(s3, matches, signal),
     readCatalog,
     async replaceCatalog(bytes, version, signal) {

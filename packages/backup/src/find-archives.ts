@@ -1,0 +1,57 @@
+import { gapRows, type GapRow, type RangeRow, rangeRows } from './archive/archive.ts';
+import { expectTarget } from './archive/replay-archive.ts';
+import type { ReplayOptions } from './directory/replay-directory.ts';
+import { openStore, type StoreAccess } from './objects/location.ts';
+import { failedWith } from './objects/object-store.ts';
+import { clustersIn, withBackup } from './open-backup.ts';
+
+/** What an archive's catalog says. Its files are not checked. */
+export interface FoundArchive {
+  readonly location: string;
+  readonly cluster: string;
+  /** At least one. */
+  readonly ranges: readonly RangeRow[];
+  readonly gaps: readonly GapRow[];
+  /** Stays true for about a minute after an archiver has died. */
+  readonly isRunning: boolean;
+  /** Throws as a restore would if the catalog rules this target out. */
+  readonly expectTarget: (until: ReplayOptions['until']) => void;
+}
+
+/** Null if the location holds no archive that can be restored yet. */
+export async function findArchive(location: string, access: StoreAccess): Promise<FoundArchive | null> {
+  try {
+    return await withBackup<FoundArchive | null>(location, access, {
+      directory: async () => null,
+      async archive(open) {
+        const archive = await open();
+        const { catalog } = archive;
+        const [ranges, gaps] = [rangeRows(catalog), gapRows(catalog)];
+        if (ranges.length === 0) return null;
+        const isRunning = await archive.isRunning();
+        const { cluster } = catalog.origin;
+        return {
+          location,
+          cluster,
+          ranges,
+          gaps,
+          isRunning,
+          expectTarget: (until) => void expectTarget(archive, until),
+        };
+      },
+    });
+  } catch (error) {
+    if (failedWith(error, 'NoSuchBackup', 'BackupIncomplete')) return null;
+    throw error;
+  }
+}
+
+/** The ids of the clusters that have a prefix directly below `location`. */
+export async function clustersBelow(location: string, access: StoreAccess): Promise<readonly string[]> {
+  const store = await openStore(location, access);
+  try {
+    return await clustersIn(store);
+  } finally {
+    store.close();
+  }
+}
