@@ -214,6 +214,7 @@ export class AccessGuard<State> {
       memberPeers: _memberPeers,
       stateSync: _stateSync,
       hasBackup: _hasBackup,
+      secretsDigest: _secrets,
       archives: _archives,
       ...visible
     } = row;

@@ -104,7 +104,14 @@ export interface Admission {
 export interface ShellStatus
   extends Pick<
     StatusRow,
-    'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers' | 'hasBackup' | 'archives'
+    | 'zone'
+    | 'primaryZones'
+    | 'primaryHoldSeconds'
+    | 'memberZones'
+    | 'memberPeers'
+    | 'hasBackup'
+    | 'secretsDigest'
+    | 'archives'
   > {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;

@@ -148,6 +148,8 @@ export interface StatusRow {
   readonly memberPeers?: readonly { readonly replica: number; readonly address: string }[];
   /** Whether a backup was ever reported to this node. Absent before protocol version 6, and for a limited token. */
   readonly hasBackup?: boolean;
+  /** Equal on nodes with the same secrets, and useless for guessing one. Absent without `secretsFile`, and whenever `hasBackup` is. */
+  readonly secretsDigest?: string;
   /** The archives for which this node holds its log. Absent if there are none, and where `hasBackup` is. */
   readonly archives?: readonly {
     readonly location: string;

@@ -107,6 +107,7 @@ function comparisons(replicas: readonly SurveyedReplica[], answered: readonly An
     ['no-backup', 'warning', describeMissingBackup(answered)],
     ['states-differ', 'critical', states.verdict === 'differ' && describeAgreement(states)],
     ['functions-differ', 'warning', describeModuleDifference(answered)],
+    ['secrets-differ', 'warning', describeSecretsDifference(answered)],
     ...zones.map(({ code, message }): Check => [code, 'warning', message]),
     ['protocol-pending', 'warning', describePendingUpgrade(replicas, answered)],
   ];
@@ -117,6 +118,17 @@ export const describeMissingBackup = (rows: readonly Pick<StatusRow, 'hasBackup'
   rows.every(({ hasBackup }) => hasBackup === false)
     ? 'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host.'
     : null;
+
+/** A node without a digest may have the same values from its environment, so it does not count. */
+function describeSecretsDifference(answered: readonly Answered[]): string | null {
+  const digests = [...new Set(answered.flatMap(({ secretsDigest }) => secretsDigest ?? []))];
+  if (digests.length <= 1) return null;
+  const groups = digests.map((digest) => {
+    const replicas = answered.filter(({ secretsDigest }) => secretsDigest === digest).map(({ replica }) => replica);
+    return `replica${replicas.length === 1 ? '' : 's'} ${replicas.join(', ')}`;
+  });
+  return `Secrets differ between ${groups.join(' and ')}. Run \`kimberlite cluster up\`, or give all nodes the same secretsFile and send SIGHUP.`;
+}
 
 /** Null if no reachable node speaks a newer version than is in force. */
 function describePendingUpgrade(replicas: readonly SurveyedReplica[], answered: readonly Answered[]): string | null {

@@ -104,6 +104,7 @@ const statusRow = () =>
     memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
     memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
     hasBackup: optional(boolean),
+    secretsDigest: optional(messageText),
     archives: optional(list(archive, archiversMax)),
     health: optional(
       object({
