@@ -58,7 +58,7 @@ export class ActionChild implements ActionProcess {
   private phase: 'loading' | 'running' | 'ended' = 'loading';
   private silentMs = 0;
 
-  constructor(load: Load, memoryBytes: number, events: ProcessEvents, output: HandlerOutput) {
+  constructor(load: Load, memoryBytes: number, events: ProcessEvents, output: HandlerOutput, env = process.env) {
     this.output = output;
     this.events = events;
     const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
@@ -66,6 +66,7 @@ export class ActionChild implements ActionProcess {
       // With a larger heap, garbage alone could pass the limit of the process.
       const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'];
       this.child = spawn(process.execPath, [...flags, mainPath(), String(process.pid), String(memoryBytes)], {
+        env,
         stdio: ['ignore', 'inherit', 'inherit', 'pipe', 'pipe'],
         // In a group of its own, it is spared a terminal's signals, and the programs that it starts end with it.
         detached: hasGroups,

@@ -4,7 +4,7 @@ import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
-import type { FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
+import type { FunctionSource, ModuleToTry, NodeFunctions } from '../functions/node-functions.ts';
 import { memoryLimitBytes } from '../platform/memory-limit.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
 import { ActionRuns, type ActionRunsOptions, type RunRequest } from './action-runs.ts';
@@ -100,7 +100,11 @@ export class NodeActions {
   }
 
   start(): void {
-    this.options.functions.follow({ prepare: (source) => this.prepare(source), use: (source) => this.use(source) });
+    this.options.functions.follow({
+      prepare: (source) => this.prepare(source),
+      use: (source) => this.use(source),
+      tryWith: (module, environment) => this.tryWith(module, environment),
+    });
   }
 
   async stop(graceMs: number): Promise<void> {
@@ -139,6 +143,22 @@ export class NodeActions {
     const launch = this.launchOf(source);
     if (launch === null) this.runs.supervisor.discardNext();
     else if (!this.isStopping) await this.runs.supervisor.prepare(launch);
+  }
+
+  private tryWith(module: ModuleToTry, environment: NodeJS.ProcessEnv): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const events = {
+        ready: () => {
+          child.kill();
+          resolve();
+        },
+        ended: (why: string) => reject(new Error(`the module ${why}`)),
+        message: () => {},
+        uncaught: () => {},
+      };
+      const load = { type: 'load', spoolDirectory: undefined, ...module } as const;
+      const child = new ActionChild(load, this.processBytes, events, this.options.functions.output, environment);
+    });
   }
 
   private use(source: FunctionSource): void {

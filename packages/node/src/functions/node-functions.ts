@@ -17,6 +17,7 @@ import { HandlerOutput, tapOutput } from '../logging/handler-output.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
+import type { SecretsChange } from '../secrets/node-secrets.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';
 import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
@@ -29,6 +30,9 @@ import { watchCrypto, watchRandomSources } from './random-sources.ts';
 export type FunctionSource =
   | (LoadedFunctions & { readonly path: string; readonly lifetime?: Lifetime })
   | { readonly functions: Functions | undefined };
+
+/** Without `texts`, the files on disk. */
+export type ModuleToTry = Pick<Module, 'path'> & Partial<Pick<Module, 'texts'>>;
 
 type Module = Extract<FunctionSource, { readonly path: string }>;
 
@@ -54,6 +58,8 @@ interface Follower {
   /** A reload waits for it, and fails if it rejects. */
   readonly prepare: (source: FunctionSource) => Promise<void>;
   readonly use: (source: FunctionSource) => void;
+  /** Rejects unless the module loads in another process with this environment. */
+  readonly tryWith?: (module: ModuleToTry, environment: NodeJS.ProcessEnv) => Promise<void>;
 }
 
 /** How often a node that loads a module warns its peers, and of how long a pause. */
@@ -78,6 +84,8 @@ export class NodeFunctions {
   private source: FunctionSource;
   /** That of the module that was staged last, until it is adopted. */
   private staged: Lifetime | undefined;
+  /** Whether the secrets have changed since that module loaded. */
+  private isStagedStale = false;
   private follower: Follower | undefined;
   private warning: StatusWarning | null = null;
   /** The end of the loads and switches so far. They take turns, so that older files never replace newer ones. */
@@ -156,8 +164,15 @@ export class NodeFunctions {
   }
 
   /** A deployed release runs again as it is. Null without a module. Never rejects. */
-  reload(): Promise<Reloaded | null> {
-    return this.inTurn(async () => this.module && this.replace(this.module));
+  reload(rereadSecrets?: () => SecretsChange | null): Promise<Reloaded | null> {
+    return this.inTurn(async () => {
+      const secrets = rereadSecrets?.();
+      if (secrets) this.isStagedStale = true;
+      if (this.module !== null) return this.replace(this.module, secrets);
+      secrets?.apply();
+      secrets?.accept();
+      return null;
+    });
   }
 
   /** Loads a module for `adopt`, and starts its process. It stops any that was staged before. The current one serves on. */
@@ -166,6 +181,7 @@ export class NodeFunctions {
       watchRandomSources();
       await this.discardStaged();
       const lifetime = (this.staged = new Lifetime());
+      this.isStagedStale = false;
       try {
         const source = await this.announcing(() => load(lifetime));
         await this.follower?.prepare(source);
@@ -185,6 +201,7 @@ export class NodeFunctions {
     return this.inTurn(async () => {
       if ('path' in source && source.lifetime === this.staged) this.staged = undefined;
       this.switchTo(source);
+      if (this.isStagedStale && this.module !== null) await this.replace(this.module);
     });
   }
 
@@ -228,10 +245,14 @@ export class NodeFunctions {
     logModuleWarnings(this.logger, source);
   }
 
-  private async replace({ path, hash: previous, texts, lifetime: deployed }: Module): Promise<Reloaded> {
+  private async replace(module: Module, secrets?: SecretsChange | null): Promise<Reloaded> {
+    const { path, hash: previous, texts, lifetime: deployed } = module;
     const lifetime = deployed && new Lifetime();
     let files: readonly string[] = [path];
     try {
+      // The module in force reads this process's environment too, and must not see a value that is then refused.
+      if (secrets) await this.follower?.tryWith?.({ path, ...(deployed && { texts }) }, secrets.environment);
+      secrets?.apply();
       const loaded = lifetime
         ? { ...(await this.announcing(() => loadFunctions(path, texts, lifetime))), path, hash: previous, lifetime }
         : { path, ...(await loadFunctions(path)) };
@@ -239,11 +260,13 @@ export class NodeFunctions {
       files = loaded.files;
       await this.follower?.prepare(loaded);
       this.switchTo(loaded);
+      secrets?.accept();
       this.logger.write('info', 'reloaded the functions', { hash, previous });
       return { hash, problem: null, files };
     } catch (error) {
       lifetime?.end();
       const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
+      if (secrets) return { hash: previous, problem: secrets.refuse(problem), files };
       const message = `still using the previous functions: ${problem}`;
       this.warning = { code, message };
       this.logger.write('warn', `reload failed: ${message}`, { code });

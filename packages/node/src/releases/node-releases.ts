@@ -87,6 +87,11 @@ export class NodeReleases {
     if (this.seen !== null) queueMicrotask(this.checkIfChanged);
   }
 
+  /** Ends the wait before the next attempt to load the release in force, which may only have lacked a secret. */
+  retryNow(): void {
+    this.failure &&= { ...this.failure, retryAtMs: 0 };
+  }
+
   warnings(): readonly StatusWarning[] {
     return this.failure === null || this.problem === null ? [] : [{ code, message: this.problem }];
   }

@@ -146,7 +146,8 @@ export type FromExecutor = { readonly run: number } & (
 export interface Load {
   readonly type: 'load';
   readonly path: string;
-  readonly texts: ModuleTexts;
+  /** Without them, it reads the files. */
+  readonly texts?: ModuleTexts;
   /** Where unread responses wait. Absent if the node has no disk. */
   readonly spoolDirectory: string | undefined;
 }
