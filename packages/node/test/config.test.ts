@@ -120,6 +120,12 @@ describe('sources', () => {
       failureTimeoutMs: ['200', '300', '400'],
       protocolVersionMax: ['1', '2', '3'],
       stopGraceMs: ['1', '2', '3'],
+      domains: ['a.test,b.test', 'b.test', 'c.test'],
+      https: ['h:3111', 'h:3112', 'h:3113'],
+      http: ['h:4111', 'h:4112', 'h:4113'],
+      acmeDirectory: ['https://a', 'https://b', 'https://c'],
+      acmeEmail: ['a@a.test', 'b@a.test', 'c@a.test'],
+      acmeCa: ['/a', '/b', '/c'],
       ...security,
     };
     expect(Object.keys(samples).sort()).toEqual(configKeys.map(({ key }) => key).sort());

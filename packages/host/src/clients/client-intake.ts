@@ -316,10 +316,16 @@ export class ClientIntake<State> {
       leads && isInForce('backup-reads', version) && membersOf(replica.group).length > 1 && this.options.isBusy?.();
     this.responses.send(connection, {
       type: 'status',
-      row,
+      row: { ...row, members: this.membersFor(connection, row.members) },
       ...(leads && { isLeading: true }),
       ...(isBusy && { isBusy }),
     });
+  }
+
+  /** A client from outside would wait in vain at the members' own addresses. */
+  private membersFor(connection: ConnectionId, members: StatusRow['members']): StatusRow['members'] {
+    const endpoint = this.ports.clients.publicEndpoint?.(connection);
+    return endpoint === undefined ? members : members.map(({ replica }) => ({ replica, endpoint, adminUrl: null }));
   }
 
   private onHello(connection: ConnectionId, hello: Hello): void {
@@ -352,7 +358,7 @@ export class ClientIntake<State> {
       cluster,
       replica,
       ...this.responses.currentView(),
-      members: members(),
+      members: this.membersFor(connection, members()),
       ...(isInForce('definitions', Math.min(version, versionInForce)) && { versionInForce }),
     });
   }

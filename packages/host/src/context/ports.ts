@@ -32,6 +32,8 @@ export interface Clients {
   readonly send: (connection: ConnectionId, frame: Uint8Array) => void;
   /** Bytes that were sent and wait for the client to read them; 0 for a closed connection. */
   readonly waitingBytes: (connection: ConnectionId) => number;
+  /** Set if the client can reach the cluster only at this URL, which leads to any member. */
+  readonly publicEndpoint?: (connection: ConnectionId) => string | undefined;
   /** If the connection awaits actions, returns true, refuses further ones, and closes it after their results. */
   readonly closeAfterActions?: (connection: ConnectionId, reason: string) => boolean;
   /** Ends a connection that broke the protocol; the reason is for the log and the close frame. */

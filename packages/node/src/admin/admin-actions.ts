@@ -11,6 +11,8 @@ export interface AdminActions {
   readonly change: (change: MemberChange, dryRun: boolean) => Promise<ChangeAnswer>;
   /** Hands the primary role to another replica, unless this one is `to`. Either way the role then stays for a while. */
   readonly transfer: (to?: number) => TransferAnswer | Promise<TransferAnswer>;
+  /** Has the certificate of `domains` ordered now. It answers before the order ends. */
+  readonly renewCertificate?: () => Promise<TransferAnswer>;
 }
 
 interface Refusal {
@@ -83,6 +85,7 @@ export async function runAction(
 function actionOf(route: string, actions: AdminActions): Action | null {
   const [path, query] = splitUrl(route);
   if (path === '/transfer') return async () => actions.transfer(query.get('to') ? Number(query.get('to')) : undefined);
+  if (path === '/certificate/renew') return actions.renewCertificate ?? null;
   const match = /^\/members\/(\d)\/(replace|add|promote|remove|hand-over)$/.exec(path);
   if (match === null) return null;
   const replica = Number(match[1]);

@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
 import { actionsPath } from '@kimberlite/client/internal';
@@ -24,7 +25,7 @@ import type { AdminAccess, AdminGuard } from '../admin/admin-access.ts';
 import { logsPath, serveLogs } from '../admin/logs-socket.ts';
 import type { HandlerOutput } from '../logging/handler-output.ts';
 import type { Authenticator, Login } from '../security/authenticator.ts';
-import { isEncrypted, type NodeTls } from '../security/node-tls.ts';
+import { isEncrypted, isPublic, type NodeTls } from '../security/node-tls.ts';
 import { CallTokenChecker } from './call-token-checker.ts';
 import { ownRelayKey } from '../fleet/relay.ts';
 import type { Visitors } from '../security/visitors.ts';
@@ -153,6 +154,11 @@ export class ClientNetwork implements Clients {
     return bound;
   }
 
+  /** Serves a TCP connection of the HTTPS port like one of this port. */
+  accept(socket: Socket): void {
+    this.server.emit('connection', socket);
+  }
+
   get count(): number {
     return this.links.size;
   }
@@ -169,6 +175,9 @@ export class ClientNetwork implements Clients {
   };
 
   readonly waitingBytes = (connection: ConnectionId): number => this.links.get(connection)?.waitingBytes ?? 0;
+
+  readonly publicEndpoint = (connection: ConnectionId): string | undefined =>
+    this.links.get(connection)?.source.publicEndpoint;
 
   readonly close = (connection: ConnectionId, reason: string): void => {
     const link = this.links.get(connection);
@@ -241,7 +250,9 @@ export class ClientNetwork implements Clients {
     if (isLocalRelay(request.socket)) return relaySource(ownRelayKey);
     const node = this.options.fleet.senderOf(request);
     if (node?.relayKey !== undefined) return relaySource(node.relayKey, node.cluster);
-    return { address: this.options.visitors.addressOf(request) };
+    // `route` has checked the host.
+    const publicEndpoint = isPublic(request.socket) ? new URL(`wss://${request.headers.host}`).origin : undefined;
+    return { address: this.options.visitors.addressOf(request), publicEndpoint };
   }
 
   /** Returns whether to log it too. Refusals with equal `text` count as repeats. */

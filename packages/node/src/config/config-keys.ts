@@ -192,6 +192,36 @@ const definitions = {
     defaultText: '`require`',
     report: asIs,
   }),
+  domains: optional(type.domains, {
+    help: 'names to serve over HTTPS, with a certificate that the nodes obtain by ACME; the same on all nodes',
+    details: "setting it accepts the CA's terms; see [HTTPS](../operations/security.md#https)",
+    defaultText: 'None',
+    report: asIs,
+  }),
+  https: optional(type.address, {
+    help: 'listen address for `domains`, "host:port" (default [::]:443)',
+    defaultText: 'Port 443 of all addresses',
+    report: formatAddress,
+  }),
+  http: optional(type.address, {
+    help: 'listen address for ACME challenges and redirects to `https`, "host:port" (default [::]:80)',
+    defaultText: 'Port 80 of all addresses',
+    report: formatAddress,
+  }),
+  acmeDirectory: optional(type.url(['https:'], '"https://ca.example.com/directory"', 'keep'), {
+    help: "URL of the ACME directory of the CA for `domains` (default: Let's Encrypt)",
+    defaultText: "Let's Encrypt",
+    report: originOnly,
+  }),
+  acmeEmail: optional(type.email, {
+    help: 'address at which that CA can contact you',
+    report: presence,
+  }),
+  acmeCa: optional(type.pemFile, {
+    help: 'PEM file with the CAs to trust when connecting to `acmeDirectory` (default: the public ones)',
+    defaultText: 'The public CAs',
+    report: presence,
+  }),
   authKeys: optional(type.pemFile, {
     help: 'PEM file with the public keys that verify tokens; turns authentication on',
     report: presence,

@@ -4,6 +4,7 @@ import { replicasMax } from '@kimberlite/base';
 import { type Address, formatAddress, isLoopback, isWildcard } from './address.ts';
 import type { NodeConfig } from './config.ts';
 import type { ConfigProblem } from './config-problem.ts';
+import { publicAddresses } from './public-config.ts';
 import { authModeOf, exposures, securityErrors, tlsModeOf } from './security-config.ts';
 
 // Checks that involve several keys. Each value is already valid by itself.
@@ -21,6 +22,7 @@ export function checkRelations(config: NodeConfig): readonly ConfigProblem[] {
     ...checkReplicas(config),
     ...checkOwnAddress(config),
     ...checkPorts(config),
+    ...checkPublicPorts(config),
     ...checkExposure(config),
     ...checkQueues(config),
     ...checkModules(config),
@@ -117,6 +119,22 @@ function checkPorts({ client, peer, admin, replicas, replica }: NodeConfig): rea
     }
   });
   return problems;
+}
+
+function checkPublicPorts(config: NodeConfig): readonly ConfigProblem[] {
+  if (config.domains === undefined) {
+    return (['https', 'http', 'acmeDirectory', 'acmeEmail', 'acmeCa'] as const)
+      .filter((key) => config[key] !== undefined)
+      .map((key) => warning(key, 'has no effect without `domains`', 'Set `domains`, or remove it.'));
+  }
+  const all = { ...config, ...publicAddresses(config) };
+  return (['https', 'http'] as const).flatMap((key) =>
+    (['client', 'peer', 'admin', 'https'] as const)
+      .filter((other) => other !== key && collides(all[key], all[other]))
+      .map((other) =>
+        error(key, `is ${formatAddress(all[key])}, which \`${other}\` already uses`, 'Give each its own port.'),
+      ),
+  );
 }
 
 function checkExposure(config: NodeConfig): readonly ConfigProblem[] {

@@ -45,6 +45,10 @@ export function securityErrors(config: NodeConfig): readonly ConfigProblem[] {
   if (authModeOf(config) === null && (config.authMode ?? config.authAudience) !== undefined) {
     fail('authKeys', 'is missing, so no token could be verified', 'Set it, or `authJwksUrl`.');
   }
+  // The ports are public, and the members send each other the certificate's key.
+  if (config.domains !== undefined && (tlsModeOf(config) === null || authModeOf(config) !== 'require')) {
+    fail('domains', 'needs TLS and required tokens', 'Set `tlsCert` and `authKeys`, as `kimberlite init` does.');
+  }
   const jwks = config.authJwksUrl === undefined ? null : new URL(config.authJwksUrl);
   if (jwks?.protocol === 'http:' && !isLoopback(jwks.hostname.replace(/^\[|\]$/g, ''))) {
     fail('authJwksUrl', 'uses http://, so the keys could be replaced in transit', 'Use an https:// URL.');

@@ -1,6 +1,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
+import { domainToASCII } from 'node:url';
 import type { RoleRule, TenantRule } from '@kimberlite/auth/verifier';
 import { type ClusterId, clusterId, type ReplicaId, replicaId, replicasMax, roles } from '@kimberlite/base';
 import { z } from 'zod';
@@ -133,6 +134,32 @@ export const hostName = parsedText<string>((value, refuse) => {
   if (/^[a-z0-9._-]+$/i.test(value) || isIPv6(bare)) return bare.toLowerCase();
   return refuse(`is not a plain host name (${quote(value)})`, 'Use the host name without a scheme or port.');
 });
+
+const domain = parsedText<string>((value, refuse) => {
+  if (value.startsWith('*.'))
+    return refuse(`is a wildcard (${quote(value)}), which a CA cannot validate over HTTP`, 'List each name.');
+  const ascii = /[\s/\\?#%]/.test(value) ? '' : domainToASCII(value).replace(/\.$/, '');
+  const isName = ascii.length <= 253 && ascii.split('.').every((label) => /^(?!-)[a-z0-9-]{1,63}(?<!-)$/.test(label));
+  if (isName && isIP(ascii) === 0) return ascii;
+  return refuse(
+    `is not a domain name (${quote(value)})`,
+    'Write a name such as "app.example.com", without a scheme or port.',
+  );
+});
+
+/** Let's Encrypt's limit for one certificate. */
+const domainsMax = 100;
+
+export const domains: ValueType<readonly string[]> = {
+  kind: 'list',
+  schema: arrayOf(domain, 'domain names').min(1, 'is empty').max(domainsMax, `has more than ${domainsMax} names`),
+};
+
+export const email = parsedText<string>((value, refuse) =>
+  /^[^\s@,:<>?]+@[^\s@,:<>?]+$/.test(value)
+    ? value
+    : refuse(`is not an email address (${quote(value)})`, 'Write one address, such as "ops@example.com".'),
+);
 
 export const subnet = parsedText<string>((value, refuse) => {
   const [, host = '', prefix = '0'] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(value) ?? [];

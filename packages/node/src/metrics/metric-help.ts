@@ -51,6 +51,8 @@ const help: Readonly<Record<string, string>> = {
   anonymous_logins_total: 'connections and admin requests accepted without a token',
   tls_certificate_expiry_timestamp_seconds:
     'when the first certificate in use expires, including its CA; absent without TLS',
+  public_certificate_expiry_timestamp_seconds:
+    'when the certificate of the HTTPS port expires, or 0 before the first one; absent without `domains`',
   provider_keys_expiry_timestamp_seconds:
     "when the identity provider's keys stop admitting logins unless a fetch succeeds; absent without keys",
   provider_key_fetch_failures_total: "failed fetches of the identity provider's keys",

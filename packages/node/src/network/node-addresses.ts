@@ -6,6 +6,7 @@ import { OriginCheck } from './origin-check.ts';
 import { type Address, formatAddress, isLoopback, isWildcard, reachable } from '../config/address.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
+import { publicOrigins } from '../config/public-config.ts';
 import { tlsModeOf } from '../config/security-config.ts';
 
 /** Where the node listens, after the system has chosen any port that was 0. */
@@ -52,7 +53,7 @@ function hostNamesOf(config: NodeConfig): readonly string[] {
     url === null ? [] : [new URL(url).hostname],
   );
   const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
-  return [...named, ...advertised, ...allowedHosts, hostname()];
+  return [...named, ...advertised, ...allowedHosts, ...(config.domains ?? []), hostname()];
 }
 
 /** Covers a page that was opened under another name of the cluster, or on a member that has been down since this node started. */
@@ -63,8 +64,9 @@ function siteOrigins(config: NodeConfig): readonly string[] {
 }
 
 /** A node with a public name has none, because a visitor could otherwise have a user's link lead to loopback. */
-function localOrigins({ client, advertisedClient, allowedHosts, allowedOrigins }: NodeConfig): readonly string[] {
-  const isLocal = advertisedClient === null && [client.host, ...allowedHosts].every(isLoopback);
+function localOrigins(config: NodeConfig): readonly string[] {
+  const { client, advertisedClient, allowedHosts, allowedOrigins, domains = [] } = config;
+  const isLocal = advertisedClient === null && [client.host, ...allowedHosts, ...domains].every(isLoopback);
   return isLocal ? (allowedOrigins ?? []) : [];
 }
 
@@ -75,13 +77,14 @@ export function originCheckOf(
   hasRoutes: () => boolean,
   hasSite: () => boolean,
 ): OriginCheck {
+  const ofDomains = publicOrigins(settings.current);
   const check = new OriginCheck({
     hosts: hostNamesOf(settings.current),
     localOrigins: () => localOrigins(settings.current),
     routeOrigins: () => {
       if (!hasRoutes() && !hasSite()) return null;
       const advertised = members().flatMap(({ endpoint }) => endpoint?.replace(/^ws/, 'http') ?? []);
-      return hasSite() ? [...advertised, ...siteOrigins(settings.current)] : advertised;
+      return [...advertised, ...ofDomains, ...(hasSite() ? siteOrigins(settings.current) : [])];
     },
     // A member that is migrating to TLS advertises http://, but also serves its dashboard over https://.
     origins: () =>

@@ -18,10 +18,11 @@ export interface SavedFileOptions {
 
 /** A JSON file in the data directory that the node can do without. It is replaced atomically, in the background. */
 export class SavedFile {
+  /** Whether the last save has failed. */
+  isFailing = false;
   private readonly options: SavedFileOptions;
   private writing: Promise<void> | null = null;
   private changed = false;
-  private isFailing = false;
   private retry: NodeJS.Timeout | undefined;
 
   constructor(options: SavedFileOptions) {

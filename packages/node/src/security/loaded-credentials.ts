@@ -32,10 +32,27 @@ interface LoadedKeys extends LoadedBundle {
   readonly uses: Readonly<Record<string, readonly TokenUse[]>>;
 }
 
+/** The certificate of `domains`. */
+export interface PublicCertificateStatus {
+  readonly names: readonly string[];
+  /** Null until the configured CA has issued one for these names. */
+  readonly fingerprint: string | null;
+  readonly expiresAtMs: number | null;
+  /** Whether a renewal that an operator has requested is outstanding. */
+  readonly isRequested: boolean;
+  /** Only the primary orders. */
+  readonly isOrdering: boolean;
+  /** Why the last attempt failed, with the CA's reason and the fix. */
+  readonly problem: string | null;
+  readonly nextAttemptInMs: number;
+}
+
 /** The body of `GET /credentials`: the certificates and public keys that a node uses now. It holds no secrets. */
 export interface LoadedCredentials {
   readonly cluster: string;
   readonly replica: number;
   readonly tls: (LoadedTls & Reloading) | null;
   readonly tokenKeys: (LoadedKeys & Reloading) | null;
+  /** Absent without `domains`. */
+  readonly publicCertificate?: PublicCertificateStatus | undefined;
 }

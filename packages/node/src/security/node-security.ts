@@ -11,7 +11,7 @@ import { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
 import { type Certificates, certificateSource, peerNameOf } from './certificates.ts';
 import { IdentityProvider, type IdentityProviderOptions } from './identity-provider.ts';
 import type { LoadedCredentials } from './loaded-credentials.ts';
-import { NodeTls } from './node-tls.ts';
+import { NodeTls, type NodeTlsOptions } from './node-tls.ts';
 import { type FileSource, ReloadingFiles } from './reloading-files.ts';
 
 export interface SecurityFiles {
@@ -81,15 +81,26 @@ export class NodeSecurity {
   private readonly logger: Logger;
   private readonly exposures: ReadonlyMap<string, ConfigProblem>;
 
-  constructor(files: SecurityFiles, options: IdentityProviderOptions & Pick<AuthenticatorOptions, 'issuedTokens'>) {
-    const { config, logger, metrics, issuedTokens } = options;
+  constructor(
+    files: SecurityFiles,
+    options: IdentityProviderOptions &
+      Pick<AuthenticatorOptions, 'issuedTokens'> &
+      Pick<NodeTlsOptions, 'publicCertificate'>,
+  ) {
+    const { config, logger, metrics, issuedTokens, publicCertificate } = options;
     const { certificates, keys } = files;
     const { tlsMode: mode = 'require', clusterId: cluster, authAudience: audience } = config;
     this.logger = logger;
     this.files = files;
     this.exposures = exposures(config);
     if (certificates !== null) {
-      this.tls = new NodeTls({ mode, peerName: peerNameOf(config), certificates: () => certificates.value, logger });
+      this.tls = new NodeTls({
+        mode,
+        peerName: peerNameOf(config),
+        certificates: () => certificates.value,
+        publicCertificate,
+        logger,
+      });
       metrics.watchGauge('tls_certificate_expiry_timestamp_seconds', () => certificates.value.validity.toMs / 1000);
     }
     this.identityProvider = IdentityProvider.start(options);

@@ -19,6 +19,8 @@ export interface NodeTlsOptions {
   readonly peerName: string;
   /** Read for each connection, so that reloaded certificates take effect. */
   readonly certificates: () => Certificates;
+  /** The certificate of the HTTPS port. Until there is one, that port shows the client port's. */
+  readonly publicCertificate?: (() => SecureContextOptions | undefined) | undefined;
   readonly logger: Logger;
 }
 
@@ -37,13 +39,20 @@ const plainTextAdvice: Readonly<Record<PortKey, string>> = {
 };
 
 /** The same for a TCP socket and the TLS socket around it, which Node does not publicly link. */
-const connectionKey = (socket: Socket): string => `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
+const connectionKey = (socket: Socket): string =>
+  `${socket.localAddress} ${socket.localPort} ${socket.remoteAddress} ${socket.remotePort}`;
 
 /** True for a TLS socket, and for a local connection that serves a caller who came over one. */
 export const isEncrypted = (socket: Duplex): boolean => 'encrypted' in socket && socket.encrypted === true;
 
 /** The TCP socket within each TLS socket that was accepted. */
 const wrapped = new WeakMap<Socket, Socket>();
+
+const publicSockets = new WeakSet<Socket>();
+
+/** Notes that a TCP connection has come through the HTTPS port. */
+export const markPublic = (socket: Socket): void => void publicSockets.add(socket);
+export const isPublic = (socket: Socket): boolean => publicSockets.has(wrapped.get(socket) ?? socket);
 
 /** Ends a connection with a TCP reset, which the caller cannot take for an orderly close. */
 export function resetConnection(socket: Socket): void {
@@ -96,7 +105,7 @@ export class NodeTls {
     const serveHttp = (socket: Socket): void => {
       for (const listener of httpListeners) listener.call(server, socket);
     };
-    const startTls = this.acceptor(port, (secured) => {
+    const onSecured = (secured: TLSSocket): void => {
       const pending = this.handshaking.get(`${port} ${connectionKey(secured)}`);
       if (pending === undefined) return void secured.destroy();
       pending.done();
@@ -104,15 +113,22 @@ export class NodeTls {
       inheritAddress(pending.socket, secured);
       budget.replace(pending.socket, secured);
       serveHttp(secured);
+    };
+    const own = (): SecureContextOptions => this.options.certificates()[port === 'peer' ? 'peer' : 'server'];
+    const startTls = this.acceptor(port, own, onSecured);
+    let startPublicTls: typeof startTls | undefined;
+    const takeTurn = handshakeTurns((socket) => {
+      if (!isPublic(socket)) return startTls(socket);
+      startPublicTls ??= this.acceptor(port, () => this.options.publicCertificate?.() ?? own(), onSecured);
+      startPublicTls(socket);
     });
-    const takeTurn = handshakeTurns(startTls);
     server.removeAllListeners('connection').on('connection', (socket: Socket) => {
       const done = this.limitHandshake(port, socket);
       socket.once('data', (first: Buffer) => {
         socket.pause().unshift(first);
         if (first[0] === handshakeRecord) return takeTurn(socket);
         done();
-        if (this.options.mode === 'require') this.refusePlainText(port, socket);
+        if (this.options.mode === 'require' || isPublic(socket)) this.refusePlainText(port, socket);
         else serveHttp(socket);
         socket.resume();
       });
@@ -158,7 +174,11 @@ export class NodeTls {
   }
 
   /** Returns a function that runs the server side of a handshake. */
-  private acceptor(port: PortKey, secured: (socket: TLSSocket) => void): (socket: Socket) => void {
+  private acceptor(
+    port: PortKey,
+    certificate: () => SecureContextOptions,
+    secured: (socket: TLSSocket) => void,
+  ): (socket: Socket) => void {
     const isPeer = port === 'peer';
     // `peerProblem` refuses an untrusted peer, so that both nodes can log the reason.
     const server = createServer({ requestCert: isPeer, rejectUnauthorized: false }, secured);
@@ -170,7 +190,7 @@ export class NodeTls {
     const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (isPeer ? constants.SSL_OP_NO_TICKET : 0);
     let inUse: SecureContextOptions | undefined;
     return (socket) => {
-      const current = this.options.certificates()[isPeer ? 'peer' : 'server'];
+      const current = certificate();
       if (current !== inUse) server.setSecureContext({ ...current, secureOptions });
       inUse = current;
       // The HTTP server asks for half-open sockets, which would outlive a client that abandons the handshake.
@@ -195,6 +215,7 @@ export class NodeTls {
   }
 
   private refusePlainText(port: PortKey, socket: Socket): void {
+    if (isPublic(socket)) return refuseUpgrade(socket, 400, 'this port requires TLS; use an https:// URL');
     const why = `the ${port} port requires TLS; ${plainTextAdvice[port]}`;
     this.warn(`refused a plain-text connection from ${remoteAddressOf(socket)}: ${why}`, why);
     refuseUpgrade(socket, 400, why);

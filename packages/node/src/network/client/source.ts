@@ -10,11 +10,14 @@ export interface Source {
   readonly relayKey?: string;
   /** Set if that node is of another cluster. */
   readonly cluster?: string;
+  /** Set if it came through the HTTPS port: the URL that it dialled. */
+  readonly publicEndpoint?: string | undefined;
 }
 
 /** Carries a `Source` to the target of a forwarded connection, under the forwarding proof. */
 export const sourceHeader = 'x-kimberlite-source';
 const relayMark = 'relay ';
+const publicMark = ' via ';
 
 export const relaySource = (relayKey: string, cluster?: string): Source => ({
   address: 'relay',
@@ -22,16 +25,19 @@ export const relaySource = (relayKey: string, cluster?: string): Source => ({
   ...(cluster !== undefined && { cluster }),
 });
 
-export const formatSource = ({ address, relayKey, cluster }: Source): string =>
-  relayKey === undefined ? address : relayMark + relayKey + (cluster === undefined ? '' : ` ${cluster}`);
+export function formatSource({ address, relayKey, cluster, publicEndpoint }: Source): string {
+  if (relayKey !== undefined) return relayMark + relayKey + (cluster === undefined ? '' : ` ${cluster}`);
+  return publicEndpoint === undefined ? address : address + publicMark + publicEndpoint;
+}
 
 /** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
 const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAddress}#${socket.remotePort}`;
 
 /** The request's proof must have been checked. A node of protocol version 3 sends no source. */
 export function forwardedSource(request: IncomingMessage): Source {
-  const address = request.headers[sourceHeader]?.toString() ?? connectionOf(request);
-  if (!address.startsWith(relayMark)) return { address };
+  const [address = connectionOf(request), publicEndpoint] =
+    request.headers[sourceHeader]?.toString().split(publicMark) ?? [];
+  if (!address.startsWith(relayMark)) return { address, publicEndpoint };
   const [relayKey = '', cluster] = address.slice(relayMark.length).split(' ');
   return relaySource(relayKey, cluster);
 }
