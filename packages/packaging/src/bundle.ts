@@ -39,6 +39,7 @@ export async function bundle(repository: string): Promise<void> {
       index: 'packages/cli/dist/index.js',
       'sim-worker': 'sim/dist/front-end/worker.js',
       'action-process': 'packages/node/dist/actions/child/main.js',
+      'acme-worker': 'packages/node/dist/https/acme-worker.js',
       ...entryPoints,
     },
     outdir,

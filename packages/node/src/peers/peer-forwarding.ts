@@ -50,6 +50,8 @@ const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', 
 
 export const isForwarded = (request: IncomingMessage): boolean => request.headers[fromHeader] !== undefined;
 
+export const forwarderOf = ({ headers }: IncomingMessage): number => Number(headers[fromHeader]);
+
 /** No client can have this source, because an address has no space. */
 const callLinkSource = 'own calls';
 export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
@@ -131,10 +133,10 @@ export class PeerForwarding {
     return this.openOwnLink(to, needsTls, callLinkSource);
   }
 
-  openQuestionLink(to: ReplicaId): Result<Wire, string> {
+  openQuestionLink(to: ReplicaId, needsTls: boolean): Result<Wire, string> {
     const version = this.routes.get(to)?.peer.version;
     if (version !== undefined && version < questionsSinceVersion) return err('it runs an older release');
-    return this.openOwnLink(to, false, questionSource);
+    return this.openOwnLink(to, needsTls, questionSource);
   }
 
   private openOwnLink(to: ReplicaId, needsTls: boolean, source: string): Result<Wire, string> {

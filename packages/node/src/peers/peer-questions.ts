@@ -1,7 +1,8 @@
 import { err, ok, replicaId, type Result } from '@kimberlite/base';
 import { WebSocketServer } from 'ws';
 import type { Upgrade } from '../network/websocket-upgrade.ts';
-import type { PeerForwarding } from './peer-forwarding.ts';
+import { isEncrypted } from '../security/node-tls.ts';
+import { forwarderOf, type PeerForwarding } from './peer-forwarding.ts';
 
 /** Bytes of a question's JSON. */
 const questionBytesMax = 4_194_304;
@@ -9,12 +10,13 @@ const questionBytesMax = 4_194_304;
 const exchangeMsMax = 60_000;
 
 /** Validates a question, and returns its answer. A throw closes the connection. */
-export type Answerer = (question: unknown) => unknown;
+export type Answerer = (question: unknown, from: number) => unknown;
 
 /** Rare exchanges of JSON between connected replicas, outside the log. Each has a tunnel of its own, and needs no quorum. */
 export class PeerQuestions {
   private readonly forwarding: Pick<PeerForwarding, 'openQuestionLink'>;
   private readonly answerers = new Map<string, Answerer>();
+  private readonly secretTopics = new Set<string>();
   private readonly server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -29,9 +31,15 @@ export class PeerQuestions {
     this.answerers.set(topic, answerer);
   }
 
+  /** For a topic that is asked and answered only over TLS, and so with the peer's certificate, in every `tlsMode`. */
+  serveSecret(topic: string, answerer: Answerer): void {
+    this.secretTopics.add(topic);
+    this.serve(topic, answerer);
+  }
+
   /** Never rejects. The caller validates the answer. */
   async ask(peer: number, topic: string, question: unknown, timeoutMs: number): Promise<Result<unknown, string>> {
-    const link = this.forwarding.openQuestionLink(replicaId(peer));
+    const link = this.forwarding.openQuestionLink(replicaId(peer), this.secretTopics.has(topic));
     if (!link.ok) return link;
     const { socket, raw } = link.value;
     let deadline: NodeJS.Timeout | undefined;
@@ -60,8 +68,8 @@ export class PeerQuestions {
       const answer = async (data: Buffer): Promise<void> => {
         const { topic, question } = JSON.parse(data.toString());
         const answerer = this.answerers.get(topic);
-        if (answerer === undefined) end();
-        else socket.send(JSON.stringify((await answerer(question)) ?? null));
+        if (answerer === undefined || (this.secretTopics.has(topic) && !isEncrypted(raw))) end();
+        else socket.send(JSON.stringify((await answerer(question, forwarderOf(request))) ?? null));
       };
       socket.on('error', end).once('close', () => clearTimeout(deadline));
       socket.once('message', (data: Buffer) => void answer(data).catch(end));

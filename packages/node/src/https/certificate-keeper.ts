@@ -1,0 +1,177 @@
+import { generateKeyPairSync } from 'node:crypto';
+import type { SecureContextOptions } from 'node:tls';
+import type { StatusWarning } from '@kimberlite/wire';
+import type { PublicCertificateStatus } from '../security/loaded-credentials.ts';
+import { type Certificate, type CertificateRecord, certificateToServe, newRecord } from './certificate-record.ts';
+import { noMajority, OrderAttempt } from './order-attempt.ts';
+import { nextAttemptAtMs, warningAtMs } from './order-schedule.ts';
+import type { OrderInput, RunOrder } from './order-thread.ts';
+import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
+
+export interface CertificateKeeperOptions extends SharedRecordsOptions, Pick<OrderInput, 'email' | 'caPath'> {
+  /** The view in which this node is the primary, or null. */
+  readonly primaryView: () => number | null;
+  readonly order: RunOrder;
+}
+
+export type RenewAnswer =
+  | { readonly ok: true }
+  | { readonly ok: false; readonly reason: string; readonly again: boolean };
+
+const tickMs = 500;
+/** How long a due order waits for a missing member. It may only be restarting, and the CA might dial it. */
+const absenceMs = 20_000;
+const attemptTimeoutMs = 300_000;
+/** How long after its start a node may lack the certificate without a warning, unless an attempt has failed. */
+const firstOrderMs = 120_000;
+
+const timeOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
+
+const newAccountKey = (): string =>
+  String(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }));
+
+/** Holds the certificate of `domains`. On the primary, it also orders and renews it. */
+export class CertificateKeeper {
+  readonly shared: SharedRecords;
+  private readonly options: CertificateKeeperOptions;
+  private readonly startedAtMs = performance.now();
+  private timer: NodeJS.Timeout | undefined;
+  private running: { readonly view: number; readonly stop: AbortController } | null = null;
+  private reachedAllAtMs = performance.now();
+  private triedAtMs = 0;
+  private lacksMajority = false;
+  private context: SecureContextOptions | undefined;
+
+  constructor(options: CertificateKeeperOptions) {
+    this.options = options;
+    this.shared = new SharedRecords(options);
+  }
+
+  /** Call it once the log is open. */
+  start(): void {
+    this.reachedAllAtMs = performance.now();
+    this.timer = setInterval(() => this.tick(), tickMs).unref();
+  }
+
+  close(): Promise<void> {
+    clearInterval(this.timer);
+    this.running?.stop.abort('the node stopped during the order');
+    return this.shared.close();
+  }
+
+  served(): Certificate | null {
+    return certificateToServe(this.shared.records, this.options.subject, Date.now());
+  }
+
+  /** The same object until the certificate changes. */
+  secureContext(): SecureContextOptions | undefined {
+    const served = this.served();
+    if (served !== null && served.cert !== this.context?.cert)
+      this.context = { cert: served.cert, key: served.key, minVersion: 'TLSv1.2' };
+    return this.context;
+  }
+
+  answerTo(token: string): string | undefined {
+    return this.shared.records.flatMap(({ order }) => order?.challenges ?? []).find((each) => each.token === token)
+      ?.answer;
+  }
+
+  /** Has the certificate ordered now, unless that could exceed the CA's limits. */
+  async renew(): Promise<RenewAnswer> {
+    const view = this.options.primaryView();
+    if (view === null) return { ok: false, reason: 'only the primary renews the certificate', again: true };
+    if (!(await this.shared.share())) return { ok: false, reason: noMajority, again: true };
+    if (this.running !== null) return { ok: true };
+    const before = this.recordIn(view);
+    const record: CertificateRecord = { ...before, revision: before.revision + 1, request: 'new' };
+    const atMs = nextAttemptAtMs(record, this.shared.records, Date.now());
+    if (atMs > Date.now())
+      return { ok: false, reason: `the CA's rate limits allow no order before ${timeOf(atMs)}`, again: false };
+    return (await this.shared.share(record)) ? { ok: true } : { ok: false, reason: noMajority, again: true };
+  }
+
+  status(): PublicCertificateStatus {
+    const { own } = this.shared;
+    return {
+      names: this.options.subject.names,
+      fingerprint: own?.certificate?.fingerprint ?? null,
+      expiresAtMs: own?.certificate?.toMs ?? null,
+      isRequested: own?.request != null,
+      isOrdering: this.running !== null,
+      problem: this.lacksMajority ? noMajority : (own?.problem ?? null),
+      nextAttemptInMs: Math.max(0, this.nextAtMs() - Date.now()),
+    };
+  }
+
+  warnings(): readonly StatusWarning[] {
+    const { names, problem, nextAttemptInMs } = this.status();
+    const certificate = this.shared.own?.certificate ?? null;
+    const warning = (kind: string, state: string): readonly StatusWarning[] => {
+      const others = names.length > 1 ? ` and ${names.length - 1} more` : '';
+      const why = problem ?? 'check that the cluster has a primary, with the same `domains` and `acmeDirectory`';
+      const next = nextAttemptInMs > 0 ? `. The next attempt is at ${timeOf(this.nextAtMs())}` : '';
+      const message = `the certificate for ${names[0]}${others} ${state}: ${why}${next}`;
+      return [{ code: `public-certificate-${kind}`, message }];
+    };
+    if (certificate === null) {
+      const isEarly = problem === null && performance.now() - this.startedAtMs < firstOrderMs;
+      return isEarly ? [] : warning('missing', 'has not been issued');
+    }
+    if (Date.now() >= certificate.toMs) return warning('missing', `expired at ${timeOf(certificate.toMs)}`);
+    const state = `expires at ${timeOf(certificate.toMs)}, and is not renewed yet`;
+    if (Date.now() >= warningAtMs(certificate)) return warning('expiring', state);
+    return problem === null ? [] : warning('failing', state);
+  }
+
+  private nextAtMs(): number {
+    const { own = newRecord(this.options.subject, ''), records } = this.shared;
+    return nextAttemptAtMs(own, records, Date.now());
+  }
+
+  private tick(): void {
+    const { shared, running } = this;
+    shared.catchUp();
+    if (shared.reachesAll) this.reachedAllAtMs = performance.now();
+    const view = this.options.primaryView();
+    if (running !== null) {
+      if (running.view !== view) running.stop.abort('the primary changed during the order');
+    } else if (view === null || this.nextAtMs() > Date.now()) this.lacksMajority = false;
+    else if (!this.waitsForMembers()) void this.attempt(view);
+  }
+
+  private waitsForMembers(): boolean {
+    const { reachesAll, own } = this.shared;
+    if (this.lacksMajority) return performance.now() - this.triedAtMs < absenceMs;
+    return !reachesAll && own?.request == null && performance.now() - this.reachedAllAtMs < absenceMs;
+  }
+
+  private async attempt(view: number): Promise<void> {
+    const { order, email, caPath, logger, subject } = this.options;
+    const stop = new AbortController();
+    const late = `the CA did not finish the order within ${attemptTimeoutMs / 1000} s`;
+    const deadline = setTimeout(() => stop.abort(late), attemptTimeoutMs).unref();
+    this.running = { view, stop };
+    // Another member may hold the certificate, or know of a failed attempt.
+    this.lacksMajority = !(await this.shared.share());
+    this.triedAtMs = performance.now();
+    if (!this.lacksMajority && !stop.signal.aborted && this.nextAtMs() <= Date.now()) {
+      const fields = { names: subject.names };
+      logger.write('info', 'ordering the public certificate', fields);
+      const attempt = new OrderAttempt(this.shared, this.recordIn(view));
+      const problem = await attempt.run((input) => order({ email, caPath, ...input }, stop.signal));
+      if (problem === null) logger.write('info', 'obtained the public certificate', fields);
+      else logger.write('warn', `the order of the public certificate failed: ${problem}`, fields);
+    }
+    clearTimeout(deadline);
+    this.running = null;
+  }
+
+  /** The record for the primary of this view to change. All names share one account with a CA. */
+  private recordIn(view: number): CertificateRecord {
+    const { subject } = this.options;
+    const { own, records } = this.shared;
+    const accountKey = records.find(({ directory }) => directory === subject.directory)?.accountKey;
+    const record = own ?? newRecord(subject, accountKey ?? newAccountKey());
+    return { ...record, view: Math.max(view, record.view) };
+  }
+}

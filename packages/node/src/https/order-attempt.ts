@@ -1,0 +1,89 @@
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import {
+  type CertificateRecord,
+  compareVersions,
+  type OpenOrder,
+  type Pair,
+  readCertificate,
+} from './certificate-record.ts';
+import { certificatesPerWeek, failedValidationsPerHour, renewalAtMs, weekMs } from './order-schedule.ts';
+import type { OrderInput, OrderStep } from './order-thread.ts';
+import type { SharedRecords } from './shared-records.ts';
+
+/** Clients refuse a status row with a long text. */
+const problemBytesMax = 1000;
+
+export const noMajority = 'most voters cannot save the order; check that they run, have `domains` and have disk space';
+
+/** One attempt at an order. A majority saves each step before the CA acts on it, so that any later primary knows of it. */
+export class OrderAttempt {
+  private readonly shared: SharedRecords;
+  private record: CertificateRecord;
+  /** The earlier failures, without this attempt's validation. */
+  private readonly failuresAtMs: number[];
+
+  constructor(shared: SharedRecords, record: CertificateRecord) {
+    this.shared = shared;
+    this.record = record;
+    this.failuresAtMs = record.validationsAtMs;
+  }
+
+  /** Resolves to the problem, or null. Never rejects. */
+  async run(order: (record: Omit<OrderInput, 'email' | 'caPath'>) => AsyncIterable<OrderStep>): Promise<string | null> {
+    const { directory, names, accountKey, order: open, attempts, request } = this.record;
+    try {
+      if (!(await this.save({ attempts: attempts + 1, retryAfterMs: 0, request: request && 'tried' })))
+        return await this.fail(noMajority);
+      for await (const step of order({ directory, names, accountKey, order: open })) {
+        if (step.type === 'issued') return await this.issued(step.pair);
+        if (step.type === 'failed') return await this.fail(step.problem, step.retryAfterMs);
+        if (!(await this.opened(step.order))) return await this.fail(noMajority);
+      }
+      return await this.fail('the order ended without a result');
+    } catch (error) {
+      const { name, cause, message } = error as Error;
+      return this.fail(name === 'AbortError' ? String(cause) : message);
+    }
+  }
+
+  private opened(order: OpenOrder): Promise<boolean> {
+    const times = [...this.failuresAtMs, ...(order.challenges.length > 0 ? [Date.now()] : [])];
+    return this.save({ order, validationsAtMs: times.slice(-failedValidationsPerHour) });
+  }
+
+  private async issued(pair: Pair): Promise<string | null> {
+    const certificate = readCertificate(pair);
+    if (certificate === null) return this.fail("the CA's answer is not a certificate for the key that was sent");
+    // With a clock that is far ahead, each new certificate would be renewed at once.
+    const isDue = Date.now() >= renewalAtMs(certificate);
+    const problem = isDue ? "the new certificate is already due for renewal; check the primary's clock" : null;
+    await this.save({
+      certificate,
+      order: null,
+      attempts: 0,
+      request: null,
+      problem,
+      retryAfterMs: isDue
+        ? Math.ceil(Math.min(weekMs / certificatesPerWeek, (certificate.toMs - certificate.fromMs) / 3))
+        : 0,
+      validationsAtMs: this.failuresAtMs,
+      issuedAtMs: [...this.record.issuedAtMs, Date.now()].slice(-certificatesPerWeek),
+    });
+    return problem;
+  }
+
+  private async fail(reason: string, retryAfterMs = 0): Promise<string> {
+    // The CA may quote what any server has answered, and the text reaches terminals.
+    const problem = truncateUtf8(reason.replace(/\p{Cc}+/gu, ' '), problemBytesMax);
+    await this.save({ problem, retryAfterMs });
+    return problem;
+  }
+
+  /** False without a majority, or once a later primary has written the record. */
+  private async save(change: Partial<CertificateRecord>): Promise<boolean> {
+    const isNewest = (): boolean => compareVersions(this.shared.own ?? this.record, this.record) <= 0;
+    if (!isNewest()) return false;
+    this.record = { ...this.record, ...change, attemptAtMs: Date.now(), revision: this.record.revision + 1 };
+    return (await this.shared.share(this.record)) && isNewest();
+  }
+}

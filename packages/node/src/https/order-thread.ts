@@ -1,0 +1,40 @@
+import { on } from 'node:events';
+import { existsSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import type { OpenOrder, Pair, Subject } from './certificate-record.ts';
+
+export interface OrderInput extends Subject {
+  readonly accountKey: string;
+  readonly email: string | undefined;
+  /** The file of the CAs to trust for the directory. */
+  readonly caPath: string | undefined;
+  readonly order: OpenOrder | null;
+}
+
+export type OrderStep =
+  /** The CA validates and issues only after this step has been handled. */
+  | { readonly type: 'opened'; readonly order: OpenOrder }
+  | { readonly type: 'issued'; readonly pair: Pair }
+  | { readonly type: 'failed'; readonly problem: string; readonly retryAfterMs: number };
+
+export type RunOrder = (input: OrderInput, signal: AbortSignal) => AsyncIterable<OrderStep>;
+
+/** The tarball has only the bundle. The packages are siblings there and in a checkout. */
+function workerUrl(): URL {
+  const bundled = new URL('../../../cli/dist/bundle/acme-worker.js', import.meta.url);
+  return existsSync(bundled) ? bundled : new URL('./acme-worker.js', import.meta.url);
+}
+
+/** Runs an order in a thread, because loading the library would delay heartbeats, and it patches `Reflect`. */
+export const orderInThread: RunOrder = async function* (input, signal) {
+  // Without the process's options and environment, the thread runs no preloaded module and prints no debugging output.
+  const worker = new Worker(workerUrl(), { workerData: input, execArgv: [], env: {} }).on('error', () => {});
+  try {
+    for await (const [step] of on(worker, 'message', { signal, close: ['exit'] })) {
+      yield step as OrderStep;
+      worker.postMessage('continue', []);
+    }
+  } finally {
+    void worker.terminate();
+  }
+};

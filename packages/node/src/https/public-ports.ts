@@ -1,0 +1,74 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
+import type { Address } from '../config/address.ts';
+import { HttpIntake, type HttpIntakeOptions } from '../network/client/http-intake.ts';
+import { listenOn } from '../network/listen.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import { upgradeServerOptions } from '../network/socket-limits.ts';
+
+export interface PublicPortsOptions extends HttpIntakeOptions {
+  readonly domains: readonly string[];
+  readonly addresses: { readonly https: Address; readonly http: Address };
+  /** The client port's. */
+  readonly budget: SocketBudget;
+  /** Takes over a connection to the HTTPS port, before its TLS handshake. */
+  readonly accept: (socket: Socket) => void;
+  readonly answerTo: (token: string) => string | undefined;
+}
+
+const challengePath = '/.well-known/acme-challenge/';
+/** A connection to the HTTP port carries one small exchange. */
+const httpConnectionMs = 5000;
+
+/** Always leads to one of `domains`. A caller that named no port has come through the standard ones, even if they are mapped. */
+export function redirectTarget(host: string, path: string, domains: readonly string[], httpsPort: number): string {
+  const [name = '', port = '80'] = host
+    .toLowerCase()
+    .split(/\.?(?::(?=\d+$)|$)/)
+    .filter(Boolean);
+  const suffix = port === '80' || httpsPort === 443 ? '' : `:${httpsPort}`;
+  return `https://${domains.includes(name) ? name : domains[0]}${suffix}${/^\/[!-~]*$/.test(path) ? path : '/'}`;
+}
+
+/** The HTTPS port, which is a second entrance to the client port, and the HTTP port, which answers challenges and redirects. */
+export class PublicPorts {
+  private readonly options: PublicPortsOptions;
+  private readonly https: TcpServer;
+  private readonly http: Server;
+
+  constructor(options: PublicPortsOptions) {
+    this.options = options;
+    // The options that an HTTP server gives its own sockets.
+    this.https = createTcpServer({ allowHalfOpen: true, noDelay: true }, options.accept);
+    this.http = createServer(upgradeServerOptions, (request, response) => this.answer(request, response));
+    void new HttpIntake(this.http, options);
+    options.budget.guard(this.http);
+    this.http.on('connection', (socket) => {
+      const deadline = setTimeout(() => socket.destroy(), httpConnectionMs).unref();
+      socket.once('close', () => clearTimeout(deadline));
+    });
+  }
+
+  /** Rejects with a `ListenError`. */
+  async listen(): Promise<void> {
+    for (const key of ['https', 'http'] as const) await listenOn(this[key], this.options.addresses[key], key);
+  }
+
+  /** Refuses new connections at once, so that browsers try another address. Resolves when the client port has ended the others. */
+  close(): Promise<void> {
+    this.http.close().closeAllConnections();
+    return new Promise((resolve) => void this.https.close(() => resolve()));
+  }
+
+  private answer({ url = '/', headers }: IncomingMessage, response: ServerResponse): void {
+    const { domains, addresses, answerTo } = this.options;
+    response.setHeader('connection', 'close');
+    if (!url.startsWith(challengePath)) {
+      const location = redirectTarget(headers.host ?? '', url, domains, addresses.https.port);
+      return void response.writeHead(308, { location }).end();
+    }
+    const answer = answerTo(url.slice(challengePath.length));
+    response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'text/plain', 'cache-control': 'no-store' });
+    response.end(answer ?? 'this cluster has no such challenge\n');
+  }
+}

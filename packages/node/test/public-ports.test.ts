@@ -1,0 +1,44 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { explainProblems } from '../src/config/config-problem.ts';
+import { checkConfig } from '../src/config/config.ts';
+import { redirectTarget } from '../src/https/public-ports.ts';
+
+const domains = ['app.test', 'www.app.test'];
+
+it.each([
+  ['WWW.app.test.', '/a?b=c', 'https://www.app.test/a?b=c'],
+  ['www.app.test.:8080', '/', 'https://www.app.test:8443/'],
+  ['other.test', '//other.test', 'https://app.test//other.test'],
+  ['[::1]:80', 'http://other.test/', 'https://app.test/'],
+  ['', '@other.test', 'https://app.test/'],
+])('redirects %s %s to %s', (host, path, target) => {
+  expect(redirectTarget(host, path, domains, 8443)).toBe(target);
+});
+
+it('redirects only to its own domains', () => {
+  const isOwn = (host: string, path: string) =>
+    domains.includes(new URL(redirectTarget(host, path, domains, 443)).host);
+  fc.assert(fc.property(fc.oneof(fc.string(), fc.domain()), fc.oneof(fc.string(), fc.webPath()), isOwn), { seed: 1 });
+});
+
+const node = { clusterId: '1'.repeat(32), replica: '0', dataDir: '/data', replicas: ['127.0.0.1:7011'], domains };
+const secure = { ...node, tlsCert: '/c', tlsKey: '/k', tlsCa: '/ca', authKeys: '/keys' };
+
+it('takes names as users write them', () => {
+  const checked = checkConfig({ ...secure, domains: ['App.Test.', 'bücher.test'] });
+  expect(checked.ok && checked.value.config.domains).toEqual(['app.test', 'xn--bcher-kva.test']);
+});
+
+it.each([
+  ['needs TLS and required tokens', node],
+  ['needs TLS and required tokens', { ...secure, authMode: 'allow' }],
+  ['`client` already uses', { ...secure, client: '0.0.0.0:443' }],
+  ['is a wildcard', { ...secure, domains: ['*.app.test'] }],
+  ...['https://app.test', 'app.test/a', 'app.test:443', '10.0.0.1', 'a..test', ''].map(
+    (name) => ['is not a domain name', { ...secure, domains: [name] }] as const,
+  ),
+])('refuses a configuration: %s', (problem, values) => {
+  const checked = checkConfig(values);
+  expect(checked.ok || explainProblems(checked.error)).toContain(problem);
+});
