@@ -100,7 +100,7 @@ export interface RouteContext<App = unknown, Pattern extends string = string> ex
   readonly address?: string | undefined;
   /**
    * The site's origin, for links that you send out. A caller can choose the port in `request.url`, or name loopback. This is undefined
-   * unless that URL is a node's own, or has a name of `allowedHosts` with the default port or the node's. A node on loopback
+   * unless that URL is a node's own, or has a name of `domains` or `allowedHosts` with the default port or the node's. A node on loopback
    * without such names, as under `dev`, also accepts its `allowedOrigins`.
    */
   readonly origin?: string | undefined;

@@ -57,6 +57,8 @@ export interface RunHandle {
 
 export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'ended'> {
   readonly runsMax: number;
+  /** That of the first of `domains`. */
+  readonly origin?: string | undefined;
   /** The limit of each process. */
   readonly memoryBytes?: number | undefined;
   /** Never rejects. */
@@ -251,7 +253,7 @@ export class ActionRuns {
     run.begun = { process: this.supervisor.assign(id), atMs: performance.now() };
     this.slots.add(account, 1);
     this.memory.begin(run);
-    run.begun.process.send({ type: 'run', run: id, job, payload: run.route?.body });
+    run.begun.process.send({ type: 'run', run: id, job, origin: this.options.origin, payload: run.route?.body });
   }
 
   private receive(message: FromExecutor): void {

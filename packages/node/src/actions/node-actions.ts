@@ -4,6 +4,7 @@ import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
+import { publicOrigins } from '../config/public-config.ts';
 import type { FunctionSource, ModuleToTry, NodeFunctions } from '../functions/node-functions.ts';
 import { memoryLimitBytes } from '../platform/memory-limit.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
@@ -54,6 +55,7 @@ export class NodeActions {
     const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
       memoryBytes: config.actionMemoryBytes,
+      origin: publicOrigins(config)[0],
       answer: (request, question) => calls.answer(request, question),
       observe: (request, end, tookMs) => this.observe(request, end, tookMs),
       uncaught: ({ message, stack }) =>

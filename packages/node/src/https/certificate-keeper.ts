@@ -22,8 +22,6 @@ const tickMs = 500;
 /** How long a due order waits for a missing member. It may only be restarting, and the CA might dial it. */
 const absenceMs = 20_000;
 const attemptTimeoutMs = 300_000;
-/** How long after its start a node may lack the certificate without a warning, unless an attempt has failed. */
-const firstOrderMs = 120_000;
 
 const timeOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
@@ -34,7 +32,6 @@ const newAccountKey = (): string =>
 export class CertificateKeeper {
   readonly shared: SharedRecords;
   private readonly options: CertificateKeeperOptions;
-  private readonly startedAtMs = performance.now();
   private timer: NodeJS.Timeout | undefined;
   private running: { readonly view: number; readonly stop: AbortController } | null = null;
   private reachedAllAtMs = performance.now();
@@ -108,15 +105,13 @@ export class CertificateKeeper {
     const certificate = this.shared.own?.certificate ?? null;
     const warning = (kind: string, state: string): readonly StatusWarning[] => {
       const others = names.length > 1 ? ` and ${names.length - 1} more` : '';
-      const why = problem ?? 'check that the cluster has a primary, with the same `domains` and `acmeDirectory`';
+      const why =
+        problem ?? 'if this lasts, check that the cluster has a primary with the same `domains` and `acmeDirectory`';
       const next = nextAttemptInMs > 0 ? `. The next attempt is at ${timeOf(this.nextAtMs())}` : '';
       const message = `the certificate for ${names[0]}${others} ${state}: ${why}${next}`;
       return [{ code: `public-certificate-${kind}`, message }];
     };
-    if (certificate === null) {
-      const isEarly = problem === null && performance.now() - this.startedAtMs < firstOrderMs;
-      return isEarly ? [] : warning('missing', 'has not been issued');
-    }
+    if (certificate === null) return warning('missing', 'has not been issued yet');
     if (Date.now() >= certificate.toMs) return warning('missing', `expired at ${timeOf(certificate.toMs)}`);
     const state = `expires at ${timeOf(certificate.toMs)}, and is not renewed yet`;
     if (Date.now() >= warningAtMs(certificate)) return warning('expiring', state);

@@ -94,7 +94,7 @@ export class Executor {
     const running = this.runs.get(message.run);
     switch (message.type) {
       case 'run':
-        return void this.run(message.run, message.job, message.payload);
+        return void this.run(message);
       case 'body':
         return running?.exchange?.received(message.payload);
       case 'returned':
@@ -115,8 +115,10 @@ export class Executor {
     }
   }
 
-  private async run(run: number, job: Job, body: Uint8Array | undefined): Promise<void> {
+  private async run({ run, job, origin, payload: body }: Extract<ToExecutor, { type: 'run' }>): Promise<void> {
     const context = new RunContext(run, job, this.functions, this.send);
+    // Sign-in builds its links from it. A route replaces it with that of its request.
+    if (origin !== undefined) Object.assign(context.context, { origin });
     const exchange =
       typeof job.input === 'string' ? undefined : new RouteExchange(run, job.input, body, this.send, this.spool);
     const running = { context, exchange };

@@ -118,7 +118,12 @@ export interface ResponsePart {
 }
 
 export type ToExecutor = { readonly run: number } & (
-  | { readonly type: 'run'; readonly job: Job; readonly payload?: Uint8Array | undefined }
+  | {
+      readonly type: 'run';
+      readonly job: Job;
+      readonly origin?: string | undefined;
+      readonly payload?: Uint8Array | undefined;
+    }
   /** Answers `pull` with a chunk of the request's body, or without one at its end. */
   | { readonly type: 'body'; readonly payload: Uint8Array | undefined }
   | Returned
