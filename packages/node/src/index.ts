@@ -55,3 +55,5 @@ export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts'
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
 export { foundingSizeOf } from './peers/wiped-peer-check.ts';
+export { webhookTestPath } from './webhook/node-webhook.ts';
+export { readWebhookUrl } from './webhook/receiver.ts';

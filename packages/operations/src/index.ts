@@ -37,4 +37,4 @@ export { memberConfig } from './member/member-config.ts';
 export { memberCertificate, setupToken } from './member/member-files.ts';
 export { Roster } from './member/roster.ts';
 export type { Messages } from './messages.ts';
-export { askPrimary, newestOf, pause, relayAction } from './operate.ts';
+export { askPrimary, askReplica, newestOf, pause, relayAction } from './operate.ts';

@@ -5,7 +5,7 @@ import { certificateProblem, isInForce, withTls } from '@kimberlite/base';
 import { actionTimeoutMs, requestAction } from '@kimberlite/node';
 import { type AnsweredRow, type Endpoints, fail, isAccessCode, type ReplicaRow, statusOf } from '@kimberlite/tooling';
 
-// Sends an operator's action to the primary, through the endpoint that reached it or else through its admin port.
+// Sends an operator's action to a replica, through the endpoint that reached it or else through its admin port.
 
 const actionHeader = 'x-kimberlite-action';
 
@@ -26,21 +26,30 @@ export async function askPrimary(endpoints: Endpoints, path: string): Promise<An
 }
 
 async function sendAction(endpoints: Endpoints, path: string): Promise<Answer> {
-  const { cluster, primary, replicas } = await statusOf(endpoints);
+  const { primary, replicas } = await statusOf(endpoints);
   const row = replicas.find(({ replica }) => replica === primary);
   if (row?.reachable !== true) {
     const refused = replicas.filter((other) => !other.reachable).find(({ code }) => code !== undefined);
     if (refused !== undefined) return { ok: false, code: refused.code, reason: refused.trouble };
     return { ok: false, reason: 'there is currently no primary', again: true };
   }
+  return askReplica(endpoints, { row, members: replicas.length }, path, 'the primary');
+}
+
+/** Returns one replica's answer, or a refusal that calls it `name`. */
+export async function askReplica(
+  endpoints: Endpoints,
+  target: RelayTarget,
+  path: string,
+  name = 'the node',
+): Promise<Answer> {
+  const { cluster, via, adminUrl } = target.row;
   const request = { cluster, route: path, token: endpoints.token?.(), ca: endpoints.tls?.ca?.() };
-  const { via, adminUrl } = row;
-  const relayed = await relayAction({ row, members: replicas.length }, request);
+  const relayed = await relayAction(target, request);
   if (relayed.type === 'answered') return relayed.answer;
-  if (relayed.type === 'unknown')
-    return { ok: false, reason: `the primary did not answer at ${via}: ${relayed.reason}` };
-  if (adminUrl === null) return { ok: false, reason: 'the primary advertises no admin port', again: true };
-  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, relayed.problems);
+  if (relayed.type === 'unknown') return { ok: false, reason: `${name} did not answer at ${via}: ${relayed.reason}` };
+  if (adminUrl === null) return { ok: false, reason: `${name} advertises no admin port`, again: true };
+  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, relayed.problems, name);
 }
 
 /** A replica that gave its status, in a cluster with this many members. */
@@ -84,7 +93,12 @@ function post(adminUrl: string, { cluster, route, token, ca }: AdminRequest): Pr
   return new Promise((resolve, reject) => send(`${adminUrl}${route}`, options, resolve).on('error', reject).end());
 }
 
-async function askAdminPort(adminUrl: string, request: AdminRequest, earlier: readonly string[]): Promise<Answer> {
+async function askAdminPort(
+  adminUrl: string,
+  request: AdminRequest,
+  earlier: readonly string[],
+  name: string,
+): Promise<Answer> {
   try {
     const response = await post(adminUrl, request);
     const text = (await readText(response)).trim();
@@ -95,7 +109,7 @@ async function askAdminPort(adminUrl: string, request: AdminRequest, earlier: re
     const reason = error instanceof Error ? (certificateProblem(error) ?? error.message) : String(error);
     return {
       ok: false,
-      reason: [...earlier, `the primary's admin port ${adminUrl} does not answer: ${reason}`].join('; '),
+      reason: [...earlier, `${name}'s admin port ${adminUrl} does not answer: ${reason}`].join('; '),
     };
   }
 }

@@ -6,13 +6,17 @@ import { type ClusterOptions, type Context, endpointsOf, examples, printJson, wi
 import { table } from '../rows-table.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { describePlacement } from '../placement-text.ts';
+import { testWebhook } from '../test-webhook.ts';
 
 export function addStatus(program: Command, context: Context): void {
   const command = withCluster(program.command('status'))
     .summary('show node status and how many more failures the cluster tolerates')
     .description('Show the status of every node. This needs one reachable node, not a quorum.')
     .option('--check', 'exit with code 1 when writes cannot commit')
-    .action(async (options: ClusterOptions & { readonly check?: boolean }) => {
+    .option('--test-webhook', 'have each node send a test message to the webhook instead')
+    .action(async (options: ClusterOptions & { readonly check?: boolean; readonly testWebhook?: boolean }) => {
+      if (options.testWebhook === true)
+        return testWebhook(context, endpointsOf(context, options), options.json === true);
       const document = await statusOf(endpointsOf(context, options));
       if (options.json === true) printJson(context, document);
       else printStatus(context.terminal, document);

@@ -50,7 +50,7 @@ function securityValues(node: OldNode, host: string, replica: number, warn: Warn
 /** The keys in which a node differs from the first, whose settings all nodes get. */
 function differingValues({ values }: OldNode, { settings }: OldCluster, plan: ClusterPlan): Values {
   const isOwn = (key: string): boolean =>
-    !isNodeKey(key) && key !== 'primaryZones' && !isDeepStrictEqual(values[key], settings[key]);
+    !isNodeKey(key) && !['primaryZones', 'webhookFile'].includes(key) && !isDeepStrictEqual(values[key], settings[key]);
   const { allowedHosts, ...own } = Object.fromEntries(Object.entries(values).filter(([key]) => isOwn(key)));
   return { ...own, ...(allowedHosts && { allowedHosts: [...new Set([plan.extraHosts ?? [], allowedHosts].flat())] }) };
 }

@@ -60,7 +60,10 @@ function planOf(context: Context, flags: ClusterFlags & NodeFlags, old: OldClust
   const given = flagSettings(context, flags);
   const warn = (text: string): void => line(context.terminal.err, `warning: ${text}`);
   const layout = layoutOf({ ...flags, dataDir: flags['dataDir']?.toString() }, old?.nodes ?? [], warn);
-  const { primaryZones = [], ...others } = old?.settings ?? {};
+  // The restore may be a rehearsal, which must not alarm anybody.
+  if (old?.nodes.some(({ values }) => 'webhookFile' in values) && !('webhookFile' in given))
+    warn('the restored cluster sends no warnings. If it replaces the old one, set webhookFile again.');
+  const { primaryZones = [], webhookFile: _, ...others } = old?.settings ?? {};
   const kept = [primaryZones].flat().filter((zone) => layout.zones?.includes(zone));
   const dropped = [primaryZones].flat().filter((zone) => !kept.includes(zone));
   if (dropped.length > 0 && !('primaryZones' in given))

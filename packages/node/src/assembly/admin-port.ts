@@ -14,6 +14,7 @@ import type { StartOptions } from './running-node.ts';
 import { watchTenants } from '../monitoring/tenant-metrics.ts';
 import { tenantsRoute } from '../monitoring/tenants-route.ts';
 import type { NodeAssembly } from './node-assembly.ts';
+import { webhookTestRoute } from './webhook-parts.ts';
 
 export function createActions(node: NodeAssembly): AdminActions {
   const actions = new NodeActions(node.host, node.logger, () => node.identity.checkpointInterval());
@@ -65,6 +66,7 @@ export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: 
     routes: [
       ...overviewRoutes(parts, node.guard),
       tenantsRoute(parts),
+      webhookTestRoute(node),
       ...diagnosticRoutes(parts),
       ...backupRoutes(parts, node.guard),
     ],

@@ -8,6 +8,7 @@ import { InputScheduler } from '../network/client/input-scheduler.ts';
 import { flushCorked } from '../network/cork-socket.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
+import { webhookTestPath } from '../webhook/node-webhook.ts';
 import { versionInForce } from './gateway-parts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 import { answerDeploy, serveWithRelease } from './release-parts.ts';
@@ -78,12 +79,13 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
       return status?.primary === node.config.replica && status.role !== 'primary' ? undefined : status?.primary;
     },
     allowsActions: () => allowsClientPortActions(node.settings.current),
-    act: async (route, meant) =>
-      route === credentialsPath
-        ? loadedCredentials({ config: node.config, security: node.security })
-        : isDeployRoute(route)
-          ? answerDeploy(node, route)
-          : runAction(node.actions, route, { meant, own: clusterId }),
+    act: async (route, meant) => {
+      if (route === credentialsPath) return loadedCredentials({ config: node.config, security: node.security });
+      if (route === webhookTestPath) return node.webhook.test();
+      return isDeployRoute(route)
+        ? answerDeploy(node, route)
+        : runAction(node.actions, route, { meant, own: clusterId });
+    },
     queueBytesMax: clientQueueBytes,
     queueBytesTotalMax: clientQueueBytesTotal,
     inputs: node.inputs,

@@ -99,6 +99,7 @@ export function hostOptionsOf(
       ...(node.releases?.warnings() ?? []),
       ...node.appActions.warnings(),
       ...node.refusals.warnings(),
+      ...node.webhook.warnings(),
       ...archiveWarnings.current(),
       ...timerWarnings({ host: node.host, machineName: program?.machine.name }),
     ],

@@ -37,6 +37,7 @@ export function run(node: NodeAssembly): RunningNode {
       // Dial only now, because the handshake must report what the data directory holds.
       node.peers.dial();
       node.zones.start();
+      node.webhook.start();
       node.releases?.start();
       node.security.opened();
       resolve();
@@ -92,6 +93,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   // The three waits share this time, because the stop timeouts of released deployments allow only for two.
   const untilMs = performance.now() + 2 * graceMs;
   node.zones.stop();
+  const drained = Promise.race([node.webhook.drain(), expire(Math.min(graceMs, closeMaxMs))]);
   await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : graceMs);
   node.logger.write('info', 'stopping: handing over', {});
   node.clients.refuseNew();
@@ -102,6 +104,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   // The calls of running actions need a next primary.
   await node.appActions.stop(node.members().length > 1 ? Math.min(graceMs, untilMs - performance.now()) : 0);
   await node.api.stop();
+  await drained;
   node.timers.close();
   node.heap.close();
   const saved = node.security.close();
@@ -114,6 +117,7 @@ async function stop(node: NodeAssembly): Promise<void> {
     node.logHistory.close(),
     node.scrubPositions.close(),
     node.backups.close(),
+    node.webhook.close(),
     node.replayGuard?.close(),
   ]);
   await node.directory.close();

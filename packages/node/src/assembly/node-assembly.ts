@@ -56,6 +56,7 @@ import type { DataDirectory } from '../storage/data-directory.ts';
 import { LogHistoryFile } from '../storage/log-history-file.ts';
 import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
+import type { NodeWebhook } from '../webhook/node-webhook.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
@@ -63,6 +64,7 @@ import { createClientNetwork, createHttpApi, createInputScheduler } from './clie
 import { createGateway } from './gateway-parts.ts';
 import { hostOptionsOf } from './host-options.ts';
 import { createPeerNetwork } from './peer-port.ts';
+import { createWebhook } from './webhook-parts.ts';
 
 /**
  * Creates the parts of one node. They refer to each other, so each factory gets the unfinished assembly. It may read the
@@ -108,6 +110,7 @@ export class NodeAssembly {
   readonly visitors: Visitors;
   readonly guard: AdminGuard;
   readonly peers: PeerNetwork;
+  readonly webhook: NodeWebhook;
   readonly pauses: PauseNotices;
   readonly inputs: InputScheduler;
   readonly clients: ClientNetwork;
@@ -202,6 +205,7 @@ export class NodeAssembly {
     this.settings.onChange((changed) => this.visitors.configure(changed));
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = createPeerNetwork(this, random, inMemory);
+    this.webhook = createWebhook(this, inMemory);
     this.pauses = new PauseNotices({
       timers: this.timers,
       broadcast: (pauseMs) => this.peers.announcePause(pauseMs),

@@ -1,0 +1,114 @@
+import {
+  type ClusterWarning,
+  clusterWarnings,
+  primaryRow,
+  type StatusRow,
+  type SurveyedReplica,
+} from '@kimberlite/wire';
+import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import type { Notice } from './ledger.ts';
+
+/** Chat services refuse long messages. */
+const messageBytesMax = 1500;
+
+/** A warning has not ended if `status` only shows a worse one in its place. */
+const worseCodes: Readonly<Record<string, string>> = { 'no-spare': 'writes-stopped', 'disk-nearly-full': 'disk-full' };
+
+/** What a node tells its peers about itself. */
+export interface Report {
+  readonly row: StatusRow;
+  readonly upMs: number;
+  /** Whether it has a URL, and has been up long enough to know what was sent. */
+  readonly canSend: boolean;
+}
+
+/** One warning of the cluster. */
+export type Finding = Pick<Notice, 'key' | 'code' | 'severity' | 'replicas' | 'message'>;
+
+export interface Assessment {
+  readonly findings: readonly Finding[];
+  /** Whether the absence of this warning means anything. It does not while the nodes that reported it are down. */
+  readonly canRuleOut: (finding: Finding) => boolean;
+  readonly hasMajority: boolean;
+  /** The time since the latest start of a member. */
+  readonly sinceRestartMs: number;
+  /** The replicas that can send, in order. The first decides what is sent. */
+  readonly senders: readonly number[];
+}
+
+export interface Survey {
+  /** The node's own comes first. */
+  readonly reports: readonly [Report, ...Report[]];
+  /** Why the node has no connection to a replica, or null if it has one. */
+  readonly problemOf: (replica: number) => string | null;
+  /** How long a node must be up until its row has all of its warnings again. */
+  readonly settleMs: number;
+}
+
+const named = (replicas: readonly number[]): string =>
+  `${replicas.length === 1 ? 'Replica' : 'Replicas'} ${replicas.join(', ')}`;
+
+/** The nodes' own warnings count once per code, because most concern what they share. */
+const keyOf = ({ kind, code, replica }: ClusterWarning): string =>
+  kind === 'reported' || replica === null ? code : `${code}.${replica}`;
+
+function findingsOf(warnings: readonly ClusterWarning[]): Finding[] {
+  return warnings.flatMap((warning) => {
+    const [key, { kind, code, severity }] = [keyOf(warning), warning];
+    const group = warnings.filter((other) => keyOf(other) === key);
+    if (group[0] !== warning) return [];
+    const replicas = [...new Set(group.flatMap(({ replica }) => replica ?? []))];
+    const text =
+      kind === 'reported' ? `${named(replicas)}: ${warning.message}` : group.map(({ message }) => message).join(' ');
+    return { key, code, severity, replicas, message: truncateUtf8(text, messageBytesMax) };
+  });
+}
+
+/** A minority cannot tell whether the others are down or only cut off from it, so it reports nothing else. */
+function lostMajority(own: number, lost: readonly number[]): Finding {
+  const message =
+    `Replica ${own} has no quorum: it cannot reach ${named(lost).toLowerCase()}. ` +
+    'Writes have stopped, unless those still have a majority among themselves.';
+  return { key: 'writes-stopped', code: 'writes-stopped', severity: 'critical', replicas: [], message };
+}
+
+/** Derives the warnings of `status` from what one node can see. */
+export function assess({ reports, problemOf, settleMs }: Survey): Assessment {
+  const { voters, standbys } = reports.reduce((a, b) => (b.row.epoch > a.row.epoch ? b : a)).row;
+  const members = [...voters, ...standbys].sort((a, b) => a - b);
+  const reportOf = (replica: number): Report | undefined => reports.find(({ row }) => row.replica === replica);
+  const replicas = members.flatMap((replica): SurveyedReplica[] => {
+    const [row, trouble] = [reportOf(replica)?.row, problemOf(replica)];
+    if (row !== undefined) return [{ ...row, reachable: true }];
+    const zone = reports.flatMap((each) => each.row.memberZones ?? []).find((each) => each.replica === replica)?.zone;
+    // A node of an earlier release is connected, but sends no report.
+    return trouble === null ? [] : [{ replica, reachable: false, trouble, ...(zone !== undefined && { zone }) }];
+  });
+  const lost = replicas.flatMap(({ replica, reachable }) => (!reachable && voters.includes(replica) ? replica : []));
+  const common = {
+    hasMajority: lost.length < voters.length / 2,
+    sinceRestartMs: Math.min(...members.flatMap((replica) => reportOf(replica)?.upMs ?? [])),
+    senders: members.filter((replica) => reportOf(replica)?.canSend),
+  };
+  if (!common.hasMajority)
+    return { findings: [lostMajority(reports[0].row.replica, lost)], canRuleOut: () => false, ...common };
+
+  const isComplete = replicas.length === members.length;
+  const warnings = clusterWarnings(replicas);
+  const findings = findingsOf(isComplete ? warnings : certainOf(warnings, reports));
+  const isWitness = (replica: number): boolean =>
+    !members.includes(replica) || (reportOf(replica)?.upMs ?? 0) >= settleMs;
+  const canRuleOut = ({ key, code, replicas: reporters }: Finding): boolean => {
+    if (code === 'node-down' || code === 'writes-stopped') return true;
+    if (findings.some((other) => other.key === key.replace(code, worseCodes[code] ?? code))) return false;
+    return reporters.length === 0 ? isComplete : reporters.some(isWitness);
+  };
+  return { findings, canRuleOut, ...common };
+}
+
+/** The warnings that hold whatever the missing rows would say. */
+function certainOf(warnings: readonly ClusterWarning[], reports: readonly Report[]): readonly ClusterWarning[] {
+  const rows = reports.map(({ row }) => row);
+  const knowsWrites = primaryRow(rows) !== undefined || !rows.some(({ health }) => health?.hasQuorum);
+  return warnings.filter(({ replica, code }) => replica !== null || (code === 'writes-stopped' && knowsWrites));
+}

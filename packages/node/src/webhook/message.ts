@@ -1,0 +1,53 @@
+import { randomUUID } from 'node:crypto';
+import { isStart, type Notice } from './ledger.ts';
+
+/** The JSON that a receiver gets. Mattermost reserves the name `type`. */
+export interface WebhookMessage extends Pick<Notice, 'code' | 'severity' | 'replicas' | 'message'> {
+  /** Equal in each attempt, from whichever node. */
+  readonly id: string;
+  readonly event: 'warning' | 'resolved' | 'test';
+  readonly cluster: string;
+  readonly time: string;
+  /** With the next field, for Slack and the services that accept its format. */
+  readonly text: string;
+  readonly mrkdwn: false;
+}
+
+/**
+ * A warning may quote an application's text, which must not mention a channel or disguise a link. Slack needs its three escapes for
+ * that, and the services that read Markdown need an invisible space.
+ */
+const chatText = (text: string): string =>
+  text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replace(/@|\](?=[([:])/g, '$&\u200b');
+
+function withText(title: string, fields: Omit<WebhookMessage, 'text' | 'mrkdwn'>): WebhookMessage {
+  return {
+    ...fields,
+    text: chatText(`Kimberlite ${fields.cluster.slice(0, 8)}, ${title}: ${fields.message}`),
+    mrkdwn: false,
+  };
+}
+
+export function messageOf(cluster: string, notice: Notice): WebhookMessage {
+  const { key, step, atMs, code, severity, replicas, message } = notice;
+  const title = isStart(notice) ? `${severity} (${code})` : `resolved (${code}). The warning was`;
+  const event = isStart(notice) ? 'warning' : 'resolved';
+  const time = new Date(atMs).toISOString();
+  return withText(title, { id: `${cluster}:${key}:${step}`, event, cluster, time, code, severity, replicas, message });
+}
+
+export const testMessage = (cluster: string, replica: number): WebhookMessage =>
+  withText('test', {
+    id: `${cluster}:test:${randomUUID()}`,
+    event: 'test',
+    cluster,
+    time: new Date().toISOString(),
+    code: 'test',
+    severity: 'warning',
+    replicas: [replica],
+    message: `Replica ${replica} can reach this webhook.`,
+  });

@@ -1,0 +1,67 @@
+import type { Assessment, Finding } from './findings.ts';
+import type { Ledger } from './ledger.ts';
+
+/** Multiples of `webhookDelaySeconds`. */
+const delays = {
+  /** A rolling restart is taken to continue for this long after a node has started. */
+  rolling: 2,
+  /** The longest that restarts postpone a warning, since a node may be crashing again and again. */
+  postponedMax: 10,
+  /** A warning that returns within this time must stay away twice as long before its next end. */
+  relapse: 60,
+  endMax: 32,
+} as const;
+
+interface Tracked {
+  finding: Finding;
+  /** Short gaps do not reset it, so a warning that flaps is sent in the end. */
+  presentMs: number;
+  absentMs: number;
+  isPresent: boolean;
+}
+
+/** Decides when a warning, or its absence, has lasted long enough. Every node keeps time, so that any can take over. */
+export class WarningTracker {
+  private readonly ledger: Ledger;
+  private readonly tracked = new Map<string, Tracked>();
+
+  constructor(ledger: Ledger) {
+    this.ledger = ledger;
+  }
+
+  observe({ findings, canRuleOut }: Assessment, elapsedMs: number, delayMs: number): void {
+    const open = this.ledger.open();
+    for (const finding of [...findings, ...open]) {
+      if (!this.tracked.has(finding.key))
+        this.tracked.set(finding.key, { finding, presentMs: 0, absentMs: 0, isPresent: false });
+    }
+    for (const [key, each] of this.tracked) {
+      const found = findings.find((finding) => finding.key === key);
+      const isOpen = open.some((notice) => notice.key === key);
+      each.finding = found ?? each.finding;
+      each.isPresent = found !== undefined;
+      each.presentMs = isOpen ? 0 : each.presentMs + (each.isPresent ? elapsedMs : 0);
+      each.absentMs = each.isPresent || (isOpen && !canRuleOut(each.finding)) ? 0 : each.absentMs + elapsedMs;
+      if (!isOpen && each.absentMs >= delayMs) this.tracked.delete(key);
+    }
+  }
+
+  /** Adds the starts and ends that are due to the ledger. Returns whether there were any. */
+  record({ sinceRestartMs }: Assessment, atMs: number, delayMs: number): boolean {
+    const open = this.ledger.open();
+    const isRolling = sinceRestartMs < delays.rolling * delayMs;
+    const due = [...this.tracked].flatMap(([key, { finding, isPresent, presentMs, absentMs }]) => {
+      const start = open.find((notice) => notice.key === key);
+      if (start !== undefined) return absentMs >= delayMs * Math.min(2 ** start.relapses, delays.endMax) ? start : [];
+      const waitMs = isRolling && finding.severity !== 'critical' ? delays.postponedMax * delayMs : delayMs;
+      if (!isPresent || presentMs < waitMs) return [];
+      const end = this.ledger.latest(key);
+      return {
+        ...finding,
+        relapses: end !== undefined && atMs - end.atMs < delays.relapse * delayMs ? end.relapses + 1 : 0,
+      };
+    });
+    for (const notice of due) this.ledger.add({ ...notice, atMs });
+    return due.length > 0;
+  }
+}
