@@ -33,6 +33,19 @@ export { HeldFiles } from './storage/open-files.ts';
 export { ListenError } from './network/listen.ts';
 export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
+export { NodeSecrets } from './secrets/node-secrets.ts';
+export { redactSecrets } from './secrets/redact.ts';
+export {
+  formatSecrets,
+  isReadAtStart,
+  isVariableName,
+  parseSecrets,
+  problemOfSecrets,
+  secretBytesMax,
+  type Secrets,
+  secretsDigest,
+  type SecretValues,
+} from './secrets/secrets-file.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';

@@ -5,6 +5,7 @@ import { functionSourceOf } from './functions/node-functions.ts';
 import { loadMachine } from './machine/load-machine.ts';
 import { logModuleWarnings } from './modules/load-module.ts';
 import type { RunningNode, StartOptions } from './assembly/running-node.ts';
+import { NodeSecrets } from './secrets/node-secrets.ts';
 import { loadSecurityFiles } from './security/node-security.ts';
 import { openDataDirectory } from './storage/data-directory.ts';
 import { refuseUnfinishedRestore } from './storage/restore-marker.ts';
@@ -18,11 +19,12 @@ export type { RunningNode, StartOptions };
 export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
+  const secrets = config.secretsFile === undefined ? undefined : new NodeSecrets(config.secretsFile);
   const program = options.machine ?? (config.machine === undefined ? null : await loadMachine(config.machine));
   const functions = await functionSourceOf(options.config.functions, options.functions);
   if (!inMemory) refuseUnfinishedRestore(config.dataDir);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
-  const node = new NodeAssembly(options, directory, securityFiles, program, functions);
+  const node = new NodeAssembly(options, directory, securityFiles, program, functions, secrets);
   if (program !== null) logModuleWarnings(node.logger, program);
   try {
     await listen(node);

@@ -79,6 +79,7 @@ describe('sources', () => {
       dataDir: ['/a', '/b', '/c'],
       machine: ['/a', '/b', '/c'],
       functions: ['/a', '/b', '/c'],
+      secretsFile: ['/a.env', '/b.env', '/c.env'],
       site: ['/web/a', '/web/b', '/web/c'],
       client: ['h:1111', 'h:1112', 'h:1113'],
       admin: ['h:2111', 'h:2112', 'h:2113'],

@@ -8,6 +8,7 @@ import {
   loadFunctions,
   loadMachine,
   ModuleError,
+  NodeSecrets,
   StartError,
 } from '@kimberlite/node';
 import type { Command } from 'commander';
@@ -52,6 +53,18 @@ async function checkMachine(context: Context, path: string | undefined): Promise
   }
 }
 
+/** Also gives the variables to the modules that are checked next. Only a warning, as for the machine. */
+function checkSecrets(path: string | undefined): readonly ConfigProblem[] {
+  try {
+    if (path !== undefined) void new NodeSecrets(path);
+    return [];
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    const fix = 'The node will not start unless it can use the file on its host.';
+    return [{ severity: 'warning', key: 'secretsFile', message: `is unusable here: ${error.message}`, fix }];
+  }
+}
+
 /** Only a warning, because a node starts without this key. */
 function checkSigningKey(path: string | undefined): readonly ConfigProblem[] {
   if (path === undefined || existsSync(path)) return [];
@@ -76,6 +89,7 @@ export function addConfig(program: Command, context: Context): void {
         ? [
             ...loaded.value.warnings,
             ...checkSecurityFiles(loaded.value.config),
+            ...checkSecrets(loaded.value.config.secretsFile),
             ...checkSigningKey(loaded.value.config.authSigningKey),
             ...(await checkFunctions(context, loaded.value.config.functions)),
             ...(await checkMachine(context, loaded.value.config.machine)),

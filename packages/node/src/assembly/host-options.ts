@@ -96,6 +96,7 @@ export function hostOptionsOf(
       ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
       ...node.security.warnings(),
       ...node.functions.warnings(),
+      ...(node.secrets?.warnings() ?? []),
       ...(node.releases?.warnings() ?? []),
       ...node.appActions.warnings(),
       ...node.refusals.warnings(),
@@ -106,6 +107,7 @@ export function hostOptionsOf(
     describe: () => ({
       ...node.urls(),
       ...node.functions.describe(),
+      ...(node.secrets && { secretsDigest: node.secrets.digest }),
       ...node.zones.describe(),
       memberPeers: node.peers.peerAddresses(),
       dataDir: node.directory.path,

@@ -65,7 +65,11 @@ export function run(node: NodeAssembly): RunningNode {
     reload: async () => {
       node.settings.reload(node.logger);
       if (node.machineName !== undefined) node.refusals.clear();
-      await Promise.all([node.security.reload(), node.functions.reload()]);
+      await Promise.all([
+        node.security.reload(),
+        node.functions.reload(() => node.secrets?.reread(node.logger) ?? null),
+      ]);
+      node.releases?.retryNow();
     },
     reloadFunctions: () => node.functions.reload(),
     reportLate: (fault) => reportLate(node, fault),

@@ -58,6 +58,7 @@ import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
 import type { NodeWebhook } from '../webhook/node-webhook.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
+import type { NodeSecrets } from '../secrets/node-secrets.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
 import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';
@@ -76,6 +77,8 @@ export class NodeAssembly {
   /** The configuration at the start. `settings` has the current values of the keys that reload. */
   readonly config: NodeConfig;
   readonly settings: LiveSettings;
+  /** Undefined without `secretsFile`. */
+  readonly secrets: NodeSecrets | undefined;
   /** Whether a test controls the clock. Its backoffs are then exact, and a stop does not wait for started actions. */
   readonly hasTestClock: boolean;
   readonly directory: DataDirectory;
@@ -133,10 +136,12 @@ export class NodeAssembly {
     securityFiles: SecurityFiles,
     program: LoadedMachine | null,
     functions: FunctionSource,
+    secrets?: NodeSecrets,
   ) {
     const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
+    this.secrets = secrets;
     this.settings = new LiveSettings(config, options.rereadConfig);
     this.hasTestClock = options.clock !== undefined;
     this.directory = directory;

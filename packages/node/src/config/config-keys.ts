@@ -82,6 +82,12 @@ const definitions = {
     defaultText: '`deny`',
     report: asIs,
   }),
+  secretsFile: optional(type.secretsFile, {
+    help: 'file of NAME="value" lines for the environment of the functions; SIGHUP reloads it',
+    details: "in the syntax of systemd's `EnvironmentFile`; see [Secrets](../guides/actions.md#secrets)",
+    defaultText: 'None',
+    report: asIs,
+  }),
   actionsMax: optional(type.integer('runs', 1, 16_384), {
     help: 'actions and routes that run at once on this node (default 2048)',
     details: 'see [Actions and routes](limits.md#actions-and-routes)',

@@ -166,12 +166,12 @@ function checkSite(config: NodeConfig): readonly ConfigProblem[] {
   const { site } = config;
   if (site === undefined) return [];
   const fix = 'Name the directory that holds only the built site, such as web/dist.';
-  const exposed = (['dataDir', 'tlsKey', 'tlsPeerKey', 'authSigningKey', 'functions', 'machine'] as const).find(
-    (key) => {
-      const path = config[key] === undefined ? '..' : relative(site, config[key]);
-      return !isAbsolute(path) && !path.split(sep).some((segment) => segment.startsWith('.'));
-    },
-  );
+  const exposed = (
+    ['dataDir', 'tlsKey', 'tlsPeerKey', 'authSigningKey', 'secretsFile', 'functions', 'machine'] as const
+  ).find((key) => {
+    const path = config[key] === undefined ? '..' : relative(site, config[key]);
+    return !isAbsolute(path) && !path.split(sep).some((segment) => segment.startsWith('.'));
+  });
   if (exposed !== undefined) return [error('site', `contains \`${exposed}\`, which anyone could then download`, fix)];
   return existsSync(site + sep) ? [] : [warning('site', `is ${site}, which is not a directory`, fix)];
 }

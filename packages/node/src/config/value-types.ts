@@ -260,6 +260,12 @@ export const urlFile = parsedPath((value, refuse) =>
     : resolve(value),
 );
 
+export const secretsFile = parsedPath((value, refuse) =>
+  /^$|^~\/|[\0\n]/.test(value)
+    ? refuse('is not a path', 'Give the path of the file that holds the secrets, without a leading ~.')
+    : resolve(value),
+);
+
 export const modulePath = parsedPath((value, refuse) =>
   /^$|^~\/|\0/.test(value)
     ? refuse('is not a path', 'Give the path of a TypeScript or JavaScript module, without a leading ~.')
