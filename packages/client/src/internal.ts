@@ -1,4 +1,13 @@
 // `@kimberlite/client/internal`: the conversions and types that other packages share with the SDK. It is not public.
+export {
+  failedActions,
+  failedTimers,
+  forEachAction,
+  forEachRow,
+  retryActions,
+  retryTimers,
+  wasDeclined,
+} from './api/failed-work.ts';
 export type { QueryResult, TableQueryInput } from './calls/call-types.ts';
 export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';

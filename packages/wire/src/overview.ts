@@ -73,7 +73,56 @@ export interface ClusterEndpoints {
   /** False if the cluster runs an application's own state machine. */
   readonly hasTables: boolean;
   /** What the caller's token covers. Absent before release 0.3.0. */
-  readonly scope?: { readonly tenantId: number | 'all'; readonly tables: readonly string[] | null };
+  readonly scope?: {
+    readonly tenantId: number | 'all';
+    readonly tables: readonly string[] | null;
+    /** Both absent before release 0.6.0. */
+    readonly role?: string;
+    readonly deploy?: boolean;
+  };
+}
+
+export interface ReleaseSummary {
+  readonly id: string;
+  /** A rollback leads to the `previous` one. */
+  readonly state: 'in force' | 'previous' | 'kept';
+  /** The path of its module. */
+  readonly entry: string;
+  readonly codeFiles: number;
+  readonly siteFiles: number;
+  /** Which of its site's files are no longer served. */
+  readonly withdrawn: 'unhashed' | 'all' | null;
+}
+
+/** The answer to `/releases`. The release in force comes first. */
+export interface ReleaseList {
+  readonly releases: readonly ReleaseSummary[];
+  /** The id of the release that a deploy is uploading or trying. */
+  readonly pending: string | null;
+  readonly allowsDeploys: boolean;
+}
+
+/** One write of an application's code, or one of its uncaught errors. */
+export interface OutputEntry {
+  readonly timeMs: number;
+  readonly stream: 'stdout' | 'stderr' | 'error';
+  readonly function?: string | undefined;
+  readonly tenantId?: number | undefined;
+  readonly text: string;
+}
+
+/** Where a reader continues. Entry numbers start at 0 again when the node restarts. */
+export interface OutputCursor {
+  readonly run: string;
+  readonly next: number;
+}
+
+/** One line of the answer to `/logs`. */
+export interface LogsBatch {
+  readonly entries: readonly OutputEntry[];
+  /** Whether entries between the previous batch and this one were left out. */
+  readonly hasGap: boolean;
+  readonly cursor: OutputCursor;
 }
 
 /** The runs of one function on one node since the node started, by outcome. */

@@ -1,4 +1,12 @@
 import type { Database } from '@kimberlite/client';
+import {
+  failedActions,
+  failedTimers,
+  forEachAction,
+  forEachRow,
+  retryActions,
+  retryTimers,
+} from '@kimberlite/client/internal';
 import { type CommandInput, type TimerCall, unpackStored } from '@kimberlite/kernel';
 import { nextCronTime } from '@kimberlite/node';
 import { ask, askWhole, fail, reportOf } from '@kimberlite/tooling';
@@ -6,9 +14,6 @@ import { ask, askWhole, fail, reportOf } from '@kimberlite/tooling';
 // Finds a tenant's failed or held work, and sends a command for each piece. An interrupted run can be repeated.
 
 type Row = Readonly<Record<string, unknown>>;
-
-/** Rows per query, whose commands are in flight together. */
-const pageRows = 500;
 
 export interface WorkTenant {
   readonly client: Database;
@@ -63,28 +68,7 @@ export async function summarize({
   return { tenantId, held: heldAt !== null, dueTimers, dueActions, retryingTimers, failedTimers, failedActions };
 }
 
-/** Sends each row's command, if it has one. Returns the number of commands that changed something. */
-async function forEachRow(tenant: WorkTenant, query: Row, commandOf: (row: Row) => Row | null): Promise<number> {
-  let changed = 0;
-  let cursor: string | undefined;
-  do {
-    const page = await ask(tenant.client, { tenantId: tenant.tenantId, limit: pageRows, cursor, ...query });
-    const replies = await Promise.all(
-      page.rows
-        .map(commandOf)
-        .filter((each) => each !== null)
-        .map((each) => exec(tenant, each)),
-    );
-    changed += replies.filter(({ result }) => Object.values(result ?? {}).includes(true)).length;
-    cursor = page.cursor;
-  } while (cursor !== undefined);
-  return changed;
-}
-
-const forEachAction = (tenant: WorkTenant, where: Row, type: string): Promise<number> =>
-  forEachRow(tenant, { table: '$actions', where, select: ['runId'] }, ({ runId }) => ({ type, runId }));
-
-const timerColumns = ['timer', 'dueAt', 'everyMs', 'failedDueAt', 'lastError', 'lastErrorPart', 'transaction'];
+const timerColumns = ['timer', 'dueAt', 'everyMs', 'failedDueAt', 'transaction'];
 
 const forEachTimer = (tenant: WorkTenant, where: Row, commandOf: (row: Row) => Row | null): Promise<number> =>
   forEachRow(tenant, { table: '$timers', where, select: timerColumns }, commandOf);
@@ -96,29 +80,17 @@ function skipOf({ timer, everyMs, transaction }: Row, dueAt: number, throughUs =
     const everyUs = everyMs * 1000;
     return { nextAt: dueAt + (Math.floor((throughUs - dueAt) / everyUs) + 1) * everyUs, ...skip };
   }
-  const stored = typeof transaction === 'string' ? unpackStored(Buffer.from(transaction, 'base64')) : null;
+  const stored = transaction instanceof Uint8Array ? unpackStored(transaction) : null;
   const call = stored?.ok === true ? (stored.value as { call?: TimerCall }).call : undefined;
   if (call?.cron === undefined) return skip;
   const nextAt = nextCronTime(call.cron, throughUs, call.timeZone);
   return nextAt === null ? { type: 'Cancel', timer } : { nextAt, ...skip };
 }
 
-const failedTimers = (timer: string | undefined): Row => ({
-  failedDueAt: { gte: 0 },
-  ...(timer !== undefined && { timer }),
-});
-const failedActions = (runId: string | undefined): Row => ({ state: 'failed', ...(runId !== undefined && { runId }) });
-
-/** Its own precondition has stopped the timer, as it was meant to. */
-const wasDeclined = ({ lastError, lastErrorPart }: Row): boolean =>
-  lastError === 'PreconditionFailed' && String(lastErrorPart).startsWith('if[');
-
 /** Retries the failed timer or action of this name, or else all. Actions go first, so that those which the timers start are left alone. */
 export const retryFailed = async (tenant: WorkTenant, name: string | undefined): Promise<Changed> => ({
-  actions: await forEachAction(tenant, failedActions(name), 'RetryAction'),
-  timers: await forEachTimer(tenant, failedTimers(name), (row) =>
-    name === undefined && wasDeclined(row) ? null : { type: 'RetryTimer', timer: row['timer'] },
-  ),
+  actions: await retryActions(tenant, name),
+  timers: await retryTimers(tenant, name),
 });
 
 /** A timer that is still being retried is discarded only by its name. */

@@ -1,14 +1,19 @@
+import { unreachable } from '@kimberlite/base';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ClusterPage } from './cluster/cluster-page.tsx';
 import { DataPage } from './data/data-page.tsx';
 import { formatTime } from './format.ts';
-import { linkTo, placeOf, useFragment } from './route.ts';
+import { LogsPage } from './logs/logs-page.tsx';
+import { ReleasesPage } from './releases/releases-page.tsx';
+import { placeOf, tenantOf, useFragment } from './route.ts';
 import type { Survey } from './session/cluster-survey.ts';
 import { Login } from './session/login.tsx';
-import { loadToken, scopeOf, seesCluster, storeToken } from './session/token.ts';
-import { useSurvey } from './session/use-survey.ts';
+import { loadToken, type Scope, scopeOf, seesCluster, storeToken } from './session/token.ts';
+import { type Observed, useSurvey } from './session/use-survey.ts';
 import { TenantsPage } from './tenants/tenants-page.tsx';
+import { Card } from './widgets.tsx';
+import { WorkPage } from './work/work-page.tsx';
 
 type Access =
   | { readonly type: 'open'; readonly token: string | null }
@@ -47,30 +52,62 @@ interface SessionProps {
   readonly onSignOut: () => void;
 }
 
-function Session({ token, onRefused, onSignOut }: SessionProps): VNode {
+type Page = 'Cluster' | 'Tenants' | 'Data' | 'Work' | 'Releases' | 'Logs';
+
+const fragmentOf = (page: Page): string => `#${page.toLowerCase()}`;
+
+/** The first is the default. */
+function pagesFor(scope: Scope, hasTables: boolean): readonly [Page, ...Page[]] {
+  if (!seesCluster(scope)) return hasTables && scope.tables === null ? ['Data', 'Work'] : ['Data'];
+  return hasTables ? ['Cluster', 'Tenants', 'Data', 'Work', 'Releases', 'Logs'] : ['Cluster', 'Data'];
+}
+
+const NeedsDeployRight = ({ page }: { readonly page: Page }): VNode => (
+  <Card title={page}>
+    <p>
+      This page needs a token with the right to deploy. Get one from <code>kimberlite dashboard</code>.
+    </p>
+  </Card>
+);
+
+function contentOf(page: Page, fragment: string, observed: Observed, { token, onRefused }: SessionProps): VNode {
+  const shared = { survey: observed.survey, token };
+  const { cluster } = observed.survey;
+  const { mayDeploy } = scopeOf(token);
+  switch (page) {
+    case 'Cluster':
+      return <ClusterPage {...observed} />;
+    case 'Tenants':
+      return <TenantsPage {...shared} />;
+    case 'Data':
+      return <DataPage key={cluster} place={placeOf(fragment) ?? {}} onRefused={onRefused} {...shared} />;
+    case 'Work':
+      return <WorkPage key={cluster} tenantId={tenantOf(fragment)} onRefused={onRefused} {...shared} />;
+    case 'Releases':
+      return mayDeploy ? <ReleasesPage key={cluster} {...shared} /> : <NeedsDeployRight page={page} />;
+    case 'Logs':
+      return mayDeploy ? <LogsPage key={cluster} {...shared} /> : <NeedsDeployRight page={page} />;
+    default:
+      return unreachable(page);
+  }
+}
+
+function Session(props: SessionProps): VNode {
+  const { token, onRefused, onSignOut } = props;
   const observed = useSurvey(token, onRefused);
-  const scope = scopeOf(token);
   const fragment = useFragment();
-  const place = placeOf(fragment) ?? (seesCluster(scope) ? null : {});
-  const showsTenants = place === null && fragment === '#tenants';
+  const pages = pagesFor(scopeOf(token), observed?.survey.hasTables !== false);
+  const page = pages.find((each) => fragment.startsWith(fragmentOf(each))) ?? pages[0];
   const controls = (
     <>
       <nav aria-label="Pages">
-        {seesCluster(scope) && (
-          <a href="#cluster" aria-current={place === null && !showsTenants ? 'page' : undefined}>
-            Cluster
+        {pages.map((each) => (
+          <a key={each} href={fragmentOf(each)} aria-current={each === page ? 'page' : undefined}>
+            {each}
           </a>
-        )}
-        {seesCluster(scope) && observed?.survey.hasTables !== false && (
-          <a href="#tenants" aria-current={showsTenants ? 'page' : undefined}>
-            Tenants
-          </a>
-        )}
-        <a href={linkTo({})} aria-current={place === null ? undefined : 'page'}>
-          Data
-        </a>
+        ))}
       </nav>
-      {observed !== null && place === null && <Seen survey={observed.survey} />}
+      {observed !== null && (page === 'Cluster' || page === 'Tenants') && <Seen survey={observed.survey} />}
       {token !== null && (
         <button id="sign-out" type="button" onClick={onSignOut}>
           Sign out
@@ -78,17 +115,9 @@ function Session({ token, onRefused, onSignOut }: SessionProps): VNode {
       )}
     </>
   );
-  if (observed === null) return <Frame controls={controls}>Loading status…</Frame>;
-  const { survey } = observed;
   return (
     <Frame controls={controls}>
-      {showsTenants ? (
-        <TenantsPage survey={survey} token={token} />
-      ) : place === null ? (
-        <ClusterPage {...observed} />
-      ) : (
-        <DataPage key={survey.cluster} survey={survey} token={token} place={place} onRefused={onRefused} />
-      )}
+      {observed === null ? 'Loading status…' : contentOf(page, fragment, observed, props)}
     </Frame>
   );
 }

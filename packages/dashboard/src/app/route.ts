@@ -25,6 +25,10 @@ export function linkTo({ tenantId, table, key = [], at }: Place): string {
 const natural = (text: string | null): number | undefined =>
   /^\d+$/.test(text ?? '') && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 
+/** The tenant that the address of any page names. */
+export const tenantOf = (fragment: string): number | undefined =>
+  natural(new URLSearchParams(fragment.split('?')[1]).get('tenant'));
+
 /** Returns null for the other pages. */
 export function placeOf(fragment: string): Place | null {
   if (!fragment.startsWith('#data')) return null;

@@ -1,6 +1,7 @@
 import { describeDivergence } from '@kimberlite/wire';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import { AdminHttp } from '../admin/admin-http.ts';
+import { logsRoute } from '../admin/logs-route.ts';
 import { diagnosticRoutes } from '../monitoring/diagnostics/routes.ts';
 import { NodeActions } from '../admin/node-actions.ts';
 import type { NodeParts } from '../monitoring/node-parts.ts';
@@ -14,6 +15,7 @@ import type { StartOptions } from './running-node.ts';
 import { watchTenants } from '../monitoring/tenant-metrics.ts';
 import { tenantsRoute } from '../monitoring/tenants-route.ts';
 import type { NodeAssembly } from './node-assembly.ts';
+import { releasesRoute } from './release-parts.ts';
 import { webhookTestRoute } from './webhook-parts.ts';
 
 export function createActions(node: NodeAssembly): AdminActions {
@@ -66,6 +68,8 @@ export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: 
     routes: [
       ...overviewRoutes(parts, node.guard),
       tenantsRoute(parts),
+      releasesRoute(node),
+      logsRoute(node.functions.output, node.guard),
       webhookTestRoute(node),
       ...diagnosticRoutes(parts),
       ...backupRoutes(parts, node.guard),

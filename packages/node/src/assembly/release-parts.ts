@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { replyJson } from '../admin/admin-route.ts';
+import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { FunctionSource } from '../functions/node-functions.ts';
 import { NodeReleases } from '../releases/node-releases.ts';
 import type { ReleaseAnswer } from '../releases/release-format.ts';
@@ -18,6 +18,18 @@ export const createReleases = (node: NodeAssembly, configured: FunctionSource): 
     logger: node.logger,
     closed: node.closing.signal,
   });
+
+export const releasesRoute = ({ releases }: NodeAssembly): AdminRoute => ({
+  path: '/releases',
+  method: 'GET',
+  role: 'deploy',
+  serve: async (_, response) => {
+    const list = releases === undefined ? { releases: [], pending: null, allowsDeploys: false } : await releases.list();
+    if (list !== null) replyJson(response, 200, list);
+    else
+      replyJson(response, 503, { ok: false, reason: 'this node is still catching up with the log; try again shortly' });
+  },
+});
 
 /** Serves `/releases/ID/POSITION`. */
 export async function answerDeploy({ releases }: NodeAssembly, route: string): Promise<ReleaseAnswer> {

@@ -1,24 +1,15 @@
 import { randomUUID } from 'node:crypto';
+import type { LogsBatch, OutputCursor, OutputEntry } from '@kimberlite/wire';
 
 /** UTF-16 units: of one entry's text, of the entries that a node keeps, and of one batch. */
 export const outputLengthMax = { entry: 16_384, kept: 4_194_304, batch: 131_072 } as const;
 /** What an entry counts for. The constant covers its other fields, and so bounds the number of entries. */
 export const costOfText = (text: string): number => text.length + 256;
 
-/** One write of an application's code, or one of its uncaught errors. */
-export interface OutputEntry {
-  readonly timeMs: number;
-  readonly stream: 'stdout' | 'stderr' | 'error';
-  readonly function?: string | undefined;
-  readonly tenantId?: number | undefined;
-  readonly text: string;
-}
+/** Entries that a page receives at once. */
+const tailEntriesMax = 200;
 
-/** Where a reader continues. Entry numbers start at 0 again when the node restarts. */
-export interface OutputCursor {
-  readonly run: string;
-  readonly next: number;
-}
+export type { OutputCursor, OutputEntry };
 
 export interface OutputBatch {
   readonly entries: readonly OutputEntry[];
@@ -66,6 +57,24 @@ export class HandlerOutput {
       this.cost -= costOfText(this.entries.get(this.first)?.text ?? '');
       this.entries.delete(this.first++);
     }
+  }
+
+  /** The latest matching entries after a cursor. Unlike `read`, it skips ahead, so a flood does not leave the reader behind. */
+  tail(after: OutputCursor | null, matches: (entry: OutputEntry) => boolean): LogsBatch {
+    const { run, first, next } = this;
+    const wanted = after?.run === run ? after.next : 0;
+    const entries: OutputEntry[] = [];
+    let at = next;
+    for (
+      let cost = 0;
+      at > Math.max(first, wanted) && cost < outputLengthMax.batch && entries.length < tailEntriesMax;
+    ) {
+      const entry = this.entries.get(--at) as OutputEntry;
+      if (!matches(entry)) continue;
+      entries.push(entry);
+      cost += costOfText(entry.text);
+    }
+    return { entries: entries.reverse(), hasGap: after !== null && at > wanted, cursor: { run, next } };
   }
 
   /** Reads from a cursor, or from this many entries before the end. */

@@ -3,7 +3,7 @@ import { backoffMs } from '@kimberlite/base';
 import { editionHas, editionOf } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { Replica } from '@kimberlite/vsr';
-import type { StatusWarning } from '@kimberlite/wire';
+import type { ReleaseList, StatusWarning } from '@kimberlite/wire';
 import { describeThrown } from '../containment/places.ts';
 import { loadFunctions } from '../functions/load-functions.ts';
 import { type FunctionSource, type NodeFunctions, problemBytesMax } from '../functions/node-functions.ts';
@@ -13,6 +13,7 @@ import { outlivingPart, withdrawalOf } from './outliving-files.ts';
 import { describeChange } from './release-change.ts';
 import { moduleOf, ReleaseFiles } from './release-files.ts';
 import { type Head, type ReleaseAnswer, shortId } from './release-format.ts';
+import { listReleases } from './release-list.ts';
 import { ReleaseState } from './release-state.ts';
 import { encodeSchemaExports } from './schema-exports.ts';
 
@@ -94,6 +95,12 @@ export class NodeReleases {
 
   warnings(): readonly StatusWarning[] {
     return this.failure === null || this.problem === null ? [] : [{ code, message: this.problem }];
+  }
+
+  /** Null until the replica has caught up. */
+  async list(): Promise<ReleaseList | null> {
+    const head = this.state.head();
+    return head && listReleases(head, this.state.readChunk);
   }
 
   /** Resolves with null once the node serves, or with the problem if that takes too long. */

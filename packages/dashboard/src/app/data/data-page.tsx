@@ -6,8 +6,7 @@ import type { Survey } from '../session/cluster-survey.ts';
 import { type Scope, scopeOf } from '../session/token.ts';
 import { Card } from '../widgets.tsx';
 import { GrantedTables, Tenant, Tenants } from './catalogue.tsx';
-import { Alert, Loaded, type Source, SourceContext, useLoad } from './loading.tsx';
-import { Reader } from './reader.ts';
+import { Alert, Loaded, SourceContext, useLoad, useSource } from './loading.tsx';
 import { RowView } from './row-view.tsx';
 import { loadSchema } from './schema.ts';
 import { ProjectionView, type TablePlace, TableView } from './table-view.tsx';
@@ -65,13 +64,7 @@ interface Props {
 
 /** The read-only browser for tenants, tables, rows and their history. */
 export function DataPage({ survey, token, place: asked, onRefused }: Props): VNode {
-  const latest = useRef(survey);
-  latest.current = survey;
-  const source = useMemo((): Source => {
-    const endpoints = (): string[] => latest.current.nodes.flatMap(({ endpoint }) => endpoint ?? []);
-    return { reader: new Reader(endpoints, token), onRefused };
-  }, [token]);
-  useEffect(() => () => source.reader.close(), [source]);
+  const source = useSource(survey, token, onRefused);
   const link = linkTo(asked);
   // Kept between surveys, which would otherwise render every cell again each second.
   const browser = useMemo(() => {

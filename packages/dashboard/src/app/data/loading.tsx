@@ -1,8 +1,9 @@
 import { escapeControls } from '@kimberlite/base';
 import type { QueryInput, QueryResult } from '@kimberlite/client';
 import { type ComponentChildren, createContext, type VNode } from 'preact';
-import { useContext, useEffect, useState } from 'preact/hooks';
-import { hasCode, type Reader } from './reader.ts';
+import { useContext, useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { Survey } from '../session/cluster-survey.ts';
+import { hasCode, Reader } from './reader.ts';
 
 /** Rows on one page of any list. */
 const pageRows = 50;
@@ -14,6 +15,18 @@ export interface Source {
 
 export const SourceContext = createContext<Source | null>(null);
 
+/** Connects to the surveyed nodes on first use, and disconnects when the component is removed. */
+export function useSource(survey: Survey, token: string | null, onRefused: Source['onRefused']): Source {
+  const latest = useRef(survey);
+  latest.current = survey;
+  const source = useMemo((): Source => {
+    const endpoints = (): string[] => latest.current.nodes.flatMap(({ endpoint }) => endpoint ?? []);
+    return { reader: new Reader(endpoints, token), onRefused };
+  }, [token]);
+  useEffect(() => () => source.reader.close(), [source]);
+  return source;
+}
+
 export interface Loading<T> {
   /** The latest result. It stays while the next one loads, so that the focused control stays too. */
   readonly value: T | null;
@@ -24,6 +37,8 @@ export interface Loading<T> {
 
 function describe(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
+  if (hasCode(error, 'ColumnNotFound') && /\b(failedDueAt|heldAt)\b/.test(message))
+    return 'This list needs protocol version 6. Finish the upgrade to release 0.6.0.';
   return hasCode(error, 'PositionUnavailable') ? `That position is not in the retained history. ${message}` : message;
 }
 
@@ -87,18 +102,25 @@ interface PagedProps {
   readonly query: QueryInput;
   /** The text for a result without rows. */
   readonly empty: string;
+  /** A new value loads the current page again. */
+  readonly revision?: number;
+  readonly onRefresh?: () => void;
   readonly children: (rows: QueryResult['rows']) => ComponentChildren;
 }
 
 /** Shows a query's result one page at a time. */
-export function Paged({ query, empty, children }: PagedProps): VNode {
+export function Paged({ query, empty, revision, onRefresh, children }: PagedProps): VNode {
   // The cursor of each page after the first, up to the current one.
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const cursor = cursors.at(-1);
   const page = useLoad(
     (reader, signal) => reader.query({ ...query, limit: pageRows, ...(cursor && { cursor }) }, signal),
-    [cursor],
+    [cursor, revision],
   );
+  const refresh = (): void => {
+    page.reload();
+    onRefresh?.();
+  };
   // A disabled button would lose the keyboard's focus.
   const turn = (label: string, to: readonly string[] | null): VNode => (
     <button type="button" aria-disabled={to === null} onClick={() => to !== null && !page.isBusy && setCursors(to)}>
@@ -124,7 +146,7 @@ export function Paged({ query, empty, children }: PagedProps): VNode {
               </>
             )}
             <span class="quiet end">At position {result.position}</span>
-            <button type="button" onClick={page.reload}>
+            <button type="button" onClick={refresh}>
               Refresh
             </button>
           </div>

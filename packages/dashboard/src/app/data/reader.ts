@@ -21,11 +21,12 @@ const staleReadsMs = 10_000;
 export const hasCode = (error: unknown, code: KimberliteError['code']): error is KimberliteError =>
   error instanceof KimberliteError && error.code === code;
 
-/** The page's only use of the SDK. It offers no way to write. */
+/** The page's connections through the SDK. Only a retry of failed work writes. */
 export class Reader {
   private readonly endpoints: () => readonly string[];
   private readonly token: string | null;
   private client: Promise<Database> | null = null;
+  private retryClient: Promise<Database> | null = null;
   private staleUntilMs = 0;
 
   constructor(endpoints: () => readonly string[], token: string | null) {
@@ -52,19 +53,27 @@ export class Reader {
     return (await this.connected()).watch(filter, options) as HistoryWatch;
   }
 
+  /** It has the SDK's longer timeout, because its commands may wait for a tenant's quota. */
+  forRetries(): Promise<Database> {
+    return (this.retryClient ??= this.connect({}, () => (this.retryClient = null)));
+  }
+
   close(): void {
-    this.client?.then((client) => client.close()).catch(() => {});
+    for (const each of [this.client, this.retryClient]) each?.then((client) => client.close()).catch(() => {});
   }
 
   private connected(): Promise<Database> {
+    return (this.client ??= this.connect({ timeoutMs }, () => (this.client = null)));
+  }
+
+  private connect(options: { readonly timeoutMs?: number }, onFailed: () => void): Promise<Database> {
     const advertised = this.endpoints();
     // A node that is migrating to TLS advertises ws:// for a port that accepts both.
     const isTls = location.protocol === 'https:' || advertised.some((endpoint) => endpoint.startsWith('wss:'));
     const endpoints = isTls ? advertised.map(withTls) : advertised;
-    this.client ??= connect({ endpoints, timeoutMs, token: this.token ?? undefined }).catch((error: unknown) => {
-      this.client = null;
+    return connect({ endpoints, token: this.token ?? undefined, ...options }).catch((error: unknown) => {
+      onFailed();
       throw error;
     });
-    return this.client;
   }
 }

@@ -1,10 +1,15 @@
 import { withTls } from '@kimberlite/base';
-import type { ClusterEndpoints, NodeOverview, NodeTenants, StatusRow } from '@kimberlite/wire';
+import type { ClusterEndpoints, LogsBatch, NodeOverview, NodeTenants, ReleaseList, StatusRow } from '@kimberlite/wire';
 import { isScopeReported, noteScope, scopeOf, seesCluster } from './token.ts';
 
 const timeoutMs = 2000;
 /** How long a node without `/overview` is asked only for `/status`. It may be upgraded meanwhile. */
 const statusOnlyMs = 15_000;
+
+/** A node sends a batch of logs each second, even an empty one. */
+const logsSilenceMsMax = 10_000;
+/** The node reads the manifest of each release. */
+const releasesTimeoutMs = 15_000;
 
 /** A smaller difference between a node's clock and the browser's may be only the network's delay. */
 const skewMsMin = timeoutMs;
@@ -79,22 +84,53 @@ export class AdminClient {
     return this.get(adminUrl, `/tenants?${query}`);
   }
 
-  private async get<T>(adminUrl: string, path: string): Promise<Answer<T>> {
+  releases(adminUrl: string): Promise<Answer<ReleaseList>> {
+    return this.get(adminUrl, '/releases', releasesTimeoutMs);
+  }
+
+  /** Throws if the node refuses or falls silent. Ends once the page is hidden, because a browser allows few connections to a node. */
+  async *logs(adminUrl: string, query: string, signal: AbortSignal): AsyncGenerator<LogsBatch> {
+    const own = new AbortController();
+    const expire = (): void => own.abort(new Error('it does not answer'));
+    let deadline = setTimeout(expire, logsSilenceMsMax);
+    try {
+      const response = await this.fetch(adminUrl, `/logs?${query}`, AbortSignal.any([signal, own.signal]));
+      if (response.status === 404) throw new Error('it runs a release before 0.6.0');
+      if (!response.ok || response.body === null) throw new Error((await response.json()).reason);
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      let unread = '';
+      for (let part = await reader.read(); !part.done && !document.hidden; part = await reader.read()) {
+        clearTimeout(deadline);
+        deadline = setTimeout(expire, logsSilenceMsMax);
+        const lines = (unread + part.value).split('\n');
+        unread = lines.pop() ?? '';
+        for (const line of lines) yield JSON.parse(line);
+      }
+    } finally {
+      clearTimeout(deadline);
+      own.abort();
+    }
+  }
+
+  private fetch(adminUrl: string, path: string, signal: AbortSignal): Promise<Response> {
     const { token } = this;
     // A node that is migrating to TLS advertises http:// for a port that accepts both.
-    const url = (this.own.startsWith('https:') ? withTls(adminUrl) : adminUrl) + path;
+    return fetch((this.own.startsWith('https:') ? withTls(adminUrl) : adminUrl) + path, {
+      headers: token === null ? {} : { authorization: `Bearer ${token}` },
+      redirect: token === null ? 'follow' : 'error',
+      signal,
+      cache: 'no-store',
+    });
+  }
+
+  private async get<T>(adminUrl: string, path: string, waitMs = timeoutMs): Promise<Answer<T>> {
     try {
-      const response = await fetch(url, {
-        headers: token === null ? {} : { authorization: `Bearer ${token}` },
-        redirect: token === null ? 'follow' : 'error',
-        signal: AbortSignal.timeout(timeoutMs),
-        cache: 'no-store',
-      });
+      const response = await this.fetch(adminUrl, path, AbortSignal.timeout(waitMs));
       if (response.status === 404) return { type: 'not-found' };
       const body = await response.json();
       if ([401, 403].includes(response.status)) return { type: 'refused', reason: String(body.reason) };
       // Another program may have taken over a stopped node's port.
-      const isNode = Array.isArray(body.status?.members ?? body.members ?? body.tenants);
+      const isNode = Array.isArray(body.status?.members ?? body.members ?? body.tenants ?? body.releases);
       return response.ok && isNode ? { type: 'answered', body } : { type: 'silent' };
     } catch {
       return { type: 'silent' };

@@ -32,8 +32,9 @@ export function Login({ refusal, onToken }: Props): VNode {
         <button type="submit">Sign in</button>
       </div>
       <p id="token-help" class="quiet">
-        Paste a token from <code>kimberlite token create</code>. The read role is enough. A token for one tenant shows
-        only that tenant's data. It is kept until you close this tab.
+        Paste a token from <code>kimberlite dashboard</code> or <code>kimberlite token create</code>. The read role is
+        enough to look at the cluster and its data. A token for one tenant shows only that tenant's. It is kept until
+        you close this tab.
       </p>
     </form>
   );

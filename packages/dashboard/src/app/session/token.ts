@@ -19,13 +19,17 @@ export function storeToken(token: string | null): void {
 export interface Scope {
   readonly tenantId: number | null;
   readonly tables: readonly string[] | null;
+  readonly isAdmin: boolean;
+  readonly mayDeploy: boolean;
 }
 
-const everything: Scope = { tenantId: null, tables: null };
+const everything: Scope = { tenantId: null, tables: null, isAdmin: true, mayDeploy: true };
 
-const toScope = ({ tenantId, tables }: Readonly<Record<string, unknown>>): Scope => ({
+const toScope = ({ tenantId, tables, role, deploy }: Readonly<Record<string, unknown>>): Scope => ({
   tenantId: Number.isSafeInteger(Number(tenantId)) ? Number(tenantId) : null,
   tables: Array.isArray(tables) ? tables.map(String) : null,
+  isAdmin: role === 'admin',
+  mayDeploy: deploy === true,
 });
 
 /** What a node reported for the latest token. Only nodes know how an identity provider's claims are mapped. */

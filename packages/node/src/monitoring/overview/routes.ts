@@ -34,8 +34,9 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
   // The client port gives every token the same information.
   const endpoints = (_query: URLSearchParams, request: IncomingMessage): ClusterEndpoints => {
     const { cluster, replica, epoch, members } = host.statusRow();
-    const { tenantId = 'all', tables = null } = guard.grantOf(request) ?? {};
-    return { cluster, replica, epoch, members, hasTables, scope: { tenantId, tables } };
+    const grant = guard.grantOf(request);
+    const { tenantId = 'all', tables = null, role = 'admin', deploy = grant === undefined } = grant ?? {};
+    return { cluster, replica, epoch, members, hasTables, scope: { tenantId, tables, role, deploy } };
   };
 
   const overview = (after: string, capacity: NodeCapacity): NodeOverview => {

@@ -1,0 +1,53 @@
+import type { LogsBatch } from '@kimberlite/wire';
+import type { HandlerOutput, OutputCursor, OutputEntry } from '../logging/handler-output.ts';
+import type { AdminGuard } from './admin-access.ts';
+import { type AdminRoute, replyJson } from './admin-route.ts';
+
+const periodMs = 1000;
+/** Each reader holds a socket of the admin port, which health checks need too. */
+const readersMax = 16;
+
+function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
+  const [search, onlyErrors] = [query.get('search')?.toLowerCase() ?? '', query.has('errors')];
+  return ({ stream, function: name = '', text }) =>
+    !(onlyErrors && stream === 'stdout') && (search === '' || `${name} ${text}`.toLowerCase().includes(search));
+}
+
+/**
+ * The output of handlers for the dashboard, as one line of JSON per second. A browser cannot put its token on the WebSocket of
+ * `kimberlite logs`, and each poll would add a line to the audit log.
+ */
+export function logsRoute(output: HandlerOutput, guard: Pick<AdminGuard, 'isStillAdmitted'>): AdminRoute {
+  let readers = 0;
+  const serve: AdminRoute['serve'] = (request, response, query) => {
+    const { socket } = request;
+    if (socket.destroyed) return;
+    if (readers >= readersMax)
+      return replyJson(response, 503, { ok: false, reason: `${readersMax} pages already follow its logs; close one` });
+    const matches = filterOf(query);
+    const run = query.get('run');
+    let cursor: OutputCursor | null =
+      run === null ? null : { run, next: Math.max(0, Math.trunc(Number(query.get('next')))) || 0 };
+    const send = (): void => {
+      if (request.method === 'HEAD' || !guard.isStillAdmitted(request)) return void response.end();
+      if (response.writableNeedDrain || response.writableEnded) return;
+      const batch: LogsBatch = output.tail(cursor, matches);
+      cursor = batch.cursor;
+      response.write(`${JSON.stringify(batch)}\n`);
+    };
+    const timer = setInterval(send, periodMs).unref();
+    readers += 1;
+    socket.once('close', () => {
+      clearInterval(timer);
+      readers -= 1;
+    });
+    response.writeHead(200, {
+      'content-type': 'application/x-ndjson',
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      connection: 'close',
+    });
+    send();
+  };
+  return { path: '/logs', method: 'GET', role: 'deploy', serve };
+}
