@@ -17,6 +17,7 @@ export {
 } from './config/config.ts';
 export { type ConfigKey, configKeys, flagOf, keyDefinitions, variableOf } from './config/config-keys.ts';
 export { nearestName } from './config/nearest-name.ts';
+export { letsEncryptDirectory } from './config/public-config.ts';
 export { parseConfigText } from './config/config-sources.ts';
 export type { ConfigKeyKind } from './config/value-types.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';
@@ -53,7 +54,12 @@ export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
-export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './security/loaded-credentials.ts';
+export type {
+  LoadedBundle,
+  LoadedCertificate,
+  LoadedCredentials,
+  PublicCertificateStatus,
+} from './security/loaded-credentials.ts';
 export { checkSecurityFiles } from './security/node-security.ts';
 export { andPublicAuthorities } from './security/public-authorities.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';

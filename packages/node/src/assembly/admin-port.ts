@@ -24,6 +24,8 @@ export function createActions(node: NodeAssembly): AdminActions {
     replace: (replica) => actions.replace(replica),
     change: (change, dryRun) => actions.change(change, dryRun),
     transfer: (to) => node.zones.transfer(to),
+    renewCertificate: async () =>
+      node.publicCertificate?.renew() ?? { ok: false, reason: 'this node has no public certificate; set `domains`' },
   };
 }
 
@@ -33,6 +35,7 @@ function partsOf(node: NodeAssembly): NodeParts {
     config,
     settings: node.settings,
     security: node.security,
+    publicCertificate: node.publicCertificate,
     machineName: node.machineName,
     directory,
     host,

@@ -80,7 +80,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     },
     allowsActions: () => allowsClientPortActions(node.settings.current),
     act: async (route, meant) => {
-      if (route === credentialsPath) return loadedCredentials({ config: node.config, security: node.security });
+      if (route === credentialsPath) return loadedCredentials(node);
       if (route === webhookTestPath) return node.webhook.test();
       return isDeployRoute(route)
         ? answerDeploy(node, route)

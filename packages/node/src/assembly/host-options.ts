@@ -95,6 +95,7 @@ export function hostOptionsOf(
       ...node.settings.warnings(),
       ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
       ...node.security.warnings(),
+      ...(node.publicCertificate?.warnings() ?? []),
       ...node.functions.warnings(),
       ...(node.secrets?.warnings() ?? []),
       ...(node.releases?.warnings() ?? []),

@@ -15,12 +15,14 @@ export async function listen(node: NodeAssembly): Promise<void> {
   const admin = await node.admin.listen(node.config.admin);
   const client = await node.clients.listen(node.config.client);
   const peer = await node.peers.listen(node.config.peer);
+  await node.publicPorts?.listen();
   node.bound = { admin, client, peer };
 }
 
 export async function abandon(node: NodeAssembly): Promise<void> {
   await node.security.close();
   node.closing.abort();
+  void node.publicPorts?.close();
   await Promise.all([node.api.stop(), node.admin.stop(), node.clients.stop(), node.peers.close()]);
   await node.directory.close();
 }
@@ -40,6 +42,7 @@ export function run(node: NodeAssembly): RunningNode {
       node.webhook.start();
       node.releases?.start();
       node.security.opened();
+      node.publicCertificate?.start();
       resolve();
     }),
   );
@@ -102,6 +105,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   node.logger.write('info', 'stopping: handing over', {});
   node.clients.refuseNew();
   node.api.refuseNew();
+  const publicClosed = node.publicPorts?.close();
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
   const late = await Promise.race([handedOver, node.failed, expire(graceMs)]);
   if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
@@ -113,10 +117,11 @@ async function stop(node: NodeAssembly): Promise<void> {
   node.heap.close();
   const saved = node.security.close();
   node.closing.abort();
-  const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop()]);
+  const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop(), publicClosed]);
   await Promise.race([closed, expire(closeMaxMs)]);
   await Promise.all([
     saved,
+    node.publicCertificate?.close(),
     node.wipedPeerCheck.close(),
     node.logHistory.close(),
     node.scrubPositions.close(),

@@ -23,6 +23,8 @@ import { type FunctionSource, NodeFunctions } from '../functions/node-functions.
 import type { CallLinks } from '../gateway/call-links.ts';
 import type { Gateway } from '../gateway/gateway.ts';
 import type { HttpApi } from '../http-api/http-api.ts';
+import type { CertificateKeeper } from '../https/certificate-keeper.ts';
+import type { PublicPorts } from '../https/public-ports.ts';
 import { createLogger, NodeLogger } from '../logging/logger.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
 import { withWatchedQueries } from '../machine/machine-queries.ts';
@@ -64,6 +66,7 @@ import { createActions, createAdminHttp } from './admin-port.ts';
 import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';
 import { createGateway } from './gateway-parts.ts';
 import { hostOptionsOf } from './host-options.ts';
+import { createCertificateKeeper, createPublicPorts } from './https-parts.ts';
 import { createPeerNetwork } from './peer-port.ts';
 import { createWebhook } from './webhook-parts.ts';
 
@@ -110,6 +113,9 @@ export class NodeAssembly {
   readonly zones: ZoneKeeper;
   readonly actions: AdminActions;
   readonly security: NodeSecurity;
+  /** Both are undefined without `domains`. */
+  readonly publicCertificate: CertificateKeeper | undefined;
+  readonly publicPorts: PublicPorts | undefined;
   readonly visitors: Visitors;
   readonly guard: AdminGuard;
   readonly peers: PeerNetwork;
@@ -198,6 +204,7 @@ export class NodeAssembly {
       config,
       directory: inMemory ? null : directory.path,
       issuedTokens: options.issuedTokens,
+      publicCertificate: () => this.publicCertificate?.secureContext(),
       logger: this.logger,
       metrics: this.metrics,
     });
@@ -211,6 +218,7 @@ export class NodeAssembly {
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = createPeerNetwork(this, random, inMemory);
     this.webhook = createWebhook(this, inMemory);
+    this.publicCertificate = createCertificateKeeper(this, inMemory);
     this.pauses = new PauseNotices({
       timers: this.timers,
       broadcast: (pauseMs) => this.peers.announcePause(pauseMs),
@@ -228,6 +236,7 @@ export class NodeAssembly {
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
     this.api = createHttpApi(this, access, budget);
     this.clients = createClientNetwork(this, access, budget);
+    this.publicPorts = createPublicPorts(this, budget);
     this.replayGuard = program === null || inMemory ? null : new ReplayGuard(directory, program, this.logger);
     this.onFatal = (cause) => {
       const error = this.replayGuard?.failed(cause) ?? cause;

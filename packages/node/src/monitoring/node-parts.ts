@@ -2,6 +2,7 @@ import type { Host, Logger } from '@kimberlite/host';
 import type { NodeConfig } from '../config/config.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
 import type { NodeFunctions } from '../functions/node-functions.ts';
+import type { CertificateKeeper } from '../https/certificate-keeper.ts';
 import type { ClientNetwork } from '../client-port/client-network.ts';
 import type { PeerNetwork } from '../peers/peer-network.ts';
 import type { ProcessHeap } from '../platform/process-heap.ts';
@@ -17,6 +18,7 @@ export interface NodeParts {
   readonly config: NodeConfig;
   readonly settings: LiveSettings;
   readonly security: NodeSecurity;
+  readonly publicCertificate: CertificateKeeper | undefined;
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
   readonly directory: DataDirectory;

@@ -7,8 +7,12 @@ import { describeSystem } from './system.ts';
 /** Also an action on the client port, which any node forwards. */
 export const credentialsPath = '/credentials';
 
-export function loadedCredentials({ config, security }: Pick<NodeParts, 'config' | 'security'>): LoadedCredentials {
-  return { cluster: config.clusterId, replica: config.replica, ...security.loaded() };
+export function loadedCredentials(
+  parts: Pick<NodeParts, 'config' | 'security' | 'publicCertificate'>,
+): LoadedCredentials {
+  const { config, security } = parts;
+  const publicCertificate = parts.publicCertificate?.status();
+  return { cluster: config.clusterId, replica: config.replica, ...security.loaded(), publicCertificate };
 }
 
 /** The routes behind `kimberlite sysdump` and `rotate`. */

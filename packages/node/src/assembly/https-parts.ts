@@ -1,0 +1,56 @@
+import { membersOf } from '@kimberlite/vsr';
+import { letsEncryptDirectory, publicAddresses } from '../config/public-config.ts';
+import { CertificateKeeper } from '../https/certificate-keeper.ts';
+import { orderInThread } from '../https/order-thread.ts';
+import { PublicPorts } from '../https/public-ports.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import { markPublic } from '../security/node-tls.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+const topic = 'public-certificate';
+/** Allows for a TLS handshake and a slow disk. */
+const exchangeTimeoutMs = 10_000;
+
+export function createCertificateKeeper(node: NodeAssembly, inMemory: boolean): CertificateKeeper | undefined {
+  const { domains, acmeDirectory = letsEncryptDirectory, acmeEmail, acmeCa, replica } = node.config;
+  if (domains === undefined) return undefined;
+  const keeper = new CertificateKeeper({
+    replica,
+    subject: { directory: acmeDirectory, names: [...new Set(domains)].sort() },
+    email: acmeEmail,
+    caPath: acmeCa,
+    directory: inMemory ? null : node.directory.path,
+    voters: () => node.host.group().voters,
+    connections: () => node.peers.connections(membersOf(node.host.group())),
+    primaryView: () => {
+      const status = node.host.status();
+      return status?.role === 'primary' && node.stopping === undefined ? status.view : null;
+    },
+    send: async (member, records) => {
+      const answer = await node.peers.questions.ask(member, topic, records, exchangeTimeoutMs);
+      return answer.ok ? answer.value : null;
+    },
+    order: orderInThread,
+    logger: node.logger,
+  });
+  node.peers.questions.serveSecret(topic, (records, from) => keeper.shared.answer(records, from));
+  node.metrics.watchGauge('public_certificate_expiry_timestamp_seconds', () => (keeper.served()?.toMs ?? 0) / 1000);
+  return keeper;
+}
+
+export function createPublicPorts(node: NodeAssembly, budget: SocketBudget): PublicPorts | undefined {
+  const { domains } = node.config;
+  if (domains === undefined) return undefined;
+  return new PublicPorts({
+    domains,
+    addresses: publicAddresses(node.config),
+    budget,
+    inputs: node.inputs,
+    callerOf: (socket) => node.visitors.peerOf(socket),
+    accept: (socket) => {
+      markPublic(socket);
+      node.clients.accept(socket);
+    },
+    answerTo: (token) => node.publicCertificate?.answerTo(token),
+  });
+}
