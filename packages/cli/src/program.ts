@@ -29,6 +29,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/dev.ts')).addDev,
       },
       {
+        name: 'cluster',
+        summary: 'create and change a cluster on your hosts, over ssh',
+        load: async () => (await import('./commands/cluster.ts')).addCluster,
+      },
+      {
         name: 'init',
         summary: 'create the configuration, certificates and keys of a secure cluster',
         load: async () => (await import('./commands/init.ts')).addInit,

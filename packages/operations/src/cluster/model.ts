@@ -162,6 +162,14 @@ export interface Run {
   installNode(member: MemberState): Promise<void>;
   /** Enables and starts a node that has its files and its data directory, and waits until it has caught up. */
   startNode(member: MemberState): Promise<void>;
+  /** Installs the changed files and restarts the node, once writes can go on without it. If it fails, it gets its former files. */
+  restartNode(member: MemberState): Promise<void>;
+  reloadNode(member: MemberState, files: readonly DesiredFile[]): Promise<void>;
+  changeService(member: MemberState, service: ServiceState): Promise<void>;
+  /** Only for a new cluster. */
+  createData(member: MemberState): Promise<void>;
+  /** Forbids `createData` for good. No node may start before it. */
+  markFounded(): Promise<void>;
 }
 
 type Awaitable<T> = T | Promise<T>;

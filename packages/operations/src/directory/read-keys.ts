@@ -21,13 +21,13 @@ export function readCredential(path: string): string {
 }
 
 /** Text pasted from YAML or a web page is often indented or double-spaced. OpenSSL refuses both. */
-const readPem = (path: string): string =>
-  readCredential(path)
+const readPem = (path: string, read: typeof readCredential): string =>
+  read(path)
     .replace(/\s*[\r\n]\s*/g, '\n')
     .trim();
 
-function readPrivateKey(path: string, example: string): KeyObject {
-  const text = readPem(path);
+function readPrivateKey(path: string, example: string, read = readCredential): KeyObject {
+  const text = readPem(path, read);
   try {
     // Without a passphrase, OpenSSL may prompt for one.
     return createPrivateKey({ key: text, passphrase: '' });
@@ -41,8 +41,8 @@ const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'p
 
 export const readSigningKey = (path: string): string => pemOf(readPrivateKey(path, 'signing-key.pem'));
 
-function readCertificates(path: string): readonly X509Certificate[] {
-  const blocks = readPem(path).match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [''];
+function readCertificates(path: string, read: typeof readCredential): readonly X509Certificate[] {
+  const blocks = readPem(path, read).match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [''];
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch {
@@ -57,9 +57,9 @@ export interface Authority extends CertificatePair {
 }
 
 /** The certificate file may hold several CAs, as it does during a rotation. The key selects one. */
-export function readAuthority(certPath: string, keyPath: string): Authority {
-  const certificates = readCertificates(certPath);
-  const key = readPrivateKey(keyPath, 'ca-key.pem');
+export function readAuthority(certPath: string, keyPath: string, read = readCredential): Authority {
+  const certificates = readCertificates(certPath, read);
+  const key = readPrivateKey(keyPath, 'ca-key.pem', read);
   const [own] = certificates
     .filter((certificate) => certificate.ca && certificate.checkPrivateKey(key))
     .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));

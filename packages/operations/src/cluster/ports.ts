@@ -1,0 +1,44 @@
+import type { Endpoints, StatusDocument } from '@kimberlite/tooling';
+import type { ClusterLock, FileState, Host, LockOptions, ServiceAction, Software } from '../hosts/index.ts';
+import type { Cluster, DesiredFile, Effect, HostFacts, HostRecord, Member, ServiceFacts } from './model.ts';
+
+/** All that the engine does on a host. Each operation may be interrupted and repeated. */
+export interface HostControl {
+  /** `dataDir` is that of the member whose host this is, if any. */
+  facts(dataDir: string | undefined): Promise<HostFacts>;
+  fileStates(paths: readonly string[]): Promise<ReadonlyMap<string, FileState>>;
+  serviceFacts(unit: string): Promise<ServiceFacts>;
+  writeRecord(record: HostRecord): Promise<void>;
+  /** Uploads files without replacing any. */
+  stage(unit: string, files: readonly DesiredFile[]): Promise<void>;
+  /** Rejects unless `config check` accepts the node's files together with the staged ones. */
+  checkStaged(software: Software, ignoredKeys: readonly string[]): Promise<void>;
+  /** Marks the effect as pending, and moves the staged files into place. It keeps the files that were last in force. */
+  commit(unit: string, files: readonly DesiredFile[], effect: Effect): Promise<void>;
+  /** Puts the kept files back. The effect stays pending. */
+  revert(unit: string): Promise<void>;
+  /** Records that the files are in force. */
+  settle(unit: string): Promise<void>;
+  service(action: ServiceAction, unit: string): Promise<void>;
+  /** An error with the end of the unit's journal. */
+  failure(unit: string, problem: string): Promise<Error>;
+  /** Lets `fill` create a directory, and renames it to `dataDir`, which must be empty. */
+  createData(dataDir: string, fill: (staged: string) => Promise<void>): Promise<void>;
+  format(software: Software, dataDir: string): Promise<void>;
+}
+
+/** The engine's access to the world. Tests substitute their own. */
+export interface Ports {
+  host(destination: string): Host;
+  /** The name or address to which ssh connects. */
+  hostName(destination: string): Promise<string>;
+  lock(hosts: readonly Host[], options: LockOptions): Promise<ClusterLock>;
+  control(host: Host): HostControl;
+  build(cluster: Omit<Cluster, 'build'>): Promise<Cluster['build']>;
+  endpoints(members: readonly Member[]): Promise<Endpoints>;
+  /** A text says why no node answered. */
+  status(members: readonly Member[]): Promise<StatusDocument | string>;
+  nowMs(): number;
+  pause(ms: number): Promise<void>;
+  close(): Promise<void>;
+}

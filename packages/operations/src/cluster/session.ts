@@ -1,0 +1,162 @@
+import { assert } from '@kimberlite/base';
+import type { Endpoints, StatusDocument } from '@kimberlite/tooling';
+import type { Messages } from '../messages.ts';
+import { addressOf, resolveAddresses } from './addresses.ts';
+import { MemberChanges } from './changes.ts';
+import { DraftDirectory } from './draft.ts';
+import { features } from './features.ts';
+import type * as model from './model.ts';
+import { readEntries } from './node-entries.ts';
+import { observe, type Observer } from './observe.ts';
+import type { Ports } from './ports.ts';
+import { saveRevision } from './record.ts';
+import { SpecFile, type SpecFlag } from './spec-file.ts';
+import { sshPorts } from './ssh-ports.ts';
+
+export interface SessionOptions extends Pick<model.Cluster, 'env' | 'messages'> {
+  /** The cluster's directory. */
+  readonly directory: string | DraftDirectory;
+  /** Shown to a second operator. @default 'cluster up' */
+  readonly purpose?: string;
+  readonly flags?: readonly SpecFlag[];
+  readonly requests?: model.Requests;
+  /** Creates a new cluster's data directories in place of `format`. The node's files and user exist. */
+  readonly found?: (member: model.MemberState, stagedDataDir: string, run: model.Run) => Promise<void>;
+  readonly features?: readonly model.Feature[];
+  readonly ports?: Ports;
+}
+
+/** Like `Promise.all`, but nothing is still running when it rejects. */
+export async function allEnded(tasks: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(tasks);
+  await Promise.all(tasks);
+}
+
+/** Each observation finds the same things to warn about. */
+function warningOnce({ info, warn }: Messages): Messages {
+  const given = new Set<string>();
+  return {
+    info,
+    warn: (text) => {
+      if (!given.has(text)) warn(text);
+      if (text.startsWith('warning')) given.add(text);
+    },
+  };
+}
+
+/** Locks the hosts, and observes them. The lock ends with `work`. */
+export async function withSession<T>(options: SessionOptions, work: (session: Session) => Promise<T>): Promise<T> {
+  const { env, requests = {}, purpose = 'cluster up' } = options;
+  const directory = typeof options.directory === 'string' ? new DraftDirectory(options.directory) : options.directory;
+  const file = new SpecFile(directory, options.flags);
+  const ports = options.ports ?? sshPorts(directory, env);
+  try {
+    const entries = readEntries(directory);
+    await resolveAddresses(file, entries, ports);
+    const hosts = file.spec.hosts.map(({ ssh }) => ports.host(ssh));
+    const members = file.spec.hosts
+      .filter((host) => entries.some(({ address }) => address === addressOf(host)))
+      .map(({ ssh }) => ports.host(ssh));
+    const lock = await ports.lock(hosts, { purpose, members: members.length > 0 ? members : hosts });
+    try {
+      const messages = warningOnce(options.messages);
+      const observer = {
+        directory,
+        file,
+        ports,
+        lock,
+        env,
+        requests,
+        messages,
+        features: options.features ?? features,
+      };
+      return await work(new Session(observer, await observe(observer), options.found));
+    } finally {
+      await lock.release();
+    }
+  } finally {
+    await ports.close();
+  }
+}
+
+/** One command's hold on a cluster. */
+export class Session implements model.Run {
+  /** The latest. */
+  observation: model.Observation;
+  readonly messages: Messages;
+  readonly observer: Observer;
+  private readonly found: SessionOptions['found'];
+  private isRecorded = false;
+
+  constructor(observer: Observer, observation: model.Observation, found: SessionOptions['found']) {
+    // The first observation has renewed them.
+    this.observer = { ...observer, requests: { ...observer.requests, renewCertificates: false } };
+    this.observation = observation;
+    this.messages = observer.messages;
+    this.found = found;
+  }
+
+  /** Saves the directory, and makes its other copies out of date. It must precede any change to a host. */
+  async record(): Promise<void> {
+    const { ports, lock } = this.observer;
+    lock.assertHeld();
+    const record = saveRevision(this.observation);
+    this.isRecorded = true;
+    // A record would make an empty replacement look like a member whose volume is not mounted.
+    const holders = this.observation.reached.filter(({ facts }) => facts.hasData || this.observation.isNew);
+    await allEnded(holders.map(({ host }) => ports.control(host).writeRecord(record)));
+  }
+
+  async observe(): Promise<model.Observation> {
+    this.observation = await observe(this.observer);
+    // No host may get a key that the directory lacks.
+    if (this.isRecorded) this.observer.directory.save();
+    return this.observation;
+  }
+
+  endpoints(): Promise<Endpoints> {
+    this.observer.lock.assertHeld();
+    return this.observer.ports.endpoints(this.observation.members);
+  }
+
+  async status(): Promise<StatusDocument | null> {
+    const status = await this.observer.ports.status(this.observation.members);
+    return typeof status === 'string' ? null : status;
+  }
+
+  createData(member: model.MemberState): Promise<void> {
+    const { found, observation } = this;
+    assert(observation.isNew, 'only a cluster that has never run is formatted');
+    return this.changesOf(member).createData(found && ((staged) => found(member, staged, this)));
+  }
+
+  markFounded(): Promise<void> {
+    const reached = this.observation.reached.map((each) => ({ ...each, facts: { ...each.facts, hasData: true } }));
+    this.observation = { ...this.observation, reached, isNew: false };
+    return this.record();
+  }
+
+  installNode(member: model.MemberState): Promise<void> {
+    return this.changesOf(member).install();
+  }
+
+  startNode(member: model.MemberState): Promise<void> {
+    return this.changesOf(member).start();
+  }
+
+  restartNode(member: model.MemberState): Promise<void> {
+    return this.changesOf(member).restart();
+  }
+
+  reloadNode(member: model.MemberState, files: readonly model.DesiredFile[]): Promise<void> {
+    return this.changesOf(member).reload(files);
+  }
+
+  changeService(member: model.MemberState, service: model.ServiceState): Promise<void> {
+    return this.changesOf(member).converge(service);
+  }
+
+  private changesOf(member: model.MemberState): MemberChanges {
+    return new MemberChanges(this.observer.ports, this.observation, member);
+  }
+}

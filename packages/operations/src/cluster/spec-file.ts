@@ -1,0 +1,161 @@
+import { isDeepStrictEqual } from 'node:util';
+import { fail, UsageFailure } from '@kimberlite/tooling';
+import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml';
+import type { DraftDirectory } from './draft.ts';
+import { type ClusterSpec, specName, specSchema } from './spec.ts';
+
+export type SpecPath = readonly (string | number)[];
+
+/** A value for the file from the command line. */
+export interface SpecFlag {
+  readonly flag: string;
+  readonly path: SpecPath;
+  readonly value: string | readonly string[];
+  /** Replaces another value in the file. Otherwise that is an error, because an old command line must not undo later edits. */
+  readonly replaces?: boolean;
+}
+
+/** `message` continues the key's name, and ends with the remedy. */
+export interface SpecProblem {
+  readonly path: SpecPath;
+  readonly message: string;
+}
+
+const heading = ' Edit this file, and run `kimberlite cluster up`. Keep the directory safe: it gives full access.';
+
+/** The key for which a single value stands, by the first key of its path. */
+const shortForms: Readonly<Record<string, string>> = { hosts: 'ssh', backup: 'to' };
+
+const nameOf = (path: SpecPath): string =>
+  path.map((part, i) => (typeof part === 'number' ? `[${part}]` : i === 0 ? part : `.${part}`)).join('') || 'the file';
+
+/** As in a node's file, these mean "not set". */
+const withoutBlanks = (value: unknown): unknown => {
+  if (Array.isArray(value)) return value.map(withoutBlanks);
+  if (typeof value !== 'object' || value === null) return value;
+  const set = Object.entries(value).filter(([, each]) => !['', '~', 'null', null].includes(each));
+  return Object.fromEntries(set.map(([key, each]) => [key, withoutBlanks(each)]));
+};
+
+/** cluster.yaml. Changes keep its comments, and go to the draft of the directory. */
+export class SpecFile {
+  spec: ClusterSpec;
+  private readonly directory: DraftDirectory;
+  private readonly document: Document;
+  private readonly lines = new LineCounter();
+  private readonly applied: SpecFlag[] = [];
+
+  constructor(directory: DraftDirectory, flags: readonly SpecFlag[] = []) {
+    this.directory = directory;
+    const exists = directory.has(specName);
+    if (!exists && !flags.some(({ path }) => nameOf(path) === 'hosts')) {
+      const fix = "Pass --hosts to create a cluster, or --cluster with an existing cluster's directory.";
+      throw new UsageFailure(`${directory.file(specName)} does not exist. ${fix}`);
+    }
+    this.document = this.parse(exists ? directory.read(specName) : '');
+    if (!exists) {
+      this.document.commentBefore = heading;
+      this.document.contents = this.document.createNode({});
+    }
+    const written = exists ? this.validate() : undefined;
+    for (const flag of flags) this.apply(flag, written);
+    this.spec = this.validate();
+    if (!isDeepStrictEqual(this.spec, written)) this.write();
+  }
+
+  set(path: SpecPath, value: string | readonly string[]): void {
+    this.put(path, value);
+    this.spec = this.validate();
+    this.write();
+  }
+
+  /** An error that names the line or flag of each problem. */
+  failure(problems: readonly SpecProblem[]): Error {
+    const lines = problems.map(({ path, message }) => `${this.placeOf(path)}: ${nameOf(path)} ${message}`);
+    const text = [...new Set(lines)].join('\n');
+    return text.startsWith('--') ? new UsageFailure(text) : fail('ConfigInvalid', text);
+  }
+
+  private parse(text: string): Document {
+    const options = { schema: 'failsafe', lineCounter: this.lines, prettyErrors: false, logLevel: 'error' } as const;
+    const document = parseDocument(text.replace(/\r\n?/g, '\n'), { ...options, merge: true });
+    const [error] = document.errors;
+    if (error === undefined) return document;
+    const problem = error.code === 'MULTIPLE_DOCS' ? 'A second document starts here' : error.message;
+    throw fail(
+      'ConfigInvalid',
+      `${this.directory.file(specName)}:${this.lines.linePos(error.pos[0]).line}: ${problem}.`,
+      'Correct the YAML there: give each key once, indent with spaces, and quote a value that has special characters.',
+    );
+  }
+
+  private values(): unknown {
+    try {
+      return withoutBlanks(this.document.toJS() ?? {});
+    } catch (error) {
+      const message = `has an unusable alias (${(error as Error).message}). Quote a value that starts with *.`;
+      throw this.failure([{ path: [], message }]);
+    }
+  }
+
+  private validate(): ClusterSpec {
+    const parsed = specSchema.safeParse(this.values());
+    if (parsed.success) return parsed.data;
+    throw this.failure(
+      parsed.error.issues.map((issue) => ({
+        path: [...(issue.path as SpecPath), ...(issue.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [])],
+        message: issue.message,
+      })),
+    );
+  }
+
+  private apply(flag: SpecFlag, written: ClusterSpec | undefined): void {
+    const { path, value } = flag;
+    const valueIn = (spec: ClusterSpec | undefined): unknown =>
+      nameOf(path) === 'hosts'
+        ? spec?.hosts.map(({ ssh }) => ssh).toSorted()
+        : path.reduce<unknown>((parent, key) => (parent as Record<string, unknown> | undefined)?.[key], spec);
+    const earlier = valueIn(written);
+    if (nameOf(path) === 'hosts' && isDeepStrictEqual(earlier, [value].flat().toSorted())) return;
+    const place = this.placeOf(path);
+    this.put(path, value);
+    this.applied.push(flag);
+    if (earlier === undefined || flag.replaces === true || isDeepStrictEqual(earlier, valueIn(this.validate()))) return;
+    throw new UsageFailure(
+      `${flag.flag} differs from ${nameOf(path)} in ${place}. To change the cluster, edit that file, and run \`kimberlite cluster up\` without the flag.`,
+    );
+  }
+
+  private put(path: SpecPath, value: string | readonly string[]): void {
+    const { document } = this;
+    for (let length = 1; length < path.length; length++) {
+      const parent = document.getIn(path.slice(0, length), true);
+      if (!isScalar(parent)) continue;
+      const key = shortForms[String(path[0])];
+      const expanded = document.createNode(key === undefined || parent.value === '' ? {} : { [key]: parent });
+      expanded.commentBefore = parent.commentBefore ?? null;
+      parent.commentBefore = null;
+      document.setIn(path.slice(0, length), expanded);
+    }
+    document.setIn(path, typeof value === 'string' ? value : document.createNode(value));
+  }
+
+  private write(): void {
+    const text = this.document.toString({ lineWidth: 0, flowCollectionPadding: false });
+    this.directory.write({ name: specName, text, isSecret: false });
+  }
+
+  private placeOf(path: SpecPath): string {
+    const given = this.applied.findLast((flag) => flag.path.every((part, i) => part === path[i]));
+    if (given !== undefined) return given.flag;
+    const file = this.directory.file(specName);
+    for (let length = path.length; length > 0; length--) {
+      const parent = this.document.getIn(path.slice(0, length - 1), true);
+      const node = isMap(parent)
+        ? parent.items.find(({ key }) => String(key) === path[length - 1])?.key
+        : this.document.getIn(path.slice(0, length), true);
+      if (isNode(node) && node.range) return `${file}:${this.lines.linePos(node.range[0]).line}`;
+    }
+    return file;
+  }
+}

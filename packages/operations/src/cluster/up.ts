@@ -1,0 +1,122 @@
+import { CliFailure, fail } from '@kimberlite/tooling';
+import type { Observation, Step } from './model.ts';
+import { type Plan, planOf } from './plan.ts';
+import { troubleOf } from './quorum.ts';
+import { changedElsewhere } from './record.ts';
+import { allEnded, type Session, type SessionOptions, withSession } from './session.ts';
+
+export interface UpOptions extends SessionOptions {
+  /** Asked after the plan has been shown. */
+  readonly confirm: () => Promise<boolean>;
+}
+
+export interface UpResult {
+  readonly outcome: 'unchanged' | 'planned' | 'changed';
+  /** The titles of the steps that ran, or that would run. */
+  readonly steps: readonly string[];
+  readonly remains: readonly string[];
+  readonly wasNew: boolean;
+  readonly observation: Observation;
+}
+
+/** A step that is planned more often than this has no lasting effect. Each change of members may reload every node. */
+const repeatsMax = 8;
+/** A restart costs more, and only a change of members can call for a second one. */
+const restartsMax = 2;
+/** How long the last look waits for nodes that have just reconnected. */
+const settleMsMax = 10_000;
+const pollMs = 250;
+
+async function planFor({ observation, observer }: Session, { found }: UpOptions): Promise<Plan> {
+  const items = await Promise.all(observer.features.map(async (feature) => feature.plan?.(observation) ?? []));
+  return planOf(observation, items.flat(), found === undefined ? 'format' : 'restore');
+}
+
+function show({ messages, observation }: Session, { steps, remains }: Plan): void {
+  const { isNew, directory } = observation;
+  messages.info(`Plan for ${isNew ? 'a new' : 'the'} cluster in ${directory.path}:`);
+  for (const { title } of steps) messages.info(`  ${title}`);
+  const heading = steps.some(({ replans }) => replans) ? 'Not possible before that:' : 'Not possible now:';
+  if (remains.length > 0) messages.info(heading);
+  for (const line of remains.flatMap((text) => text.split('\n'))) messages.info(`  ${line}`);
+}
+
+/** Groups the steps that run together, up to the first that needs a new plan. */
+function batchesOf(steps: readonly Step[]): readonly (readonly Step[])[] {
+  const batches: Step[][] = [];
+  for (const step of steps) {
+    const last = batches.at(-1);
+    if (step.isParallel && last?.[0]?.isParallel && last[0].stage === step.stage) last.push(step);
+    else if (last?.some(({ replans }) => replans)) break;
+    else batches.push([step]);
+  }
+  return batches;
+}
+
+async function apply(session: Session, { steps }: Plan, done: string[]): Promise<void> {
+  const { messages, observer } = session;
+  await session.record();
+  for (const batch of batchesOf(steps)) {
+    observer.lock.assertHeld();
+    for (const { title, stage } of batch) {
+      if (done.filter((each) => each === title).length >= (stage === 'restart' ? restartsMax : repeatsMax)) {
+        const fix = "Look at the host's journal, and check that no other tool manages its files.";
+        throw fail('StepRepeats', `This step is needed again each time: ${title}.`, fix);
+      }
+      done.push(title);
+      messages.info(`[${done.length}] ${title}`);
+    }
+    await allEnded(batch.map((step) => step.apply(session)));
+  }
+}
+
+/** Matching files do not prove a working node. */
+async function troubles(session: Session): Promise<readonly string[]> {
+  const { ports } = session.observer;
+  for (const untilMs = ports.nowMs() + settleMsMax; ; await ports.pause(pollMs)) {
+    const { status, members } = session.observation;
+    const found = members.flatMap(({ name, replica }) => {
+      const trouble = troubleOf(status, replica);
+      return trouble === null ? [] : `The node on ${name} ${trouble}; see \`kimberlite status\`.`;
+    });
+    if (found.length === 0 || ports.nowMs() >= untilMs) return found;
+    session.observation = { ...session.observation, status: await session.status() };
+  }
+}
+
+async function up(session: Session, options: UpOptions): Promise<UpResult> {
+  const { observation: first, observer } = session;
+  let plan = await planFor(session, options);
+  if (plan.steps.length > 0) for (const feature of observer.features) await feature.check?.(first);
+  const isDryRun = first.requests.dryRun === true;
+  if (plan.steps.length > 0 || (isDryRun && plan.remains.length > 0)) show(session, plan);
+  if (isDryRun) {
+    const steps = plan.steps.map(({ title }) => title);
+    return { outcome: 'planned', steps, remains: plan.remains, wasNew: first.isNew, observation: first };
+  }
+  if (plan.steps.length > 0 && !(await options.confirm())) throw fail('Declined', 'Nothing was changed.');
+  const steps: string[] = [];
+  while (plan.steps.length > 0) {
+    await apply(session, plan, steps);
+    await session.observe();
+    plan = await planFor(session, options);
+  }
+  const isUnrecorded = session.observation.reached.some(({ facts }) => facts.hasData && facts.record === null);
+  if (isUnrecorded || first.directory.changed.length + changedElsewhere(session.observation).length > 0)
+    await session.record();
+  const remains = plan.remains.length > 0 ? plan.remains : await troubles(session);
+  if (remains.length > 0) {
+    const message = [
+      `${steps.length > 0 ? 'The safe steps are done' : 'Nothing was changed'}. This remains:`,
+      ...remains,
+    ];
+    const fix = 'Repair that, or replace the host in cluster.yaml, and run `kimberlite cluster up` again.';
+    throw new CliFailure({ code: 'ChangesRemain', message: message.join('\n'), steps, remains }, fix);
+  }
+  const outcome = steps.length > 0 ? 'changed' : 'unchanged';
+  return { outcome, steps, remains, wasNew: first.isNew, observation: session.observation };
+}
+
+/** Makes the hosts match the cluster's directory: it observes, plans and applies until nothing is left to do. */
+export const clusterUp = (options: UpOptions): Promise<UpResult> =>
+  withSession(options, (session) => up(session, options));
