@@ -1,4 +1,6 @@
 import type { Feature } from './model.ts';
+import { packages } from './packages.ts';
+import { software } from './software.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [];
+export const features: readonly Feature[] = [software, packages];

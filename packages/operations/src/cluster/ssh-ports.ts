@@ -2,13 +2,14 @@ import { parseAddress } from '@kimberlite/node';
 import { type Endpoints, statusDocument } from '@kimberlite/tooling';
 import { ClusterDirectory } from '../directory/cluster-directory.ts';
 import { DirectoryLogin } from '../directory/directory-login.ts';
-import { lockHosts, ownBuild, Ssh } from '../hosts/index.ts';
+import { lockHosts, Ssh } from '../hosts/index.ts';
 import { basePortDefault } from '../init/defaults.ts';
 import { pause } from '../operate.ts';
 import type { DraftDirectory } from './draft.ts';
 import { controlOf } from './host-control.ts';
 import type { Cluster, Member } from './model.ts';
 import type { Ports } from './ports.ts';
+import { pinBuild } from './software.ts';
 
 /** Reaches the nodes' client ports directly, or through ssh where a firewall admits nothing else. */
 class NodeAccess {
@@ -66,7 +67,7 @@ export function sshPorts(directory: DraftDirectory, env: Cluster['env']): Ports 
     hostName: (destination) => ssh.host(destination).hostname(),
     lock: lockHosts,
     control: controlOf,
-    build: async () => ownBuild(),
+    build: pinBuild,
     endpoints,
     status,
     nowMs: Date.now,

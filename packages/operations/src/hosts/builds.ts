@@ -28,7 +28,7 @@ mkdir "$work/new"
 ${fill}
 chmod -R a+rX,go-w,ug-s "$work/new"
 sync -f "$work/new"
-mv -T "$work/new" "$1/$2"
+mv -T "$work/new" "$1/$2" || [ -d "$1/$2" ]
 sync "$1"`;
 
 const extract = 'tar -xf "$work/archive" --no-same-owner -C "$work/new"';

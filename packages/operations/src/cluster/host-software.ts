@@ -1,0 +1,76 @@
+import { fail } from '@kimberlite/tooling';
+import { adoptBuild, buildFrom, installBuild, installedBuilds, versionOfBuild } from '../hosts/builds.ts';
+import { readFile } from '../hosts/files.ts';
+import { locateNode, type NodeCandidate } from '../hosts/find-node.ts';
+import type { Host } from '../hosts/host.ts';
+import { runningInstallation } from '../hosts/installation.ts';
+import { layout, type Software } from '../hosts/layout.ts';
+import { ownBuild } from '../hosts/own-build.ts';
+import { shippedUnit } from '../hosts/units.ts';
+import type { Cluster, Target } from './model.ts';
+import { readPins } from './upgrade.ts';
+
+type Pinned = Pick<Cluster, 'directory'>;
+
+const nodes = new WeakMap<Host, Promise<NodeCandidate>>();
+
+export function nodeOf(host: Host): Promise<NodeCandidate> {
+  const node = nodes.get(host) ?? locateNode(host);
+  nodes.set(host, node);
+  return node;
+}
+
+const nodeBuild = ({ directory }: Pinned): string => readPins(directory)?.current ?? ownBuild().id;
+
+const archiverBuild = (cluster: Pinned): string => readPins(cluster.directory)?.archiver ?? nodeBuild(cluster);
+
+/** The version that the nodes are to run. Give them only the keys that it knows. */
+export const versionOf = (cluster: Pinned): string => versionOfBuild(nodeBuild(cluster));
+
+/** What a host's node is to run. The stage `software` installs it. */
+export async function softwareOf(cluster: Pinned, { host }: Pick<Target, 'host'>): Promise<Software> {
+  return { node: (await nodeOf(host)).path, build: nodeBuild(cluster) };
+}
+
+export async function archiverSoftwareOf(cluster: Pinned, { host }: Pick<Target, 'host'>): Promise<Software> {
+  return { node: (await nodeOf(host)).path, build: archiverBuild(cluster) };
+}
+
+export const reachableTargets = ({ members, newcomers }: Pick<Cluster, 'members' | 'newcomers'>): readonly Target[] =>
+  [...members, ...newcomers].filter(({ facts }) => facts !== null);
+
+/** A unit as the cluster's own release ships it, so that another release of this command does not change it. */
+export async function unitTextOf(cluster: Cluster, unit: string): Promise<string> {
+  const build = archiverBuild(cluster);
+  for (const { host } of build === ownBuild().id ? [] : reachableTargets(cluster)) {
+    const text = await readFile(host, `${layout.builds}/${build}/deploy/systemd/${unit}`);
+    if (text !== undefined) return text;
+  }
+  return shippedUnit(unit);
+}
+
+/** The id of the build that was installed before a takeover. */
+export const adoptedId = (version: string): string => `${version}-manual`;
+
+/** Whether the host has this build now, if need be as a copy of the installation that its node runs. */
+async function hasOrAdopts(host: Host, id: string): Promise<boolean> {
+  if ((await installedBuilds(host)).includes(id)) return true;
+  const running = await runningInstallation(host, layout.node.unit);
+  if (running === undefined || adoptedId(running.version) !== id) return false;
+  await adoptBuild(host, id, running.root);
+  return true;
+}
+
+/** Brings a build to a host, from this command or from a host that has it. */
+export async function provideBuild(cluster: Cluster, host: Host, id: string): Promise<void> {
+  if (id === ownBuild().id) return installBuild(host, ownBuild());
+  if (await hasOrAdopts(host, id)) return;
+  for (const other of reachableTargets(cluster)) {
+    if (await hasOrAdopts(other.host, id)) return installBuild(host, buildFrom(other.host, id));
+  }
+  throw fail(
+    'WrongVersion',
+    `${host.name} needs the build ${id}, which neither this command nor a reachable host has.`,
+    `Run the command from that build, or set \`version: ${ownBuild().id}\` to install this one.`,
+  );
+}

@@ -1,0 +1,104 @@
+import { posix } from 'node:path';
+import { fail } from '@kimberlite/tooling';
+import { installedIn, installing, removeInstalled } from '../hosts/builds.ts';
+import { digestOf, ensureUser } from '../hosts/files.ts';
+import { type Host, lastLines, script } from '../hosts/host.ts';
+import { dropInPath, layout } from '../hosts/layout.ts';
+import { generatedNote, unitWord } from '../hosts/units.ts';
+import { nodeOf, reachableTargets } from './host-software.ts';
+import type { Cluster, Feature, Member, Step } from './model.ts';
+import { dataDirOf } from './node-files.ts';
+import { specName } from './spec.ts';
+
+// Each host installs the list with its own npm, for its own architecture, into a directory that never changes afterwards. A
+// release is unpacked in the data directory, so the node's unit mounts the packages as node_modules beside that.
+
+/** Runs the packages' install scripts. It can read neither the data nor the keys. */
+const installer = 'kimberlite-npm';
+
+/** Allows for compiling an add-on. */
+const installTimeoutMs = 15 * 60_000;
+
+const install = installing(`
+(
+  cd "$work/new"
+  user=$3 PATH="$4:$PATH"
+  shift 4
+  mkdir ../home
+  [ ! -f ~root/.npmrc ] || cp ~root/.npmrc ../home
+  echo '{ "private": true }' > package.json
+  chown -R "$user" "$work"
+  runuser -u "$user" -- env HOME="$work/home" PATH="$PATH" \\
+    npm install --install-links --no-audit --no-fund --no-update-notifier --loglevel=error -- "$@"
+)
+chown -hR root:root "$work"`);
+
+/** An add-on is built for one major version of Node.js. */
+async function setName({ spec }: Cluster, host: Host): Promise<string | undefined> {
+  if (spec.packages.length === 0) return undefined;
+  const [major] = (await nodeOf(host)).version.split('.');
+  return `${major}-${digestOf(JSON.stringify(spec.packages.toSorted())).slice(0, 12)}`;
+}
+
+async function installSet(host: Host, name: string, list: readonly string[]): Promise<void> {
+  await ensureUser(host, installer);
+  const command = script(
+    install,
+    layout.packages,
+    name,
+    installer,
+    posix.dirname((await nodeOf(host)).realPath),
+    ...list,
+  );
+  const { code, stderr } = await host.run(command, { timeoutMs: installTimeoutMs });
+  if (code === 0) return;
+  throw fail(
+    'HostCommandFailed',
+    `Could not install ${list.join(', ')} on ${host.name}: ${lastLines(stderr)}`,
+    `Check \`packages\` in ${specName}. The host needs npm and a registry, which root's .npmrc may name, and a compiler if a package has no prebuilt binary.`,
+  );
+}
+
+const { unit } = layout.node;
+const dropIn = dropInPath(unit, 'packages');
+
+const mountPointOf = ({ base }: Member): string => posix.resolve(dataDirOf(base), '../node_modules');
+
+/** A release may need packages that an operator has installed in the same place. */
+async function refuseHiding({ name, host }: Member, path: string): Promise<void> {
+  if ((await installedIn(host, path)).length === 0) return;
+  // Node.js also searches the parent.
+  const fix = `Move it to ${posix.resolve(path, '../../node_modules')}, where releases still find it.`;
+  throw fail('ConfigInvalid', `${path} on ${name} was installed by hand, and \`packages\` would hide it.`, fix);
+}
+
+export const packages: Feature = {
+  async files(cluster, member) {
+    const file = { path: dropIn, group: 'root', mode: 0o644, unit, effect: 'restart' } as const;
+    const [target, name] = [mountPointOf(member), await setName(cluster, member.host)];
+    if (name === undefined) return [{ ...file, content: null }];
+    await refuseHiding(member, target);
+    const mount = `${layout.packages}/${name}/node_modules:${unitWord(target)}`;
+    return [{ ...file, content: `${generatedNote}\n[Service]\nBindReadOnlyPaths=${mount}\n` }];
+  },
+
+  async plan(observation) {
+    const list = observation.spec.packages;
+    const byHost = reachableTargets(observation).map(async ({ name, host }) => {
+      const [wanted, installed] = await Promise.all([setName(observation, host), installedIn(host, layout.packages)]);
+      const steps: Step[] = [];
+      if (wanted !== undefined && !installed.includes(wanted)) {
+        const title = `${name}: install ${list.join(', ')}`;
+        steps.push({ stage: 'software', title, isParallel: true, apply: () => installSet(host, wanted, list) });
+      }
+      const unused = installed.filter((each) => each !== wanted);
+      const node = observation.reached.find((each) => each.name === name)?.node;
+      if (unused.length > 0 && node?.changed.length === 0 && node.pending === null) {
+        const apply = (): Promise<void> => removeInstalled(host, layout.packages, unused);
+        steps.push({ stage: 'finish', title: `${name}: remove earlier packages`, isParallel: true, apply });
+      }
+      return steps;
+    });
+    return (await Promise.all(byHost)).flat();
+  },
+};

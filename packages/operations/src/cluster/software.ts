@@ -1,0 +1,171 @@
+import { protocolVersion } from '@kimberlite/base';
+import { fail } from '@kimberlite/tooling';
+import { installedBuilds, isBuildId, removeInstalled, versionOfBuild } from '../hosts/builds.ts';
+import { digestOf, readFile } from '../hosts/files.ts';
+import { runningInstallation } from '../hosts/installation.ts';
+import { layout } from '../hosts/layout.ts';
+import { ownBuild } from '../hosts/own-build.ts';
+import { commandFile, generatedNote, unitFiles } from '../hosts/units.ts';
+import { provideBuild, reachableTargets, softwareOf, unitTextOf } from './host-software.ts';
+import type { Cluster, DesiredFile, Effect, Feature, Step, Target } from './model.ts';
+import { specName } from './spec.ts';
+import {
+  chooseBuild,
+  confirmed,
+  heldProtocol,
+  isOlder,
+  type Pins,
+  pinsName,
+  readPins,
+  wayBack,
+  writePins,
+} from './upgrade.ts';
+
+export { archiverSoftwareOf, softwareOf, unitTextOf, versionOf } from './host-software.ts';
+
+type Unpinned = Omit<Cluster, 'build'>;
+
+const { unit } = layout.node;
+
+/** Replaces the directory's file if that is lost, because forgetting the hold would confirm an upgrade. */
+const pinsCopy = `${layout.builds}/${pinsName}`;
+
+async function recoverPins(cluster: Unpinned): Promise<Pins> {
+  for (const { host } of reachableTargets(cluster)) {
+    const text = await readFile(host, pinsCopy);
+    if (text !== undefined) cluster.directory.write({ name: pinsName, text, isSecret: false });
+    const pins = readPins(cluster.directory);
+    if (pins !== undefined) return pins;
+  }
+  throw fail(
+    'ConfigInvalid',
+    `${cluster.directory.file(pinsName)} is missing, and no reachable host has a copy.`,
+    'Put it back.',
+  );
+}
+
+/** The way back stays open until every node has shown that it works with the build. */
+async function requireRolledOut({ members, status }: Unpinned, { current }: Pins): Promise<void> {
+  for (const { name, host, facts, replica } of members) {
+    const isUp = facts !== null && status?.replicas.some((row) => row.replica === replica && row.reachable);
+    if (isUp && (await runningInstallation(host, unit))?.root.endsWith(`/${current}`)) continue;
+    throw fail(
+      'UpgradeIncomplete',
+      `The upgrade cannot be confirmed, because ${name} does not run ${current}.`,
+      'Run `kimberlite cluster up` without --confirm-upgrade first.',
+    );
+  }
+}
+
+function requireHold({ spec }: Unpinned, held: number): void {
+  if (![spec, ...spec.hosts].some(({ settings }) => Number(settings['protocolVersionMax']) > held)) return;
+  throw fail(
+    'ConfigInvalid',
+    `protocolVersionMax in ${specName} is above ${held}, which would prevent a rollback.`,
+    'Remove the key.',
+  );
+}
+
+const directivesDigest = (text: string): string =>
+  digestOf(
+    text
+      .split('\n')
+      .filter((line) => !/^\s*([#;]|$)/.test(line))
+      .join('\n'),
+  );
+
+const unitOfRelease050 = '74cbce67bd96dc06fb9b7e0a3730b87ad68cb9e323cae1494a34281aa96b2c96';
+
+/** A unit that an operator wrote or edited before the takeover stays theirs. */
+export const isOperatorsUnit = (installed: string | undefined, shipped: string): boolean =>
+  installed !== undefined &&
+  !installed.startsWith(generatedNote) &&
+  ![unitOfRelease050, directivesDigest(shipped)].includes(directivesDigest(installed));
+
+async function buildSteps(cluster: Cluster, pins: Pins, { name, host }: Target): Promise<Step[]> {
+  const installed = (await installedBuilds(host)).filter(isBuildId);
+  const needed = new Set([pins.builds[0]?.id ?? [], pins.current, pins.archiver ?? []].flat());
+  const unused = installed.filter((id) => !needed.has(id) && !pins.builds.some((build) => build.id === id));
+  const install = (id: string): Step => ({
+    stage: 'software',
+    title: `${name}: install Kimberlite ${id}`,
+    isParallel: true,
+    apply: () => provideBuild(cluster, host, id),
+  });
+  const prune: Step = {
+    stage: 'finish',
+    title: `${name}: remove Kimberlite ${unused.join(', ')}`,
+    isParallel: true,
+    async apply() {
+      // A restart may have been put off to keep the quorum.
+      const running = await Promise.all([unit, layout.archiver.unit].map((each) => runningInstallation(host, each)));
+      const idle = unused.filter((id) => !running.some((each) => each?.root.endsWith(`/${id}`)));
+      await removeInstalled(host, layout.builds, idle);
+    },
+  };
+  return [...[...needed].filter((id) => !installed.includes(id)).map(install), ...(unused.length > 0 ? [prune] : [])];
+}
+
+/** What the operator can do next about the version. */
+export function versionAdvice({ directory }: Pick<Cluster, 'directory'>): string | undefined {
+  const pins = readPins(directory);
+  if (pins === undefined) return undefined;
+  const [back, own] = [wayBack(pins), ownBuild()];
+  if (back !== undefined) {
+    return `The upgrade to ${pins.current} holds protocol version ${heldProtocol(pins)}. Make it final with \`kimberlite cluster up --confirm-upgrade\`, or roll back with \`version: ${back}\` in ${specName}.`;
+  }
+  if (own.id === pins.current || isOlder(own.id, pins.current)) return undefined;
+  const version = own.version === versionOfBuild(pins.current) ? own.id : own.version;
+  return `The cluster stays on ${pins.current}. To upgrade it, set \`version: ${version}\` in ${specName}.`;
+}
+
+/** Chooses the nodes' build, and records it in the draft of the directory. */
+export async function pinBuild(cluster: Unpinned): Promise<Cluster['build']> {
+  const { directory, spec, status, isNew, requests } = cluster;
+  const pins = chooseBuild({
+    pins: isNew ? undefined : (readPins(directory) ?? (await recoverPins(cluster))),
+    version: spec.version,
+    own: { id: ownBuild().id, protocol: protocolVersion },
+    protocolInForce: Math.max(0, ...(status?.replicas ?? []).map((row) => (row.reachable ? row.versionInForce : 0))),
+  });
+  const confirms = requests.confirmUpgrade === true && wayBack(pins) !== undefined;
+  if (confirms) await requireRolledOut(cluster, pins);
+  else requireHold(cluster, heldProtocol(pins) ?? Infinity);
+  writePins(directory, confirms ? confirmed(pins) : pins);
+  return { id: pins.current, version: versionOfBuild(pins.current) };
+}
+
+/** The builds on the hosts, the node's unit, and the hold of the protocol version during an upgrade. */
+export const software: Feature = {
+  settings({ directory }) {
+    const pins = readPins(directory);
+    const held = pins && heldProtocol(pins);
+    return held === undefined ? {} : { protocolVersionMax: String(held) };
+  },
+
+  async files(cluster, member) {
+    const [runs, shipped] = await Promise.all([softwareOf(cluster, member), unitTextOf(cluster, unit)]);
+    const [main, dropIn] = unitFiles(unit, runs, `${generatedNote}\n${shipped}`);
+    const desired = ({ path, content, mode }: typeof main, effect: Effect): DesiredFile => ({
+      path,
+      content,
+      group: 'root',
+      mode,
+      unit,
+      effect,
+    });
+    return [
+      desired(dropIn, 'restart'),
+      ...(isOperatorsUnit(await readFile(member.host, main.path), shipped) ? [] : [desired(main, 'restart')]),
+      // Before a takeover, the unit may start the node through this path.
+      desired(commandFile(runs), 'restart'),
+      desired({ ...main, path: pinsCopy, content: cluster.directory.read(pinsName) }, 'none'),
+    ];
+  },
+
+  async plan(observation) {
+    const pins = readPins(observation.directory);
+    if (pins === undefined) return [];
+    return (await Promise.all(reachableTargets(observation).map((each) => buildSteps(observation, pins, each)))).flat();
+  },
+};
