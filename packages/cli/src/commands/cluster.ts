@@ -94,7 +94,7 @@ export function addCluster(program: Command, context: Context): void {
     .option('--cluster <dir>', "use this directory for the cluster's files", 'cluster')
     .option('--hosts <a,b,c>', 'run nodes on these three or five ssh destinations', listOf('--hosts'))
     .addOption(layoutOptions.zones())
-    .option('--domain <name>', 'serve HTTPS under this name, whose records point at all hosts')
+    .option('--domain <names>', 'serve HTTPS under these comma-separated names, whose records point at all hosts')
     .option('--acme-directory <url>', "get its certificate from this ACME server (default: Let's Encrypt)")
     .option('--acme-email <address>', 'give the ACME server this contact')
     .option('--acme-ca <file>', 'trust this certificate authority for the ACME server')

@@ -1,6 +1,7 @@
+import { https } from './https.ts';
 import type { Feature } from './model.ts';
 import { packages } from './packages.ts';
 import { software } from './software.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [software, packages];
+export const features: readonly Feature[] = [software, packages, https];

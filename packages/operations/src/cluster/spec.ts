@@ -42,6 +42,11 @@ const hostName = (what: string, isValid: (host: string) => boolean = () => true)
     (value) => canonicalHost(value) ?? value,
   );
 
+const domain = hostName(
+  'a name such as app.example, without https://',
+  (name) => isIP(name) === 0 && !/[_*]/.test(name),
+);
+
 const duration = text('a duration such as 12h or 30d', (value) => /^(?=.*[1-9])(\d+(\.\d+)?[smhdwy])+$/.test(value));
 
 /** Keys of a node's configuration. The node's own rules check their values. */
@@ -64,7 +69,13 @@ const host = section({
 
 export const specSchema = section({
   hosts: z.array(orOnly('ssh', host), expected('a list of three or five hosts, such as [db-0, db-1, db-2]')),
-  domain: hostName('a name such as app.example, without https://', (name) => isIP(name) === 0).optional(),
+  /** One name, or several. */
+  domain: z
+    .preprocess(
+      (value) => (typeof value === 'string' ? value.split(',').map((name) => name.trim()) : value),
+      z.array(domain, expected('a name such as app.example, or a list')).min(1, 'is empty. Give a name, or remove it.'),
+    )
+    .optional(),
   acme: section({
     directory: text('an https:// URL', (value) => URL.canParse(value) && value.startsWith('https://')).optional(),
     email: text('an email address', (value) => /^[^@\s]+@[^@\s]+$/.test(value)).optional(),

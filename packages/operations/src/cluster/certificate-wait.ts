@@ -1,0 +1,58 @@
+import type { PublicCertificateStatus } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import type { Messages } from '../messages.ts';
+
+export interface CertificateWaitPorts {
+  readonly messages: Messages;
+  /** The primary's view of the certificate. Undefined while no primary with a domain answers. */
+  readonly certificate: () => Promise<PublicCertificateStatus | undefined>;
+  readonly renew: () => Promise<Readonly<Record<string, unknown>>>;
+  /** Whether no node warns about the certificate. */
+  readonly isEverywhere: () => Promise<boolean>;
+  readonly nowMs: () => number;
+  readonly pause: (ms: number) => Promise<void>;
+}
+
+const minuteMs = 60_000;
+/** Covers the nodes' first, quick attempts. */
+const waitMsMax = 4 * minuteMs;
+const pollMs = 500;
+
+function failure(certificate: PublicCertificateStatus | undefined, nowMs: number): Error {
+  const { problem, expiresAtMs, nextAttemptInMs = 0 } = certificate ?? {};
+  const state =
+    (expiresAtMs ?? 0) > nowMs ? 'still with its previous certificate' : 'without a certificate for its domain';
+  const when = problem && nextAttemptInMs > 0 ? `in ${Math.ceil(nextAttemptInMs / minuteMs)} min` : 'by themselves';
+  return fail(
+    'NoPublicCertificate',
+    `The cluster runs, but ${state}: ${problem ?? 'see `kimberlite status`'}.`,
+    `The nodes try again ${when}. \`kimberlite cluster up\` tries at once, if the CA's limits allow it.`,
+  );
+}
+
+/** Follows the nodes' order to its end. If an earlier one has failed, or `renews` is set, it first asks for another. */
+export async function awaitCertificate(ports: CertificateWaitPorts, renews: boolean): Promise<void> {
+  const { messages, nowMs } = ports;
+  let certificate: PublicCertificateStatus | undefined;
+  let mayAsk = true;
+  let shown: string | null = null;
+  for (const untilMs = nowMs() + waitMsMax; nowMs() < untilMs; await ports.pause(pollMs)) {
+    certificate = await ports.certificate();
+    if (certificate === undefined) continue;
+    const { problem, fingerprint, isOrdering, isRequested, nextAttemptInMs } = certificate;
+    const isPaused = problem !== null && !isOrdering && nextAttemptInMs > minuteMs;
+    if (mayAsk && (isPaused || (renews && fingerprint !== null))) {
+      const { ok, again, reason } = await ports.renew();
+      mayAsk = again === true;
+      if (!ok && !mayAsk) messages.warn(`warning: the public certificate is not ordered now: ${String(reason)}.`);
+      continue;
+    }
+    mayAsk = false;
+    if (isPaused) break;
+    if (isOrdering) continue;
+    if (problem === null && fingerprint !== null && !isRequested && (await ports.isEverywhere())) return;
+    if (problem !== null && problem !== shown && nextAttemptInMs > 0)
+      messages.info(`  trying again, because ${(shown = problem)}`);
+  }
+  throw failure(certificate, nowMs());
+}
