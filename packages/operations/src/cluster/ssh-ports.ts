@@ -55,7 +55,7 @@ class NodeAccess {
     const key = `${name} ${host} ${port}`;
     const listening = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
     if (!this.tunnels.has(key)) this.tunnels.set(key, this.ssh.host(name).tunnel(listening, port));
-    return `127.0.0.1:${await this.tunnels.get(key)}`;
+    return `ws://127.0.0.1:${await this.tunnels.get(key)}`;
   }
 }
 
