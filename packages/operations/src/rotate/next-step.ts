@@ -1,6 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
+import { specName } from '../cluster/spec.ts';
 import type { DirectoryLogin, LoginOptions } from '../directory/directory-login.ts';
 import { shellWord } from '../directory/shell-lines.ts';
 import type { Messages } from '../messages.ts';
@@ -115,7 +116,7 @@ export class NextStep {
     }
     const copies = rotation.copies(written, members);
     const missing = copies.map(
-      (copy) => `${nameOf(copy)} has not loaded ${copy.file}. Copy it to ${destination(copy)}.`,
+      (copy) => `${nameOf(copy)} has not loaded ${copy.file}. ${this.upAdvice() ?? `Copy it to ${destination(copy)}.`}`,
     );
     return {
       written,
@@ -162,13 +163,22 @@ export class NextStep {
     }
   }
 
+  /** Undefined unless `cluster up` manages the hosts. */
+  private upAdvice(): string | undefined {
+    const { directory } = this.rotation;
+    const command = `kimberlite cluster up --cluster ${shellWord(directory.path)}`;
+    return directory.has(specName) ? `Run \`${command}\`, which gives the hosts their files.` : undefined;
+  }
+
   private instruct(step: Step, copies: readonly Copy[], members: readonly Member[]): void {
     const { credential, directory } = this.rotation;
     const { done, todo } = credential.texts[step];
     this.say(`Step ${step} of 3: ${done}`, '');
     const remote = copies.filter(({ host, file, path }) => !isLoopback(host) || path !== directory.file(file));
     const width = Math.max(...remote.map(({ file }) => file.length));
-    if (remote.length > 0) {
+    const advice = this.upAdvice();
+    if (advice !== undefined) this.say(advice);
+    else if (remote.length > 0) {
       this.say(`Copy these files from ${directory.path}. The nodes load them without a restart.`);
       this.say(...remote.map((copy) => `  ${copy.file.padEnd(width)}  to  ${destination(copy)}`));
     } else if (copies.length > 0)
