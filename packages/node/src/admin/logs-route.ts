@@ -4,8 +4,8 @@ import type { AdminGuard } from './admin-access.ts';
 import { type AdminRoute, replyJson } from './admin-route.ts';
 
 const periodMs = 1000;
-/** Each reader holds a socket of the admin port, which health checks need too. */
-const readersMax = 16;
+/** Each reader may search the whole output once per period. */
+const readersAtMost = 16;
 
 function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
   const [search, onlyErrors] = [query.get('search')?.toLowerCase() ?? '', query.has('errors')];
@@ -17,7 +17,13 @@ function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
  * The output of handlers for the dashboard, as one line of JSON per second. A browser cannot put its token on the WebSocket of
  * `kimberlite logs`, and each poll would add a line to the audit log.
  */
-export function logsRoute(output: HandlerOutput, guard: Pick<AdminGuard, 'isStillAdmitted'>): AdminRoute {
+export function logsRoute(
+  output: HandlerOutput,
+  guard: Pick<AdminGuard, 'isStillAdmitted'>,
+  socketsMax: number,
+): AdminRoute {
+  // Health checks need sockets of the admin port too.
+  const readersMax = Math.min(readersAtMost, Math.floor(socketsMax / 2));
   let readers = 0;
   const serve: AdminRoute['serve'] = (request, response, query) => {
     const { socket } = request;
