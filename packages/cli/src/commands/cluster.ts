@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { shellWord } from '@kimberlite/operations';
-import { clusterUp, type Requests, type SpecFlag, type UpResult } from '@kimberlite/operations/cluster';
+import { clusterUp, type Requests, type SpecFlag, type UpResult, versionAdvice } from '@kimberlite/operations/cluster';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { confirm } from '../confirm.ts';
@@ -77,6 +77,8 @@ async function up(context: Context, flags: Flags): Promise<void> {
   if (flags.json === true)
     printJson(context, { ok: true, outcome, directory: observation.directory.path, steps, remains });
   else for (const text of summary(result, flags.cluster)) info(text);
+  const advice = outcome === 'planned' ? undefined : versionAdvice(observation);
+  if (advice !== undefined) info(advice);
 }
 
 export function addCluster(program: Command, context: Context): void {
@@ -101,6 +103,7 @@ export function addCluster(program: Command, context: Context): void {
     .option('--backup <url>', 'archive to this s3:// location')
     .option('--set <key=value>', 'give all nodes this configuration key; repeat it for more', parseSetting)
     .option('--renew-certificates', 'renew the certificates although they are not due')
+    .option('--confirm-upgrade', 'let the new protocol version come into force, after which there is no rollback')
     .option('--overwrite', 'apply this directory although another copy of it has changed the hosts')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--yes', 'apply the plan without asking on a terminal')

@@ -10,6 +10,7 @@ import { readRecord } from './record.ts';
 import { refuseMismatch } from './refusals.ts';
 import type { SpecFile } from './spec-file.ts';
 import type { HostSpec } from './spec.ts';
+import { takeOver } from './takeover.ts';
 
 export interface Observer extends Pick<model.Cluster, 'directory' | 'requests' | 'env' | 'messages'> {
   readonly file: SpecFile;
@@ -38,7 +39,10 @@ async function observeHost(
 async function observeCluster(observer: Observer): Promise<model.Cluster> {
   const { directory, requests, env, messages, ports, file } = observer;
   const known = readEntries(directory);
-  const targets = await Promise.all(file.spec.hosts.map((host) => observeHost(observer, host, known)));
+  const observeHosts = (nodes: readonly model.NodeEntry[]): Promise<model.Target[]> =>
+    Promise.all(file.spec.hosts.map((host) => observeHost(observer, host, nodes)));
+  const found = await observeHosts(known);
+  const targets = (await takeOver(observer, known, found)) ? await observeHosts(readEntries(directory)) : found;
   keepOutOfGit(directory);
   if (known.length === 0) await generateEntries(directory, file.spec.hosts.map(addressOf));
   const entries = readEntries(directory);
@@ -65,7 +69,9 @@ async function observeCluster(observer: Observer): Promise<model.Cluster> {
     departed: entries.filter(isUnlisted),
     status: typeof status === 'string' ? null : status,
   };
-  return { ...cluster, build: await ports.build(cluster) };
+  const build = await ports.build(cluster);
+  if (file.spec.version === undefined) file.set(['version'], build.version);
+  return { ...cluster, build };
 }
 
 /** Compares what a member should have with what it has. */

@@ -5,9 +5,10 @@ import { digestOf, readFile } from '../hosts/files.ts';
 import { runningInstallation } from '../hosts/installation.ts';
 import { layout } from '../hosts/layout.ts';
 import { ownBuild } from '../hosts/own-build.ts';
-import { commandFile, generatedNote, unitFiles } from '../hosts/units.ts';
+import { commandFile, generatedNote, unitFiles, unitWord } from '../hosts/units.ts';
 import { provideBuild, reachableTargets, softwareOf, unitTextOf } from './host-software.ts';
 import type { Cluster, DesiredFile, Effect, Feature, Step, Target } from './model.ts';
+import { dataDirOf } from './node-files.ts';
 import { specName } from './spec.ts';
 import {
   chooseBuild,
@@ -30,7 +31,8 @@ const { unit } = layout.node;
 /** Replaces the directory's file if that is lost, because forgetting the hold would confirm an upgrade. */
 const pinsCopy = `${layout.builds}/${pinsName}`;
 
-async function recoverPins(cluster: Unpinned): Promise<Pins> {
+async function recoverPins(cluster: Unpinned): Promise<Pins | undefined> {
+  if (!reachableTargets(cluster).some(({ facts }) => facts?.record)) return undefined;
   for (const { host } of reachableTargets(cluster)) {
     const text = await readFile(host, pinsCopy);
     if (text !== undefined) cluster.directory.write({ name: pinsName, text, isSecret: false });
@@ -53,6 +55,19 @@ async function requireRolledOut({ members, status }: Unpinned, { current }: Pins
       'UpgradeIncomplete',
       `The upgrade cannot be confirmed, because ${name} does not run ${current}.`,
       'Run `kimberlite cluster up` without --confirm-upgrade first.',
+    );
+  }
+}
+
+/** An archiver of an earlier release cannot verify what the new protocol writes. */
+async function requireNewArchivers(cluster: Unpinned, { current }: Pins): Promise<void> {
+  for (const { name, host } of reachableTargets(cluster)) {
+    const archiver = await runningInstallation(host, layout.archiver.unit);
+    if (archiver === undefined || !isOlder(archiver.version, current)) continue;
+    throw fail(
+      'UpgradeIncomplete',
+      `The upgrade cannot be confirmed, because the archiver on ${name} runs ${archiver.version}.`,
+      `Upgrade ${archiver.root} and restart it, or set \`backup\` in ${specName} and run \`kimberlite cluster up\` first.`,
     );
   }
 }
@@ -82,6 +97,10 @@ export const isOperatorsUnit = (installed: string | undefined, shipped: string):
   !installed.startsWith(generatedNote) &&
   ![unitOfRelease050, directivesDigest(shipped)].includes(directivesDigest(installed));
 
+/** A cluster that was taken over may keep its data where the sandbox does not allow writing. */
+const accessTo = (dataDir: string): string =>
+  `${dataDir}/`.startsWith(`${layout.node.stateDirectory}/`) ? '' : `ReadWritePaths=${unitWord(dataDir)}\n`;
+
 async function buildSteps(cluster: Cluster, pins: Pins, { name, host }: Target): Promise<Step[]> {
   const installed = (await installedBuilds(host)).filter(isBuildId);
   const needed = new Set([pins.builds[0]?.id ?? [], pins.current, pins.archiver ?? []].flat());
@@ -107,12 +126,16 @@ async function buildSteps(cluster: Cluster, pins: Pins, { name, host }: Target):
 }
 
 /** What the operator can do next about the version. */
-export function versionAdvice({ directory }: Pick<Cluster, 'directory'>): string | undefined {
+export function versionAdvice({ directory, spec }: Cluster): string | undefined {
   const pins = readPins(directory);
   if (pins === undefined) return undefined;
   const [back, own] = [wayBack(pins), ownBuild()];
   if (back !== undefined) {
-    return `The upgrade to ${pins.current} holds protocol version ${heldProtocol(pins)}. Make it final with \`kimberlite cluster up --confirm-upgrade\`, or roll back with \`version: ${back}\` in ${specName}.`;
+    return [
+      `The upgrade to ${pins.current} is on trial, and holds protocol version ${heldProtocol(pins)}.`,
+      `To roll it back, set \`version: ${back}\` in ${specName}, and run \`kimberlite cluster up\`.`,
+      `To make it final, ${spec.backup === undefined ? 'upgrade any archiver of your own, and ' : ''}run \`kimberlite cluster up --confirm-upgrade\`.`,
+    ].join('\n');
   }
   if (own.id === pins.current || isOlder(own.id, pins.current)) return undefined;
   const version = own.version === versionOfBuild(pins.current) ? own.id : own.version;
@@ -129,7 +152,7 @@ export async function pinBuild(cluster: Unpinned): Promise<Cluster['build']> {
     protocolInForce: Math.max(0, ...(status?.replicas ?? []).map((row) => (row.reachable ? row.versionInForce : 0))),
   });
   const confirms = requests.confirmUpgrade === true && wayBack(pins) !== undefined;
-  if (confirms) await requireRolledOut(cluster, pins);
+  if (confirms) await requireRolledOut(cluster, pins).then(() => requireNewArchivers(cluster, pins));
   else requireHold(cluster, heldProtocol(pins) ?? Infinity);
   writePins(directory, confirms ? confirmed(pins) : pins);
   return { id: pins.current, version: versionOfBuild(pins.current) };
@@ -155,7 +178,7 @@ export const software: Feature = {
       effect,
     });
     return [
-      desired(dropIn, 'restart'),
+      desired({ ...dropIn, content: dropIn.content + accessTo(dataDirOf(member.base)) }, 'restart'),
       ...(isOperatorsUnit(await readFile(member.host, main.path), shipped) ? [] : [desired(main, 'restart')]),
       // Before a takeover, the unit may start the node through this path.
       desired(commandFile(runs), 'restart'),

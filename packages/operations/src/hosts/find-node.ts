@@ -1,5 +1,6 @@
 import { fail } from '@kimberlite/tooling';
 import { type Host, runChecked, script } from './host.ts';
+import { layout } from './layout.ts';
 
 export interface NodeCandidate {
   readonly path: string;
@@ -9,10 +10,11 @@ export interface NodeCandidate {
   readonly version: string;
 }
 
-// Version managers' directories are searched only to explain why they do not serve.
+// The one that the node already uses comes first. Version managers' directories are searched only to explain why they do not serve.
 const search = `
 home=$(getent passwd "\${SUDO_USER:-root}" | cut -d: -f6)
-for node in "$@" /usr/bin/node /usr/local/bin/node "$(command -v node)" \\
+used=$(systemctl show --property=ExecStart -- "$1" | sed -n 's|.* path=\\([^;]*/node\\) ;.*|\\1|p')
+for node in "$used" /usr/bin/node /usr/local/bin/node "$(command -v node)" \\
   "$(timeout 5 sh -lc 'echo; command -v node' 2> /dev/null | tail -n 1)" \\
   /opt/*/bin/node /usr/local/*/bin/node /usr/local/lib/nodejs/*/bin/node /snap/node/current/bin/node \\
   "$home"/.nvm/versions/node/*/bin/node "$home"/.volta/tools/image/node/*/bin/node "$home"/.asdf/installs/nodejs/*/bin/node \\
@@ -49,8 +51,8 @@ export function chooseNode(name: string, candidates: readonly NodeCandidate[]): 
 }
 
 /** Finds a Node.js that the services can run. */
-export async function locateNode(host: Host, ...preferred: readonly string[]): Promise<NodeCandidate> {
-  const lines = (await runChecked(host, 'look for Node.js', script(search, ...preferred))).split('\n').slice(0, -1);
+export async function locateNode(host: Host): Promise<NodeCandidate> {
+  const lines = (await runChecked(host, 'look for Node.js', script(search, layout.node.unit))).split('\n').slice(0, -1);
   const candidates = lines.map((line) => {
     const [path = '', realPath = '', version = ''] = line.split('\t');
     return { path, realPath, version };

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shellWord } from '../directory/shell-lines.ts';
 import type { HostFile } from './files.ts';
 import { cliEntry, dropInPath, kimberlite, layout, type Software } from './layout.ts';
 import { ownPackage } from './own-build.ts';
@@ -42,10 +41,9 @@ export function unitFiles(unit: string, software: Software, text = shippedUnit(u
   ];
 }
 
-/** Puts `kimberlite` on the host's PATH. */
-export const commandFile = (software: Software): TextFile =>
-  rootFile(
-    layout.command,
-    `#!/bin/sh\n${generatedNote}\nexec ${kimberlite(software).map(shellWord).join(' ')} "$@"\n`,
-    0o755,
-  );
+/** Puts `kimberlite` on the host's PATH. Like npm's link, which it may replace, it also works as an argument of `node`. */
+export function commandFile(software: Software): TextFile {
+  const [, entry] = kimberlite(software);
+  const node = /\s/.test(software.node) ? '/usr/bin/env node' : software.node;
+  return rootFile(layout.command, `#!${node}\nimport(${JSON.stringify(entry)});\n`, 0o755);
+}
