@@ -11,14 +11,15 @@ export { type CommandFilter, commandTypeOf, findCommands } from './find-commands
 export { expectMachine } from './directory/machine.ts';
 export type { FollowEvent } from './network/follow.ts';
 export { retireArchive } from './network/retire-archive.ts';
-export { archiveCluster, backUpCluster } from './network/network-backup.ts';
+export { archiveCluster, archiveInTurns, backUpCluster } from './network/network-backup.ts';
 export { withBackup } from './open-backup.ts';
 export { prepareCarry } from './carry-later-history.ts';
 export { replayBackup } from './replay-backup.ts';
 export { formatFrom, isEmptyDirectory, type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
 export { withWorkspace, type Workspace } from './segments/workspace.ts';
 export type { Candidate } from './choose-source.ts';
-export { generateKeyFile, readKeyFile } from './objects/key-file.ts';
+export { generateKeyFile, parseKeyFile, readKeyFile } from './objects/key-file.ts';
+export { probeStore, readStoreState, resolveStore, type StoreState } from './store/probe-store.ts';
 export { isStore, isUrl, parseS3Url, s3Url, type StoreAccess } from './objects/location.ts';
 export { type CheckName, checkNames } from './move/checks.ts';
 export { moveRecord, openCluster } from './move/move-cluster.ts';

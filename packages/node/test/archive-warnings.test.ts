@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ArchiveWarnings } from '../src/backup/archive-warnings.ts';
+import { describeBackups, noteArchiver } from '../src/backup/archiver-reports.ts';
 import { BackupRecords } from '../src/storage/backup-records.ts';
 
 const [minute, day] = [60_000, 86_400_000];
@@ -19,7 +20,12 @@ function watched() {
     records.noteArchive({ id, location: id, op, isStopped: false, tokenExpiresAtMs: startMs + expiryMs }, startMs + ms);
     return codesAt(ms);
   };
-  return { records, codesAt, report };
+  /** A report of an archiver that takes turns. */
+  const send = (ms: number, archiver: string, numbers: object, texts = {}, expiryMs = 700 * day) => {
+    const query = new URLSearchParams({ id: '0'.repeat(16), location: 's3://b', store: 's', archiver, ...texts });
+    return noteArchiver(records, numbers, query, startMs + expiryMs, startMs + ms);
+  };
+  return { records, codesAt, report, send };
 }
 
 test('an archiver that was killed is missed after a minute', () => {
@@ -49,4 +55,43 @@ test('the log is held for the archive that is furthest behind', () => {
   expect(records.afterOp).toBe(5);
   records.retire('a');
   expect([records.afterOp, records.isRetired]).toEqual([9, false]);
+});
+
+test('a displaced archiver changes nothing while its successor reports', () => {
+  const { records, send } = watched();
+  send(0, 'b', { op: 9, generation: 2 });
+  expect(send(1, 'a', { op: 5, generation: 1, stopped: 1 })).toBe('displaced');
+  expect([records.afterOp, describeBackups(records, Date.now()).archives[0].archiver]).toEqual([9, 'b']);
+  expect(send(2 * minute, 'a', { op: 5, generation: 1 })).toBe('noted');
+  expect(send(2 * minute, 'c', { op: 5, generation: 0 }, { store: 'begun-again' })).toBe('noted');
+});
+
+test('a handover draws no warning, but a missing successor or standby does', () => {
+  const { codesAt, send } = watched();
+  send(0, 'a', { op: 1, generation: 1, stopped: 1 });
+  expect([codesAt(minute / 2), codesAt(minute)]).toEqual([[], ['archiver-stopped']]);
+  send(6 * minute, 'a', { op: 1, generation: 2 });
+  expect(codesAt(6 * minute)).toEqual(['archiver-alone']);
+  send(6 * minute, 'b', { standby: 1 });
+  expect(codesAt(6 * minute)).toEqual([]);
+});
+
+test("a standby's token and problems draw warnings, and it holds no log", () => {
+  const { records, codesAt, send } = watched();
+  send(0, 'b', { standby: 1 }, { problem: 'refused' });
+  expect([codesAt(0), records.afterOp]).toEqual([['archiver-problem'], null]);
+  send(671 * day, 'b', { standby: 1 });
+  expect(codesAt(671 * day)).toEqual(['archiver-token-expiring']);
+});
+
+test.each([
+  [{ verifyWithinMs: 1 }, {}, []],
+  [{ verifyWithinMs: 0 }, {}, ['archive-unverified']],
+  [{ verifyWithinMs: 1, verifiedAgeMs: 0 }, { damage: 'a file' }, ['archive-damaged']],
+  [{ archiveAgeMs: 6 * minute, uploadEveryMs: 1000 }, {}, ['archive-behind']],
+  [{ archiveAgeMs: 6 * minute, uploadEveryMs: 10 * minute }, {}, []],
+])('a report of %o and %o warns of %o', (numbers, texts, codes) => {
+  const { codesAt, send } = watched();
+  send(0, 'a', { op: 1, ...numbers }, texts);
+  expect(codesAt(0)).toEqual(codes);
 });

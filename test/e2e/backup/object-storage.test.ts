@@ -5,6 +5,7 @@ import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { type Fault, faultyStore, type S3Server, startSeaweed } from '../../support/object-store.ts';
 import { weed } from '../../support/programs.ts';
 import { metricOf, singleNode, statusOf } from './fixture.ts';
+import { takingTurns } from './standby-fixture.ts';
 import { namesIn, storeAt, storeWorkspace } from './store-fixture.ts';
 
 trackConcurrentTests();
@@ -99,4 +100,24 @@ test.concurrent('a store that ignores conditions needs --single-writer', async (
   expect((await space.json('verify', 's3://backups/unconditional')).error.code).toBe('BackupIncomplete');
   expect((await backup('--single-writer')).ok).toBe(true);
   expect((await space.json('verify', 's3://backups/unconditional')).ok).toBe(true);
+});
+
+test.concurrent('a standby only reads, and takes over from a stopped archiver without its timeout', async () => {
+  const { space, node, url, start, shows, expectComplete } = await takingTurns(
+    server,
+    'turns',
+    '--takeover-after',
+    '1h',
+  );
+  const first = await start('a');
+  await shows('a');
+  const second = await start('b');
+  await shows('a', 'b');
+  expect((await space.cli('status', '--endpoints', node.endpoint)).out).toContain(
+    `a archives to ${url}, with b standing by.`,
+  );
+  expect(second.link.requests.filter((each) => !each.startsWith('GET /backups/turns/catalog'))).toEqual([]);
+  await first.stop();
+  await shows('b');
+  await expectComplete();
 });

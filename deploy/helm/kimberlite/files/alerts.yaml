@@ -439,6 +439,27 @@ groups:
         annotations:
           summary: "An archiver's token is due for renewal"
           runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiverDegraded
+        expr: max(kimberlite_warning{code=~"archiver-problem|archiver-alone"}) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "An archiver cannot do all of its work, or has no standby; `kimberlite status` says why"
+          runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiveDamaged
+        expr: max(kimberlite_warning{code="archive-damaged"}) == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "A verification has found damage in the log archive"
+          runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteArchiveUnverified
+        expr: max(kimberlite_warning{code="archive-unverified"}) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The verification of the log archive is overdue"
+          runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteArchiveGap
         expr: sum(increase(kimberlite_archive_gaps_total[1h])) > 0
         labels: { severity: ticket }

@@ -43,6 +43,15 @@ const base = opMark.extend({
 export const logFileSchema = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
 /** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
 const range = z.object({ bases: z.array(base), logs: z.array(logFileSchema).min(1), completeTo: count });
+const problems = z.array(z.object({ file: z.string(), offset: count, message: z.string() }));
+const verification = z.object({
+  everyMs: count,
+  scheduledAtMs: count,
+  /** The last pass that has ended. */
+  last: z.object({ atMs: count, problems }).nullable(),
+  /** The pass under way. It has yet to check the bases before `beforeOp`, or all of them. */
+  pass: z.object({ beforeOp: count.nullable(), problems, followsRepair: z.boolean() }).nullable(),
+});
 export const catalogSchema = z.object({
   /** Names the archive to the nodes. The first archiver of release 0.6.0 or later sets it. */
   id: backupProtocol.archiveName.shape.id.optional(),
@@ -50,8 +59,10 @@ export const catalogSchema = z.object({
   firstOp,
   /** A node has shown another log under this cluster id, and none has continued the hash chain since. */
   hasMetOtherLog: z.boolean(),
-  /** The last verification of a base failed. */
+  /** The last verification of a base failed, or a scheduled one has found damage since. */
   isUnverified: z.boolean(),
+  /** Set by `--verify-every`. Earlier releases ignore it. */
+  verification: verification.optional(),
   retainMs: count.nullable(),
   ranges: z.array(range).min(1),
 });
@@ -64,6 +75,7 @@ export type BaseSegments = z.infer<typeof segments>;
 export type ArchivedBase = z.infer<typeof base>;
 export type LogFile = z.infer<typeof logFileSchema>;
 export type Range = z.infer<typeof range>;
+export type Verification = z.infer<typeof verification>;
 export type Catalog = z.infer<typeof catalogSchema>;
 
 const padded = (op: number): string => String(op).padStart(16, '0');

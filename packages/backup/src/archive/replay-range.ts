@@ -1,9 +1,10 @@
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { ClusterId } from '@kimberlite/base';
 import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { stopAt, type Until } from '@kimberlite/replay';
 import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
 import { explainWrongMachine } from '../directory/machine.ts';
-import { runInSlices } from '../segments/run-in-slices.ts';
+import { runInSlices, sliceMs } from '../segments/run-in-slices.ts';
 import type { Workspace } from '../segments/workspace.ts';
 import { ArchiveDamage, type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
 import { ArchivePacks } from './archive-packs.ts';
@@ -93,8 +94,14 @@ export async function replayLogs(
   const { files, until, onProgress } = options;
   const isAtPosition = (): boolean => until?.type === 'position' && replay.position() >= until.position;
   const isDone = (): boolean => replay.op() >= toOp || isAtPosition();
+  let sliceEndMs = 0;
   const replayFile = async (log: LogFile): Promise<'more' | 'done'> => {
     for await (const { prepare, offset } of readPrepares(files, log)) {
+      // A store returns megabytes at once, so reading alone would not let the archiver's other tasks run.
+      if (performance.now() >= sliceEndMs) {
+        await nextIteration();
+        sliceEndMs = performance.now() + sliceMs;
+      }
       if (prepare.header.op <= replay.op()) continue;
       if (until?.type === 'timestamp' && prepare.header.timestamp > until.timestamp) return 'done';
       let applied = replay.apply(prepare);

@@ -14,11 +14,20 @@ import {
   rangeRows,
   withArchive,
 } from './archive.ts';
-import { baseFileName, basesOf, filesOfBases, lastLog, lastRange, logFileName, type Range } from './catalog.ts';
+import {
+  type ArchivedBase,
+  baseFileName,
+  basesOf,
+  filesOfBases,
+  lastLog,
+  lastRange,
+  logFileName,
+  type Range,
+} from './catalog.ts';
 import { explainDamage } from './replay-archive.ts';
 import { ChangedMachine, expectState, loadBase, openPacks, type Replaying, replayLogs } from './replay-range.ts';
 
-interface Problem {
+export interface Problem {
   readonly file: string;
   readonly offset: number;
   readonly message: string;
@@ -42,7 +51,7 @@ export interface ArchiveVerdict {
 }
 
 /** Finds missing files and extra bytes, also where a replay does not read. */
-async function sizeProblems({ files, catalog }: Archive): Promise<Problem[]> {
+export async function sizeProblems({ files, catalog }: Pick<Archive, 'files' | 'catalog'>): Promise<Problem[]> {
   const growing = logFileName(lastLog(lastRange(catalog)));
   const expected = [
     ...[...filesOfBases(basesOf(catalog))].map(([file, bytes]) => ({ file, bytes })),
@@ -64,6 +73,7 @@ async function replayBases(
   { bases, logs }: Range,
   toOp: number,
   problems: Problem[],
+  only?: ArchivedBase,
 ) {
   let reached: Pick<ArchiveVerdict, 'stateHash' | 'stateHashOp' | 'position'> | undefined;
   const report = ({ file, offset, message }: ArchiveDamage): void => {
@@ -71,6 +81,7 @@ async function replayBases(
   };
   for (const [i, base] of bases.entries()) {
     if (base.op > toOp) break;
+    if (only !== undefined && base !== only) continue;
     const next = bases[i + 1];
     let replay: Replay | undefined;
     try {
@@ -89,6 +100,21 @@ async function replayBases(
     if (replay) reached = { stateHash: replay.stateHash(), stateHashOp: replay.op(), position: replay.position() };
   }
   return reached;
+}
+
+/** Verifies one of the catalog's bases, and the log up to the next. */
+export async function verifyFromBase(
+  { files, catalog }: Pick<Archive, 'files' | 'catalog'>,
+  base: ArchivedBase,
+  { machine, spoolDir, signal }: Pick<VerifyOptions, 'machine' | 'spoolDir'> & { readonly signal: AbortSignal },
+): Promise<readonly Problem[]> {
+  const onProgress = (): void => signal.throwIfAborted();
+  const options = { files, origin: catalog.origin, stateMachine: stateMachineOf(machine), spoolDir, onProgress };
+  const problems: Problem[] = [];
+  for (const range of catalog.ranges) await replayBases(options, range, Number.POSITIVE_INFINITY, problems, base);
+  // A read that was aborted is no damage.
+  signal.throwIfAborted();
+  return problems;
 }
 
 async function verifyOnce(

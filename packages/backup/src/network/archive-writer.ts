@@ -47,6 +47,8 @@ export class ArchiveWriter {
   isContinued = false;
   /** Since this writer was opened. */
   appendedBytes = 0;
+  /** Counts the times that a node has continued or confirmed the log, which an idle one does every second. */
+  receipts = 0;
   private savedAtMs = 0;
 
   private constructor(path: string, catalog: Catalog, spool: Spool | undefined) {
@@ -128,6 +130,7 @@ export class ArchiveWriter {
   /** Records whether a node's log continues the hash chain, so that a restart does not forget a contradiction. */
   noteHistory(history: 'same' | 'other'): void {
     this.isContinued = history === 'same';
+    if (this.isContinued) this.receipts += 1;
     if (this.catalog.hasMetOtherLog === !this.isContinued) return;
     this.catalog.hasMetOtherLog = !this.isContinued;
     this.save();

@@ -96,7 +96,7 @@ async function openReusable({ writer, signal }: Fetching, workspace: Workspace):
       await dropPacks(spool, catalog, newest.packs, signal);
       return packs;
     }
-    await reconcilePacks(spool, newest.packs, signal);
+    await reconcilePacks(spool, newest.packs, signal, catalog.isUnverified);
   }
   return packs.open(writer.files(signal), newest.packs, () => signal.throwIfAborted());
 }

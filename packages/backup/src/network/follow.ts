@@ -4,18 +4,22 @@ import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { CliFailure, fail, reportOf } from '@kimberlite/tooling';
 import { ArchiveDamage } from '../archive/archive-files.ts';
 import { expectMachineOf, type RangeRow, rangeRows, timeText } from '../archive/archive.ts';
-import { hasCatalog, lastLog, type LogFile, logFileName, type State } from '../archive/catalog.ts';
+import { hasBase, hasCatalog, lastLog, type LogFile, logFileName, type State } from '../archive/catalog.ts';
 import { isUrl } from '../objects/location.ts';
 import { failedWith, isStoreProblem } from '../objects/object-store.ts';
 import { isDiskFull, Workspace } from '../segments/workspace.ts';
 import { cleanStore, tryToClean } from '../store/clean-store.ts';
+import { whileDiskAllows, withinDiskShare } from '../store/disk-share.ts';
+import type { Turn } from '../store/lease.ts';
 import type { Spool } from '../store/spool.ts';
 import { firstOf } from '../store/tasks.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { fetchBase, type FetchedBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
+import { holdLease } from './hold-lease.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from './retention.ts';
+import { describeProblems, isVerificationDue, schedule, verifyNext } from './scheduled-verification.ts';
 import { Sources } from './sources.ts';
 import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
 
@@ -26,6 +30,8 @@ const pruneEveryMsMax = 600_000;
 /** A base that failed is not downloaded again at once. */
 const baseRetryMsMax = 60_000;
 const baseRetryMs = ({ baseEveryMs }: Following): number => Math.min(baseEveryMs, baseRetryMsMax);
+/** Work that ran out of space would download as much again. */
+const diskRetryMs = 600_000;
 /** How long the start waits for a node's time. Fetching the log matters more than pruning. */
 const firstPruneWaitMs = 2000;
 const pollMs = 250;
@@ -37,6 +43,10 @@ export type FollowEvent =
   | { readonly event: 'following'; readonly cluster: string; readonly op: number; readonly retainMs: number }
   /** A base was verified by a replay up to this state. */
   | ({ readonly event: 'base'; readonly baseOp: number } & State)
+  /** A scheduled verification has found no damage. */
+  | { readonly event: 'verified' }
+  /** Another archiver writes the archive. */
+  | { readonly event: 'standby'; readonly archiver: string | null }
   | { readonly event: 'pruned'; readonly ranges: readonly RangeRow[] }
   | { readonly event: 'gap'; readonly afterOp: number; readonly beforeOp: number; readonly message: string }
   | { readonly event: 'problem'; readonly message: string };
@@ -48,6 +58,12 @@ export interface FollowOptions extends BackupOptions {
   readonly baseEveryMs: number | undefined;
   /** How often changes go from a spool to its store. @default a second */
   readonly uploadEveryMs?: number | undefined;
+  /** How often the whole archive is verified. @default never */
+  readonly verifyEveryMs?: number | undefined;
+  /** Names this archiver in the nodes' status. @default the host's name */
+  readonly name?: string | undefined;
+  /** Set if it holds the store's lease. */
+  readonly turn?: Turn | undefined;
   readonly onEvent: (event: FollowEvent) => void;
 }
 
@@ -61,7 +77,14 @@ interface Following extends Fetching, FollowOptions {
 const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(error) || failedWith(error, 'WrongKey');
 
 /** A failure names the log file that caused it, if one is damaged. */
-type BaseOutcome = { readonly ok: true } | { readonly ok: false; readonly damaged: LogFile | undefined };
+type BaseOutcome =
+  | { readonly ok: true }
+  | { readonly ok: false; readonly damaged?: LogFile | undefined; readonly retryMs?: number };
+
+function reportProblem({ metrics, onEvent }: Following, task: 'base' | 'verification', message: string): void {
+  metrics.problems[task] = message;
+  onEvent({ event: 'problem', message });
+}
 
 async function takeBase(following: Following): Promise<BaseOutcome> {
   const { writer, spool, metrics, machine, signal, onEvent } = following;
@@ -76,6 +99,7 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
       });
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
     if (spool !== undefined) await shipArchive({ writer, spool, metrics }, signal);
+    metrics.problems.base = undefined;
     // By the first such event, the nodes hold their log for this archive.
     await metrics.send();
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
@@ -84,10 +108,51 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
     if (fetched !== undefined && !signal.aborted && !isUnreadable(error)) writer.noteUnverified();
     // An archive that has a base is still worth extending.
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
-    onEvent({ event: 'problem', message: `A new base failed. ${error.message}` });
+    reportProblem(following, 'base', `A new base failed. ${error.message}`);
     return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op, signal)) };
   } finally {
     await workspace.close();
+  }
+}
+
+/** Takes a base, unless the store or the disk makes it wait. */
+async function tryBase(following: Following): Promise<BaseOutcome> {
+  const { writer, spool, signal } = following;
+  try {
+    return await withinDiskShare(spool?.destination, signal, (stop) => takeBase({ ...following, signal: stop }));
+  } catch (error) {
+    const isDiskLow = failedWith(error, 'DiskLow');
+    if (!isDiskLow && !isUnreadable(error)) throw error;
+    reportProblem(following, 'base', `A new base has to wait. ${reportOf(error).message}`);
+    if (!isDiskLow) return { ok: false };
+    writer.save();
+    writer.removeUnlisted();
+    return { ok: false, retryMs: diskRetryMs };
+  }
+}
+
+/** Takes a step of the scheduled verification if one is due. Returns how long the next must wait. */
+async function tryVerifying(following: Following): Promise<number> {
+  const { writer, spool, metrics, signal, onEvent } = following;
+  const state = writer.catalog.verification;
+  if (state === undefined || !hasBase(writer.range) || !isVerificationDue(writer.catalog, Date.now())) return 0;
+  // After a gap, nothing new can be restored until there is a base.
+  const untilGap = async (stop: AbortSignal): Promise<null> => {
+    while (hasBase(writer.range)) await sleep(pollMs, undefined, { signal: stop });
+    return null;
+  };
+  const step = (stop: AbortSignal) => verifyNext({ ...following, signal: stop }, state);
+  try {
+    const problems = await withinDiskShare(spool?.destination, signal, (stop) => firstOf(stop, [step, untilGap]));
+    metrics.problems.verification = undefined;
+    if (problems?.length === 0) onEvent({ event: 'verified' });
+    else if (problems !== null)
+      onEvent({ event: 'problem', message: `The archive is damaged. ${describeProblems(problems)}.` });
+    return 0;
+  } catch (error) {
+    if (!(error instanceof CliFailure) || failedWith(error, 'TakenOver', 'SpoolDamaged')) throw error;
+    reportProblem(following, 'verification', `The verification has to wait. ${error.message}`);
+    return Math.min(state.everyMs, failedWith(error, 'StoreUnavailable') ? baseRetryMsMax : diskRetryMs);
   }
 }
 
@@ -108,16 +173,12 @@ async function applyRetention(following: Following): Promise<void> {
 }
 
 /**
- * Takes a base when one is due, and prunes. One task does both, so that no file is pruned while it is verified. Ends with
- * a damaged log file.
+ * Takes a base when one is due, prunes and verifies. One task does all three, so that no file is pruned while it is verified.
+ * Ends with a damaged log file.
  */
 async function maintain(following: Following, waitMs: number): Promise<LogFile> {
-  const { writer, signal, baseEveryMs, onEvent } = following;
-  const postpone = (error: unknown): BaseOutcome => {
-    if (!isUnreadable(error)) throw error;
-    onEvent({ event: 'problem', message: `A new base has to wait. ${error.message}` });
-    return { ok: false, damaged: undefined };
-  };
+  const { writer, signal, baseEveryMs } = following;
+  let verifyAtMs = 0;
   const pruneEveryMs = Math.min(baseEveryMs, pruneEveryMsMax);
   let pruneAtMs = performance.now() + pruneEveryMs;
   await sleep(waitMs, undefined, { signal });
@@ -125,13 +186,15 @@ async function maintain(following: Following, waitMs: number): Promise<LogFile> 
     // The distance, because the clock may have been set back.
     const ageMs = Math.abs(Date.now() - (writer.range.bases.at(-1)?.verifiedAtMs ?? -Infinity));
     const isDue = writer.catalog.isUnverified || ageMs >= baseEveryMs;
-    const outcome = isDue ? await takeBase(following).catch(postpone) : null;
+    const outcome = isDue ? await tryBase(following) : null;
     if (outcome?.ok === false && outcome.damaged !== undefined) return outcome.damaged;
     if (isDue || performance.now() >= pruneAtMs) {
       await applyRetention(following);
       pruneAtMs = performance.now() + pruneEveryMs;
     }
-    await sleep(outcome?.ok === false ? baseRetryMs(following) : pollMs, undefined, { signal });
+    if (!writer.catalog.isUnverified && performance.now() >= verifyAtMs)
+      verifyAtMs = (await tryVerifying(following)) + performance.now();
+    await sleep(outcome?.ok === false ? (outcome.retryMs ?? baseRetryMs(following)) : pollMs, undefined, { signal });
   }
 }
 
@@ -167,11 +230,12 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
 
 /** Runs the archiver's tasks. They stop while a damaged log file is cut back. */
 async function extend(following: Following): Promise<never> {
-  const { writer, metrics, spool, signal, onEvent, uploadEveryMs = uploadEveryMsDefault } = following;
+  const { writer, metrics, spool, turn, signal, onEvent, uploadEveryMs = uploadEveryMsDefault } = following;
   const storeTasks: ((stop: AbortSignal) => Promise<never>)[] =
     spool === undefined
       ? []
       : [(stop) => keepShipping({ writer, spool, metrics }, uploadEveryMs, stop), (stop) => cleanStore(spool, stop)];
+  if (spool !== undefined && turn !== undefined) storeTasks.push((stop) => holdLease(writer, spool, turn, stop));
   const onGap = (
     last: backupProtocol.OpMark,
     next: backupProtocol.OpMark,
@@ -181,10 +245,12 @@ async function extend(following: Following): Promise<never> {
     metrics.noteGap();
     onEvent(gapEvent(last, next, why));
   };
+  const fetch = (stop: AbortSignal): Promise<never> =>
+    fetchLog({ ...following, signal: stop }, { onCurrent: () => metrics.noteCurrent(), onGap });
   let [waitMs, rewoundAtMs] = [0, Number.NEGATIVE_INFINITY];
   for (;;) {
     const damaged = await firstOf(signal, [
-      (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => metrics.noteCurrent(), onGap }),
+      (stop) => whileDiskAllows(spool?.destination, () => metrics.unsentBytes, stop, fetch),
       (stop) => maintain({ ...following, signal: stop }, waitMs),
       (stop) => metrics.run(stop),
       ...storeTasks,
@@ -216,13 +282,16 @@ function nameOf({ catalog, path, spool }: ArchiveWriter): backupProtocol.Archive
 
 /** Extends an archive, or begins one, until the signal aborts or an error ends it. */
 export async function follow(options: FollowOptions): Promise<never> {
-  const { spool, signal, onEvent } = options;
+  const { spool, turn, signal, onEvent, name: archiver = hostname() } = options;
   const { writer, sources } = await openForFollowing(options);
   const retainMs = options.retainMs ?? writer.catalog.retainMs ?? retainMsDefault;
   const baseEveryMs = options.baseEveryMs ?? Math.min(dayMs, retainMs);
-  const metrics = new MetricsReporter(writer, sources, nameOf(writer));
+  const uploadEveryMs = Math.round(options.uploadEveryMs ?? uploadEveryMsDefault);
+  const term = turn && (await spool?.writer(signal))?.term;
+  const metrics = new MetricsReporter(writer, sources, { archiver, uploadEveryMs, ...term, ...nameOf(writer) });
   const following = { ...options, writer, sources, metrics, retainMs, baseEveryMs };
   writer.catalog.retainMs = retainMs;
+  schedule(writer.catalog, options.verifyEveryMs, Date.now());
   try {
     // Before the first append, so that a shorter retention can free a full disk.
     await firstOf(signal, [

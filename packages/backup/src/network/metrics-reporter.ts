@@ -3,15 +3,17 @@ import type { backupProtocol } from '@kimberlite/node';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
+import { takenOver } from '../store/store-writer.ts';
+import { verificationReport } from './scheduled-verification.ts';
 import type { Sources } from './sources.ts';
 
 /** Each report is a line in a node's audit log. */
-const reportEveryMs = 30_000;
+export const reportEveryMs = 30_000;
 const pollMs = 250;
 /** Under load it reports after this much log, so that the nodes hold only a file or two for it. */
 const reportEvery = { ops: 8192, bytes: 33_554_432 } as const;
 /** How long an archiver that is ending waits for a node. */
-const lastReportMsMax = 1000;
+export const lastReportMsMax = 1000;
 
 interface Success {
   /** When the newest base was verified, on the wall clock. */
@@ -21,11 +23,18 @@ interface Success {
   readonly appendedBytes: number;
 }
 
+/** What each of an archiver's reports repeats. */
+type Identity = backupProtocol.ArchiveName &
+  Pick<backupProtocol.Report, 'archiver' | 'store' | 'generation' | 'uploadEveryMs'>;
+
 /** Reports an archive's successes and gaps to every reachable node: for its metrics, and so that it holds the later log. */
 export class MetricsReporter {
+  /** Why the last attempt at each task failed. */
+  readonly problems: { base?: string | undefined; verification?: string | undefined } = {};
   private readonly writer: ArchiveWriter;
   private readonly sources: Sources;
-  private readonly name: backupProtocol.ArchiveName | undefined;
+  private readonly name: Identity | undefined;
+  private isDisplaced = false;
   private currentAtMs: number | null = null;
   private stored: Success = { verifiedAtMs: undefined, currentAtMs: null, appendedBytes: 0 };
   private sending: Promise<void> = Promise.resolve();
@@ -34,7 +43,7 @@ export class MetricsReporter {
   private readonly counted = new Map<number, number>();
 
   /** A single backup has no `name`, because it needs no later log. */
-  constructor(writer: ArchiveWriter, sources: Sources, name?: backupProtocol.ArchiveName) {
+  constructor(writer: ArchiveWriter, sources: Sources, name?: Identity) {
     this.name = name;
     this.writer = writer;
     this.sources = sources;
@@ -57,6 +66,11 @@ export class MetricsReporter {
   /** The store has all that the spool had at the time of this `localSuccess`. */
   noteStored(success: Success): void {
     this.stored = success;
+  }
+
+  /** The size of the log that awaits its upload. */
+  get unsentBytes(): number {
+    return this.writer.appendedBytes - this.success.appendedBytes;
   }
 
   /** What is only in a spool is no success. */
@@ -82,7 +96,9 @@ export class MetricsReporter {
 
   private async sendNow(isLast: boolean): Promise<void> {
     const { gaps, name, storedOp: op } = this;
-    const hold = name !== undefined && op !== null && { op, stopped: Number(isLast), ...name };
+    const problem = this.problems.base ?? this.problems.verification;
+    const archiver = name && { stopped: Number(isLast), problem, ...name };
+    const hold = name !== undefined && op !== null && { op, ...verificationReport(this.writer.catalog, Date.now()) };
     const { verifiedAtMs, currentAtMs } = this.success;
     const ages = {
       ...(verifiedAtMs !== undefined && { backupAgeMs: Math.max(0, Date.now() - verifiedAtMs) }),
@@ -90,8 +106,8 @@ export class MetricsReporter {
     };
     const reports = this.sources.nodes.map(async (node) => {
       try {
-        const report = { gaps: gaps - (this.counted.get(node.replica) ?? 0), ...ages, ...hold };
-        await sendReport(node, report, isLast ? lastReportMsMax : undefined);
+        const report = { gaps: gaps - (this.counted.get(node.replica) ?? 0), ...ages, ...archiver, ...hold };
+        if (await sendReport(node, report, isLast ? lastReportMsMax : undefined)) this.isDisplaced = true;
         this.counted.set(node.replica, gaps);
       } catch (error) {
         if (!(error instanceof SourceError)) throw error;
@@ -105,11 +121,14 @@ export class MetricsReporter {
     const news = (): string => {
       const { verifiedAtMs, currentAtMs, appendedBytes } = this.success;
       const steps = [(this.storedOp ?? -1) / reportEvery.ops, appendedBytes / reportEvery.bytes].map(Math.floor);
-      return [this.gaps, verifiedAtMs, currentAtMs === null, ...steps].join();
+      const upkeep = [this.writer.catalog.verification?.last?.atMs, this.problems.base, this.problems.verification];
+      return [this.gaps, verifiedAtMs, currentAtMs === null, ...steps, ...upkeep].join();
     };
     for (;;) {
       const sent = news();
       await this.send();
+      // An archiver that is cut off from the store has no other way to learn this.
+      if (this.isDisplaced) throw takenOver(this.name?.location ?? this.writer.path);
       const dueMs = performance.now() + reportEveryMs;
       while (news() === sent && performance.now() < dueMs) await sleep(pollMs, undefined, { signal });
       await this.sources.refresh();

@@ -1,21 +1,31 @@
-import { fail, onInterrupt } from '@kimberlite/tooling';
+import { hostname } from 'node:os';
+import { CliFailure, fail, onInterrupt } from '@kimberlite/tooling';
 import { expectMachineOf } from '../archive/archive.ts';
 import { type Catalog, hasCatalog } from '../archive/catalog.ts';
 import { claimDirectory } from '../archive/claim-directory.ts';
 import { isDiskFull } from '../segments/workspace.ts';
 import { needsStore, openDestination } from '../store/destination.ts';
-import { keepUnsent, keepUnsentOnceStored } from '../store/keep-unsent.ts';
+import { keepUnsent, keepUnsentOncePassed, keepUnsentOnceStored } from '../store/keep-unsent.ts';
 import type { StoreAccess, StoreSettings } from '../objects/location.ts';
 import { failedWith } from '../objects/object-store.ts';
 import { openSpool } from '../store/open-spool.ts';
 import { archiveIn, removeSpool, setAside } from '../store/spool-files.ts';
 import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
+import { resign } from './hold-lease.ts';
 import { Sources } from './sources.ts';
+import { type Setback, Standby } from './standby.ts';
 import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
 
+/** It outlasts a failover of the cluster, and the search for another node after one has gone silent. */
+const takeoverMsDefault = 20_000;
+/** The wait after a failed turn doubles up to this. */
+const setbackMsMax = 300_000;
+
 /** `path` may be an `s3://` URL. */
-type Requested<Options> = Omit<Options, 'signal' | 'spool'> & StoreSettings & { readonly access?: StoreAccess };
+type Requested<Options> = Omit<Options, 'signal' | 'spool'> &
+  StoreSettings &
+  Pick<FollowOptions, 'turn'> & { readonly access?: StoreAccess };
 type Claimed = Pick<BackupOptions, 'path' | 'spool' | 'signal'>;
 
 /** Where a backup is written. */
@@ -51,7 +61,8 @@ async function claimStore(
   access: StoreAccess,
   isFollowing: boolean,
 ): Promise<Target> {
-  const destination = await openDestination(options.path, access, options);
+  const { turn } = options;
+  const destination = await openDestination(options.path, access, options, turn !== undefined);
   const { spoolPath } = destination;
   const path = archiveIn(spoolPath);
   let spool: Spool | undefined;
@@ -62,11 +73,12 @@ async function claimStore(
     async open(signal) {
       spool = await openSpool(
         destination,
-        { isFollowing, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
+        { isFollowing, turn, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
         signal,
       );
       // Not awaited, because the cluster may trim its log during a long download.
-      if (isFollowing) keeping = keepUnsentOnceStored(spool, released.signal, signal);
+      if (turn !== undefined) keeping = keepUnsentOncePassed(destination, released.signal).catch(() => {});
+      else if (isFollowing) keeping = keepUnsentOnceStored(spool, released.signal, signal);
       return { path, spool, signal };
     },
     isUsable: () => (isFollowing ? hasCatalog(path) : spool?.isEmptied === true),
@@ -76,9 +88,10 @@ async function claimStore(
       try {
         released.abort();
         await keeping;
+        if (turn !== undefined && spool !== undefined && !failedWith(error, 'TakenOver')) await resign(spool);
         if (isSpent) removeSpool(spoolPath);
         else if (failedWith(error, 'TakenOver', 'SpoolDamaged')) setAside(spoolPath);
-        await keepUnsent(destination, signal);
+        if (turn === undefined) await keepUnsent(destination, signal);
       } finally {
         await destination.close();
       }
@@ -98,10 +111,10 @@ async function inClaimed<T>(
   options: Requested<BackupOptions>,
   isFollowing: boolean,
   work: (claimed: Claimed) => Promise<T>,
+  interrupt = new AbortController(),
 ): Promise<T | null> {
   const { path, access } = options;
   const target = await (needsStore(path, access) ? claimStore(options, access, isFollowing) : claimPlain(path));
-  const interrupt = new AbortController();
   const stopListening = onInterrupt(() => interrupt.abort());
   let failure: unknown;
   try {
@@ -124,4 +137,56 @@ export const backUpCluster = (options: Requested<BackupOptions>): Promise<TakenB
 /** Archives a cluster's log until SIGINT or SIGTERM. */
 export async function archiveCluster(options: Requested<FollowOptions>): Promise<void> {
   await inClaimed(options, true, (claimed) => follow({ ...options, ...claimed }));
+}
+
+export interface TurnOptions {
+  readonly access: StoreAccess;
+  /** How long the others wait for this archiver when it falls silent. @default 20 seconds */
+  readonly takeoverMs: number | undefined;
+}
+
+/** Like `archiveCluster`, but stands by while another archiver works, and after any failure that it can name. */
+export async function archiveInTurns(options: Requested<FollowOptions> & TurnOptions): Promise<void> {
+  const {
+    path,
+    access,
+    endpoints,
+    onEvent,
+    name: holder = hostname(),
+    takeoverMs: timeoutMs = takeoverMsDefault,
+  } = options;
+  const onWriter = (archiver: string | null): void => onEvent({ event: 'standby', archiver });
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  const takeTurn = async (setback: Setback | null): Promise<Setback | null> => {
+    const destination = await openDestination(path, access, options);
+    const standby = new Standby(destination, { endpoints, holder, timeoutMs, onWriter });
+    const turn = await standby.awaitTurn(setback, signal).finally(destination.close);
+    const startMs = performance.now();
+    try {
+      return await inClaimed(
+        { ...options, turn },
+        true,
+        (claimed) => follow({ ...options, ...claimed, turn }),
+        interrupt,
+      );
+    } catch (error) {
+      if (failedWith(error, 'TakenOver', 'Interrupted')) return null;
+      if (!(error instanceof CliFailure) || signal.aborted) throw error;
+      access.warn(`${error.message}\nStanding by, so that another archiver can take over.`);
+      const isRepeated = setback !== null && performance.now() - startMs < setbackMsMax;
+      return {
+        problem: error.message,
+        waitMs: Math.min(isRepeated ? 2 * setback.waitMs : timeoutMs / 2, setbackMsMax),
+      };
+    }
+  };
+  const stopListening = onInterrupt(() => interrupt.abort());
+  try {
+    for (let setback: Setback | null = null; !signal.aborted; ) setback = await takeTurn(setback);
+  } catch (error) {
+    if (!signal.aborted || (error as Error).name !== 'AbortError') throw error;
+  } finally {
+    stopListening();
+  }
 }

@@ -116,12 +116,16 @@ export const requestProfile = async (
 ): Promise<backupProtocol.Profile> =>
   documentOf(await post(node, backupProtocol.paths.profile, { tenant }, signal), backupProtocol.profile);
 
+/** Returns whether the node knows of a later writer of the same store. */
 export async function sendReport(
   node: SourceNode,
   report: backupProtocol.Report,
   timeoutMs = silenceMsMax,
-): Promise<void> {
-  await bodyOf(await post(node, backupProtocol.paths.report, { ...report }, AbortSignal.timeout(timeoutMs)));
+): Promise<boolean> {
+  const { paths, problemLengthMax, reportAnswer } = backupProtocol;
+  const [problem, damage] = [report.problem, report.damage].map((text) => text?.slice(0, problemLengthMax));
+  const response = await post(node, paths.report, { ...report, problem, damage }, AbortSignal.timeout(timeoutMs));
+  return reportAnswer.safeParse(jsonOf(await bodyOf(response))).data?.isDisplaced === true;
 }
 
 /** The archives that a node knows, after it has forgotten the one with the id `retire`. */

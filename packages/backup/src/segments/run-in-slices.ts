@@ -2,7 +2,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Steps } from '@kimberlite/vsr';
 
 /** An archiver must keep fetching the log, which takes several iterations of the event loop for each batch. */
-const sliceMs = 2;
+export const sliceMs = 2;
 
 /** Runs the steps beside other tasks. `onSlice` may throw to end them. */
 export async function runInSlices<T>(steps: Steps<T>, onSlice: () => void = () => {}): Promise<T> {

@@ -16,6 +16,8 @@ export const needsStore = (location: string, access: StoreAccess | undefined): a
 export interface Destination {
   readonly store: ObjectStore;
   readonly spoolPath: string;
+  /** A node may use the spool's disk, and its needs come first. */
+  readonly sharesDisk: boolean;
   readonly access: StoreAccess;
   readonly warn: (text: string) => void;
   /** Releases the locks, and removes the spool's directory if it is empty. */
@@ -62,6 +64,7 @@ export async function openDestination(
   location: string,
   access: StoreAccess,
   settings: StoreSettings,
+  sharesDisk = false,
 ): Promise<Destination> {
   const spoolPath = spoolPathOf(location, access);
   const store = await openStore(location, access, settings);
@@ -75,7 +78,7 @@ export async function openDestination(
       if (readdirSync(spoolPath).length === 0) rmdirSync(spoolPath);
       await releaseLocation();
     };
-    return { store, spoolPath, access, warn: access.warn, close };
+    return { store, spoolPath, sharesDisk, access, warn: access.warn, close };
   } catch (error) {
     await releaseLocation();
     throw error;

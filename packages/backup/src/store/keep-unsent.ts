@@ -16,18 +16,21 @@ import {
 } from '../archive/catalog.ts';
 import type { Destination } from './destination.ts';
 import { openStore } from '../objects/location.ts';
-import { sliced, UnreadableObject } from '../objects/object-store.ts';
+import { isStoreProblem, sliced, UnreadableObject } from '../objects/object-store.ts';
 import { findStored } from './rebuild-catalog.ts';
 import { removeArchive, setAsideIn } from './spool-files.ts';
 import type { Spool } from './spool.ts';
 import { objectsOf, randomName, StoreWriter } from './store-writer.ts';
-import { type Files, readStored, splitCatalog } from './stored-catalog.ts';
+import { type Files, readHead, readStored, splitCatalog } from './stored-catalog.ts';
 import { storedFiles } from './stored-files.ts';
 import { type Contents, findLead, unsentRanges } from './unsent-ops.ts';
 
 /** How long the store's current writer gets to fetch the same ops from the cluster, which makes a copy needless. */
 const catchUpMsMax = 5000;
 const pollMs = 250;
+/** The pause between a standby's attempts doubles, because each may download a base. */
+const retryMsMin = 1000;
+const retryMsMax = 3_600_000;
 
 const lastOpOf = (catalog: Catalog): number => lastLog(lastRange(catalog)).end.op;
 
@@ -139,6 +142,26 @@ export async function keepUnsent(destination: Destination, signal: AbortSignal):
           'to this location with this --spool-dir tries again. Without --follow, it displaces no archiver.',
       );
     });
+  }
+}
+
+async function hasPassed({ store, access }: Destination, path: string, signal: AbortSignal): Promise<boolean> {
+  const content = (await readHead(store, signal))?.head.content;
+  const { catalog } = await openArchive(path, access.keys);
+  return content?.type === 'archive' && content.tail.log.end.op >= lastOpOf(catalog);
+}
+
+/**
+ * Runs `keepUnsent` whenever the store has got beyond the spools that were set aside. A successor nearly always fetches the
+ * same ops, and a copy that is made sooner would leave a whole backup on a node's disk.
+ */
+export async function keepUnsentOncePassed(destination: Destination, signal: AbortSignal): Promise<never> {
+  for (let waitMs = retryMsMin; ; await sleep(waitMs, undefined, { signal })) {
+    const paths = setAsideIn(destination.spoolPath);
+    waitMs = paths.length === 0 ? retryMsMin : Math.min(2 * waitMs, retryMsMax);
+    // `keepUnsent` reports a spool that cannot be read.
+    const passed = paths.map((path) => hasPassed(destination, path, signal).catch((error) => !isStoreProblem(error)));
+    if ((await Promise.all(passed)).every(Boolean) && !signal.aborted) await keepUnsent(destination, signal);
   }
 }
 

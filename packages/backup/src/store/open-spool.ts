@@ -4,6 +4,7 @@ import type { Catalog } from '../archive/catalog.ts';
 import { firstOf } from './tasks.ts';
 import type { Destination } from './destination.ts';
 import { failedWith } from '../objects/object-store.ts';
+import { isStillAbandoned, type Turn } from './lease.ts';
 import { findStored } from './rebuild-catalog.ts';
 import { continuesStored, findSpool, type FoundSpool, resetSpool } from './spool-files.ts';
 import { type Claimed, Spool, spoolDamaged } from './spool.ts';
@@ -17,6 +18,8 @@ const startWaitMs = 2000;
 export interface SpoolOptions {
   /** Continues an archive that the store has, and waits out the store's outages. */
   readonly isFollowing: boolean;
+  /** Set for a standby, which must not displace a writer that works. */
+  readonly turn?: Turn | undefined;
   /**
    * Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. `isInUse` means that an
    * archiver with another spool has written to it recently.
@@ -34,7 +37,7 @@ export const backupExists = (location: string, head: Head): CliFailure =>
 /** Takes the store over, and continues the local spool only if no other writer has come in between. */
 async function takeOver(
   destination: Destination,
-  { isFollowing, expect }: SpoolOptions,
+  { isFollowing, turn, expect }: SpoolOptions,
   { writer, found }: { readonly writer: string; readonly found: FoundSpool | null },
   signal: AbortSignal,
 ): Promise<Claimed> {
@@ -42,12 +45,14 @@ async function takeOver(
   const accept = (previous: Head | null): string => {
     if (previous?.content && !(isFollowing && previous.content.type === 'archive'))
       throw backupExists(store.location, previous);
+    if (turn !== undefined && !isStillAbandoned(previous, turn)) throw takenOver(store.location);
     return found !== null && previous?.spool === found.id ? found.id : randomName();
   };
   const before = await findStored(store, signal);
   accept(before?.head ?? null);
   await expect(before?.catalog ?? null, before !== null && before.head.spool !== found?.id && isActive(before.head));
-  const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
+  const lease = turn && { holder: turn.holder, timeoutMs: turn.timeoutMs, beat: 0 };
+  const claimed = await StoreWriter.claim(store, { writer, accept, lease }, signal);
   const { stored } = claimed;
   if (before?.rebuilt) destination.warn(before.rebuilt.warning);
   if (stored.head.spool === found?.id && continuesStored(spoolPath, found.catalog, stored)) return claimed;
@@ -79,16 +84,17 @@ const answersSoon = ({ store }: Destination, signal: AbortSignal): Promise<boole
 /** Prepares the local archive through which a backup reaches its store. */
 export async function openSpool(destination: Destination, options: SpoolOptions, signal: AbortSignal): Promise<Spool> {
   const { isFollowing } = options;
+  const waitsForStore = isFollowing && options.turn === undefined;
   const writer = randomName();
   for (;;) {
     const found = isFollowing ? await findSpool(destination) : null;
-    if (found !== null && !(await answersSoon(destination, signal)))
+    if (found !== null && waitsForStore && !(await answersSoon(destination, signal)))
       return new Spool(destination, (stop) => rejoin(destination, writer, stop), isFollowing);
     try {
       const claimed = await takeOver(destination, options, { writer, found }, signal);
       return new Spool(destination, async () => claimed, isFollowing);
     } catch (error) {
-      if (!isFollowing || !failedWith(error, 'StoreUnavailable')) throw error;
+      if (!waitsForStore || !failedWith(error, 'StoreUnavailable')) throw error;
     }
   }
 }

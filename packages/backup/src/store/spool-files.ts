@@ -29,6 +29,9 @@ const setAsidePrefix = 'unsent-';
 
 const openLogOf = (catalog: Catalog): LogFile => lastLog(lastRange(catalog));
 
+export const spoolIdIn = (spoolPath: string): string | null =>
+  existsSync(idIn(spoolPath)) ? readFileSync(idIn(spoolPath), 'utf8') : null;
+
 export interface FoundSpool {
   readonly id: string;
   readonly catalog: Catalog;
@@ -37,10 +40,10 @@ export interface FoundSpool {
 /** What an earlier archiver has left, if it can be extended. */
 export async function findSpool({ spoolPath, access }: Destination): Promise<FoundSpool | null> {
   const path = archiveIn(spoolPath);
-  if (!existsSync(idIn(spoolPath)) || !hasCatalog(path)) return null;
+  const id = spoolIdIn(spoolPath);
+  if (id === null || !hasCatalog(path)) return null;
   try {
     const { catalog } = await openArchive(path, access.keys);
-    const id = readFileSync(idIn(spoolPath), 'utf8');
     return existsSync(join(path, logFileName(openLogOf(catalog)))) ? { id, catalog } : null;
   } catch (error) {
     if (error instanceof CliFailure) return null;

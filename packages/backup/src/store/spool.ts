@@ -135,6 +135,16 @@ export class Spool {
     for (const each of logs) this.outdated.add(logFileName(each));
   }
 
+  /** Makes the next upload replace the store's copies of those log files among `files` that are still here. */
+  resendLogs(files: readonly string[]): Promise<unknown> {
+    // Between two uploads, because one that is under way may delete the file.
+    this.shipping = this.shipping.then(() => {
+      for (const file of files)
+        if (file.startsWith('log-') && existsSync(join(this.path, file))) this.outdated.add(file);
+    });
+    return this.shipping;
+  }
+
   /** Uploads bases and packs before the catalog lists them, so that they do not delay the log. */
   async storeAhead(files: readonly string[], signal: AbortSignal): Promise<void> {
     for (const file of files) {

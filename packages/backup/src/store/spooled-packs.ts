@@ -1,8 +1,9 @@
-import { rmSync, statfsSync, statSync, utimesSync } from 'node:fs';
+import { rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { ArchiveDamage, type ArchiveFiles, checkPack } from '../archive/archive-files.ts';
 import { type BaseSegments, type Catalog, type Pack, packFileName } from '../archive/catalog.ts';
 import { UnreadableObject } from '../objects/object-store.ts';
+import { usableBytes } from './disk-share.ts';
 import type { Spool } from './spool.ts';
 
 // A spool keeps a copy of the newest base's packs, because the next base reads the shared ones to verify its state.
@@ -22,7 +23,13 @@ async function isIntact(files: ArchiveFiles, pack: Pack): Promise<boolean> {
   }
 }
 
-async function reconcile(spool: Spool, stored: ArchiveFiles, pack: Pack, signal: AbortSignal): Promise<void> {
+async function reconcile(
+  spool: Spool,
+  stored: ArchiveFiles,
+  pack: Pack,
+  signal: AbortSignal,
+  isSuspect: boolean,
+): Promise<void> {
   signal.throwIfAborted();
   const { local, destination } = spool;
   const file = packFileName(pack);
@@ -33,7 +40,7 @@ async function reconcile(spool: Spool, stored: ArchiveFiles, pack: Pack, signal:
     });
   }
   const path = join(spool.path, file);
-  const isDue = Math.abs(Date.now() - statSync(path).mtimeMs) >= checkEveryMs;
+  const isDue = isSuspect || Math.abs(Date.now() - statSync(path).mtimeMs) >= checkEveryMs;
   if (isDue ? await isIntact(stored, pack) : (await stored.size(file)) === pack.bytes) {
     if (isDue) utimesSync(path, new Date(), new Date());
     return;
@@ -42,16 +49,20 @@ async function reconcile(spool: Spool, stored: ArchiveFiles, pack: Pack, signal:
   await spool.storeAhead([file], signal);
 }
 
-/** Downloads the packs that the spool lacks, and uploads those that the store has lost. */
-export async function reconcilePacks(spool: Spool, packs: readonly Pack[], signal: AbortSignal): Promise<void> {
+/** Downloads the packs that the spool lacks, and uploads those that the store has lost. `isSuspect` reads all of them back. */
+export async function reconcilePacks(
+  spool: Spool,
+  packs: readonly Pack[],
+  signal: AbortSignal,
+  isSuspect = false,
+): Promise<void> {
   const stored = await spool.storedFiles(signal);
-  for (const pack of packs) await reconcile(spool, stored, pack, signal);
+  for (const pack of packs) await reconcile(spool, stored, pack, signal, isSuspect);
 }
 
 /** Whether the spool can hold this base's packs and a new base. Warns if it cannot. */
 export async function hasSpaceToShare(spool: Spool, { bytes, packs }: BaseSegments): Promise<boolean> {
-  const { bavail, bsize } = statfsSync(spool.path);
-  let lackingBytes = bytes * growthMax - bavail * bsize;
+  let lackingBytes = bytes * growthMax - usableBytes(spool.destination);
   for (const pack of packs) lackingBytes += pack.bytes - ((await spool.local.size(packFileName(pack))) ?? 0);
   if (lackingBytes <= 0) return true;
   const fix = `Free ${Math.ceil(lackingBytes / 2 ** 20)} MiB there, or choose another --spool-dir.`;

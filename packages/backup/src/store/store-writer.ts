@@ -15,7 +15,7 @@ export const takenOver = (location: string): CliFailure =>
   fail(
     'TakenOver',
     `Another backup has taken over ${location}, or its catalog was deleted.`,
-    'Run one archiver for each location. The one that starts last continues the archive, and rebuilds a lost catalog.',
+    'Run one archiver for each location, or give all of them --standby. Otherwise the one that starts last continues the archive, and rebuilds a lost catalog.',
   );
 
 const conditionsFail = (location: string, how: string): CliFailure =>
@@ -33,6 +33,7 @@ export interface Claim {
   readonly writer: string;
   /** Receives the catalog that is about to be replaced, and returns the id of the spool. It may throw to refuse it. */
   readonly accept: (previous: Head | null) => string;
+  readonly lease?: Head['lease'];
 }
 
 async function expectEmpty(store: ObjectStore, signal: AbortSignal): Promise<void> {
@@ -42,7 +43,7 @@ async function expectEmpty(store: ObjectStore, signal: AbortSignal): Promise<voi
   }
 }
 
-async function replaceHead(store: ObjectStore, { writer, accept }: Claim, signal: AbortSignal) {
+async function replaceHead(store: ObjectStore, { writer, accept, lease }: Claim, signal: AbortSignal) {
   for (let attempt = 0; attempt < replaceAttemptsMax; attempt++) {
     const found = await readHead(store, signal);
     if (found?.head.writer === writer) return found;
@@ -50,7 +51,7 @@ async function replaceHead(store: ObjectStore, { writer, accept }: Claim, signal
     const spool = accept(previous);
     if (previous === null) await expectEmpty(store, signal);
     const { id, generation, content } = previous ?? { id: randomName().slice(8), generation: 0, content: null };
-    const head = { id, generation: generation + 1, writer, spool, sequence: 0, activeAtMs: Date.now(), content };
+    const head = { id, generation: generation + 1, writer, spool, sequence: 0, activeAtMs: Date.now(), lease, content };
     const version = await store.replaceCatalog(encodeHead(head), found?.version ?? null, signal);
     if (version !== null) return { head, version };
   }
@@ -69,6 +70,7 @@ export class StoreWriter {
   /** The objects that a catalog names or may come to name. */
   private readonly held = new Set<string>();
   private readonly garbage = new Set<string>();
+  private changing: Promise<unknown> = Promise.resolve();
 
   private constructor(store: ObjectStore, head: Head, version: string) {
     this.store = store;
@@ -115,14 +117,40 @@ export class StoreWriter {
     kept: () => Iterable<string>,
     signal: AbortSignal,
   ): Promise<void> {
-    this.head = { ...this.head, content, activeAtMs, sequence: this.head.sequence + 1 };
-    await this.replace(signal);
+    await this.change(() => ({ content, activeAtMs }), signal);
     const needed = new Set(kept());
     for (const name of this.held) {
       if (needed.has(name)) continue;
       this.held.delete(name);
       this.garbage.add(name);
     }
+  }
+
+  /** Orders this writer among those of the same stored backup. */
+  get term(): { readonly store: string; readonly generation: number } {
+    return { store: this.head.id, generation: this.head.generation };
+  }
+
+  /** Shows the standbys that this writer works. */
+  renew(signal: AbortSignal): Promise<void> {
+    return this.change(
+      ({ lease }) => ({ activeAtMs: Date.now(), lease: lease && { ...lease, beat: lease.beat + 1 } }),
+      signal,
+    );
+  }
+
+  resign(signal: AbortSignal): Promise<void> {
+    return this.change(() => ({ activeAtMs: null }), signal);
+  }
+
+  /** Changes go one at a time, so that a renewal cannot put older content back. */
+  private change(changes: (head: Head) => Partial<Head>, signal: AbortSignal): Promise<void> {
+    const changed = this.changing.then(() => {
+      this.head = { ...this.head, ...changes(this.head), sequence: this.head.sequence + 1 };
+      return this.replace(signal);
+    });
+    this.changing = changed.catch(() => {});
+    return changed;
   }
 
   private async replace(signal: AbortSignal): Promise<void> {

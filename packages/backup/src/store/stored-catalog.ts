@@ -47,6 +47,8 @@ const head = z.object({
   sequence: count,
   /** Null once the writer has ended. */
   activeAtMs: count.nullable(),
+  /** Set by a writer that takes turns with others; see lease.ts. Earlier releases ignore it. */
+  lease: z.object({ holder: z.string(), timeoutMs: count, beat: count }).optional(),
   /** Null until the backup is complete. */
   content: z
     .discriminatedUnion('type', [
@@ -61,7 +63,7 @@ export type Files = z.infer<typeof files>;
 export type Head = z.infer<typeof head>;
 
 /** An archiver writes the catalog at least twice a minute. */
-const activeMsMax = 75_000;
+export const activeMsMax = 75_000;
 
 /** Whether the catalog's last writer may still be running. */
 export const isActive = ({ activeAtMs }: Head): boolean => activeAtMs !== null && Date.now() - activeAtMs < activeMsMax;

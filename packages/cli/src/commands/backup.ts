@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import {
   archiveCluster,
+  archiveInTurns,
   backUpCluster,
   backUpDirectory,
   describeRange,
@@ -29,6 +30,10 @@ interface Flags extends ClusterOptions, BackupFlags {
   readonly retain?: number;
   readonly baseEvery?: number;
   readonly uploadEvery?: number;
+  readonly verifyEvery?: number;
+  readonly standby?: boolean;
+  readonly takeoverAfter?: number;
+  readonly name?: string;
   readonly singleWriter?: boolean;
   readonly newKey?: boolean;
   readonly retire?: boolean;
@@ -62,6 +67,14 @@ export function addBackup(program: Command, context: Context): void {
       'store new ops of an s3:// or encrypted archive this often (default: 1s)',
       (text) => parseTtl(text, '--upload-every'),
     )
+    .option('--verify-every <duration>', 'verify the whole archive this often (default: never)', (text) =>
+      Math.round(parseTtl(text, '--verify-every')),
+    )
+    .option('--standby', 'take turns with other archivers of an s3:// archive, and leave disk space to a node')
+    .option('--takeover-after <duration>', 'let a standby take over after this much silence (default: 20s)', (text) =>
+      Math.round(parseTtl(text, '--takeover-after')),
+    )
+    .option('--name <name>', "name this archiver in `kimberlite status` (default: the host's name)")
     .option('--single-writer', 'use a store without conditional writes; never run two backups to one location')
     .option('--new-key', 'take no backup, but write a new key for --key-file to the file that the argument names')
     .option(
@@ -70,6 +83,7 @@ export function addBackup(program: Command, context: Context): void {
     )
     .option(...machineOption)
     .action(async (directory: string, to: string | undefined, flags: Flags) => {
+      expectArchiverFlags(flags);
       if (flags.retire === true) return retire(context, directory, to, flags);
       if (flags.newKey === true) return newKey(context, directory, to, flags);
       expectUsable(flags, to !== undefined);
@@ -104,6 +118,20 @@ function expectUsable(
   if (follow !== true && uploadEvery !== undefined) throw new UsageFailure('--upload-every needs --follow.');
 }
 
+/** An idle node confirms its log once a second, and the archiver renews its lease only after that. */
+const takeoverMsMin = 3000;
+
+function expectArchiverFlags({ follow, verifyEvery, standby, takeoverAfter, name, singleWriter }: Flags): void {
+  if (follow !== true && (verifyEvery ?? standby ?? name) !== undefined)
+    throw new UsageFailure('--verify-every, --standby and --name need --follow.');
+  if (takeoverAfter !== undefined && (standby !== true || takeoverAfter < takeoverMsMin))
+    throw new UsageFailure(`--takeover-after needs --standby, and at least ${durationText(takeoverMsMin)}.`);
+  if (standby === true && singleWriter === true)
+    throw new UsageFailure('--standby needs a store with conditional writes. Remove it or --single-writer.');
+  if (name !== undefined && !/^\P{Cc}{1,255}$/u.test(name))
+    throw new UsageFailure('--name must be one line of 1 to 255 characters.');
+}
+
 async function newKey(context: Context, file: string, second: string | undefined, flags: Flags): Promise<void> {
   if (isUrl(file) || (second ?? flags.follow ?? flags.keyFile ?? flags.endpoints) !== undefined)
     throw new UsageFailure('--new-key only writes a key. Example: kimberlite backup --new-key backup.key');
@@ -136,7 +164,11 @@ async function fetchBackup(context: Context, { location: path, access }: BackupL
     const onEvent = (event: FollowEvent): void => printEvent(context, json, event);
     const warn = (message: string): void => onEvent({ event: 'problem', message });
     const periods = { retainMs: flags.retain, baseEveryMs: flags.baseEvery, uploadEveryMs: flags.uploadEvery };
-    return archiveCluster({ ...options, ...periods, access: { ...access, warn }, onEvent });
+    const { name, verifyEvery: verifyEveryMs, takeoverAfter: takeoverMs } = flags;
+    const following = { ...options, ...periods, name, verifyEveryMs, access: { ...access, warn }, onEvent };
+    if (flags.standby !== true) return archiveCluster(following);
+    if (!isUrl(path)) throw new UsageFailure('--standby needs an s3:// archive, which all the archivers can reach.');
+    return archiveInTurns({ takeoverMs, ...following });
   }
   const taken = await backUpCluster(options);
   if (taken === null) return;
@@ -159,7 +191,9 @@ function printEvent(context: Context, json: boolean, event: FollowEvent): void {
     log(`following cluster ${event.cluster} after op ${event.op}, retaining ${durationText(event.retainMs)}`);
   } else if (event.event === 'base') {
     log(`verified the base at op ${event.baseOp}: replayed to op ${event.op}, state hash ${event.stateHash}`);
-  } else log(`pruned to ${event.ranges.map(describeRange).join('; ')}`);
+  } else if (event.event === 'standby') log(`standing by for ${escapeControls(event.archiver ?? 'another archiver')}`);
+  else if (event.event === 'verified') log('verified the archive: no damage found');
+  else log(`pruned to ${event.ranges.map(describeRange).join('; ')}`);
 }
 
 async function copy(

@@ -1,7 +1,8 @@
-import { epochOf, formatView, viewInEpoch } from '@kimberlite/base';
+import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
 import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { type ClusterWarning, clusterWarnings, describeAgreement, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
+import { describeArchives } from '../archive-text.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
 import { line, type Terminal } from '../terminal.ts';
@@ -157,4 +158,5 @@ function* notesOf(document: StatusDocument): Iterable<string> {
   else if (states.verdict !== 'differ' && states.replicas.length > 1) yield describeAgreement(states);
   const placement = describePlacement(document);
   if (placement !== null) yield placement;
+  yield* describeArchives(document).map(escapeControls);
 }

@@ -4,6 +4,7 @@ import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
 import { timerWarnings } from '../monitoring/timer-warning.ts';
 import { ArchiveWarnings } from '../backup/archive-warnings.ts';
+import { describeBackups } from '../backup/archiver-reports.ts';
 import { failureTiming } from '../config/failure-timing.ts';
 import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
@@ -112,7 +113,7 @@ export function hostOptionsOf(
       ...node.zones.describe(),
       memberPeers: node.peers.peerAddresses(),
       dataDir: node.directory.path,
-      hasBackup: node.backups.backupAtMs !== null,
+      ...describeBackups(node.backups, Date.now()),
       pid: process.pid,
       version,
     }),

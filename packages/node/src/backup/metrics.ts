@@ -11,6 +11,10 @@ export function backupMetrics({ metrics, backups, host }: NodeParts): (report: R
   metrics.watchGauge('backup_taken', () => Number(backups.backupAtMs !== null));
   metrics.watchGauge('backup_last_success_timestamp_seconds', () => seconds(backups.backupAtMs));
   metrics.watchGauge('archive_last_success_timestamp_seconds', () => seconds(archivedAtMs));
+  metrics.watchGauge('archive_last_verification_timestamp_seconds', () => {
+    const times = backups.archives.flatMap(({ verification }) => verification?.atMs ?? []);
+    return times.length === 0 ? null : seconds(Math.min(...times));
+  });
   metrics.watchGauge('archive_retired', () => Number(backups.isRetired));
   metrics.watchGauge('archive_held_bytes', () => host.archiveHold.sizeBytes);
   metrics.watchGauge('archive_hold_limit_bytes', () => host.archiveHold.bytesMax);

@@ -122,7 +122,27 @@ export interface Report extends Partial<ArchiveName> {
   readonly archiveAgeMs?: number;
   /** Gaps that have not been reported to this node. */
   readonly gaps?: number;
+  /** With `location`: the archiver's own name. Nodes before release 0.6.0 ignore this and the following. */
+  readonly archiver?: string;
+  /** 1 if it waits to take over. */
+  readonly standby?: number;
+  /** What keeps it from a part of its work. */
+  readonly problem?: string | undefined;
+  /** Of archivers that take turns: the stored backup's id, and the number of this one's claim to it. */
+  readonly store?: string;
+  readonly generation?: number;
+  readonly uploadEveryMs?: number;
+  /** The time until the scheduled verification is overdue. */
+  readonly verifyWithinMs?: number;
+  readonly verifiedAgeMs?: number;
+  /** What that verification found. */
+  readonly damage?: string | undefined;
 }
+
+/** A longer `problem` or `damage` is cut. */
+export const problemLengthMax = 512;
+/** `isDisplaced` means that a later generation reports, so the node has ignored this report. */
+export const reportAnswer = z.object({ isDisplaced: z.boolean().optional() });
 
 /** A stream is a sequence of frames: kind u8 · length u32, little-endian · payload. A note is JSON. */
 export const frameKinds = { data: 1, note: 2 } as const;

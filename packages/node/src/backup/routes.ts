@@ -5,10 +5,11 @@ import type { AdminGuard } from '../admin/admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { NodeParts } from '../monitoring/node-parts.ts';
 import { accessProblem } from './access.ts';
+import { noteArchiver, reportNumbers } from './archiver-reports.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
 import { profileOf } from './profile.ts';
-import { archiveName, locationLengthMax, type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
+import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
 import { rootPins } from './root-pins.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
 import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
@@ -70,17 +71,11 @@ function offering({ machineName, host, firstOp }: NodeParts): Handler {
 function reporting(parts: NodeParts, guard: AdminGuard): Handler {
   const record = backupMetrics(parts);
   return async (response, numbers, query) => {
-    const { op, stopped } = numbers;
-    if (op !== undefined) {
-      const location = query.get('location')?.slice(0, locationLengthMax);
-      const { data: name } = archiveName.safeParse({ id: query.get('id'), location });
-      if (name === undefined) return refuse('InvalidRequest', 'op needs a location, and an id of 16 hex digits');
-      const tokenExpiresAtMs = guard.grantOf(response.req)?.expiresAtMs;
-      parts.backups.noteArchive({ op, isStopped: stopped === 1, tokenExpiresAtMs, ...name }, Date.now());
-    }
-    record(numbers);
+    const outcome = noteArchiver(parts.backups, numbers, query, guard.grantOf(response.req)?.expiresAtMs, Date.now());
+    if (outcome === 'invalid') return refuse('InvalidRequest', 'op needs a location, and an id of 16 hex digits');
+    if (outcome === 'noted') record(numbers);
     await parts.backups.saved();
-    replyJson(response, 200, { ok: true });
+    replyJson(response, 200, { ok: true, ...(outcome === 'displaced' && { isDisplaced: true }) });
     return null;
   };
 }
@@ -143,7 +138,7 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
         return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
       },
     ),
-    route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps', 'op', 'stopped'], reporting(parts, guard)),
+    route(parts, paths.report, reportNumbers, reporting(parts, guard)),
     route(parts, paths.archives, [], async (response, _numbers, query) => {
       const { backups } = parts;
       const retired = query.get('retire');

@@ -100,6 +100,8 @@ const help: Readonly<Record<string, string>> = {
   archive_last_success_timestamp_seconds:
     'when `kimberlite backup --follow` had last stored the committed log; absent until it reports to this node, so aggregate with `max`',
   backup_taken: '1 if a backup over the network or an archiver has ever reported a success to this node',
+  archive_last_verification_timestamp_seconds:
+    'when the last scheduled verification of the archive ended, whatever it found',
   archive_retired: '1 if the last known archive was retired',
   archive_held_bytes: 'trimmed log that this node keeps until its archivers have stored it',
   archive_hold_limit_bytes: 'the most that it would keep: `archiveHoldBytes`, or what the disk can spare',

@@ -9,6 +9,10 @@ const holdBytesDefault = 8 * 2 ** 30;
 const archivesMax = 64;
 /** How long before its expiry a token is due for renewal. */
 const renewalMs = 14 * 86_400_000;
+/** A token that has lasted for months is easily forgotten, so it gets the 30 days of a certificate. */
+const longRenewalMs = 30 * 86_400_000;
+/** An archiver reports every 30 seconds, and may miss one report. */
+const presenceMs = 75_000;
 
 const count = z.number().int().nonnegative();
 const knownArchive = z.object({
@@ -21,8 +25,24 @@ const knownArchive = z.object({
   /** The archiver has said that it was ending. */
   isStopped: z.boolean(),
   token: z.object({ expiresAtMs: z.number(), renewAtMs: z.number() }).nullable(),
+  archiver: z.string().optional(),
+  /** Set if archivers take turns. */
+  term: z.object({ store: z.string(), generation: count }).optional(),
+  /** When the archive last had the whole log, and how much later it counts as behind. */
+  current: z.object({ atMs: z.number(), lagMsMax: z.number() }).optional(),
+  /** Set if the archiver verifies on a schedule. */
+  verification: z.object({ overdueAtMs: z.number(), atMs: count.nullable(), damage: z.string().nullable() }).optional(),
 });
 export type KnownArchive = z.infer<typeof knownArchive>;
+
+/** A process that writes an archive or stands by. It is not saved, because it soon reports again. */
+export interface KnownArchiver extends Pick<KnownArchive, 'location' | 'reportedAtMs' | 'isStopped' | 'token'> {
+  readonly name: string;
+  readonly isStandby: boolean;
+  readonly problem: string | undefined;
+  /** Since when it has had this role. */
+  readonly sinceMs: number;
+}
 
 const saved = z.object({
   cluster: z.string(),
@@ -33,9 +53,9 @@ const saved = z.object({
   erasedOp: count,
 });
 
-export interface ArchiveReport extends Pick<KnownArchive, 'id' | 'location' | 'op' | 'isStopped'> {
+type Reported<Known> = Omit<Known, 'reportedAtMs' | 'token' | 'sinceMs'> & {
   readonly tokenExpiresAtMs: number | undefined;
-}
+};
 
 export interface BackupRecordsOptions {
   /** Null for a node in memory. */
@@ -50,11 +70,17 @@ function tokenAfter(before: KnownArchive['token'], expiresAtMs: number, nowMs: n
   if (before?.expiresAtMs === expiresAtMs) return before;
   const leftMs = expiresAtMs - nowMs;
   const isRotated = before !== null && expiresAtMs > before.expiresAtMs && leftMs < renewalMs;
-  return { expiresAtMs, renewAtMs: expiresAtMs - (isRotated ? leftMs / 10 : renewalMs) };
+  const noticeMs = leftMs > 4 * longRenewalMs ? longRenewalMs : renewalMs;
+  return { expiresAtMs, renewAtMs: expiresAtMs - (isRotated ? leftMs / 10 : noticeMs) };
 }
+
+export const isPresent = ({ isStopped, reportedAtMs }: KnownArchive | KnownArchiver, nowMs: number): boolean =>
+  !isStopped && nowMs - reportedAtMs <= presenceMs;
 
 /** What backups and archivers have reported to this node. They report to every node, so a failover changes nothing. */
 export class BackupRecords implements LogHold {
+  /** The one that reported last comes first. */
+  archivers: readonly KnownArchiver[] = [];
   private readonly state: z.infer<typeof saved>;
   private readonly file: SavedFile;
   private readonly holdBytes: BackupRecordsOptions['holdBytes'];
@@ -104,13 +130,29 @@ export class BackupRecords implements LogHold {
   }
 
   /** The op may decrease: an archiver fetches ops again when it finds its own copy damaged. */
-  noteArchive({ tokenExpiresAtMs, ...report }: ArchiveReport, nowMs: number): void {
+  noteArchive({ tokenExpiresAtMs, ...report }: Reported<KnownArchive>, nowMs: number): void {
     const before = this.archives.find(({ id }) => id === report.id);
     const token = tokenExpiresAtMs === undefined ? null : tokenAfter(before?.token ?? null, tokenExpiresAtMs, nowMs);
     const others = this.archives.filter((each) => each !== before);
     this.state.archives = [{ reportedAtMs: nowMs, token, ...report }, ...others].slice(0, archivesMax);
     this.state.isRetired = false;
     this.file.save();
+  }
+
+  noteArchiver({ tokenExpiresAtMs, ...report }: Reported<KnownArchiver>, nowMs: number): void {
+    const before = this.archivers.find(({ name, location }) => name === report.name && location === report.location);
+    const token = tokenExpiresAtMs === undefined ? null : tokenAfter(before?.token ?? null, tokenExpiresAtMs, nowMs);
+    const sinceMs = before?.isStandby === report.isStandby ? before.sinceMs : nowMs;
+    const others = this.archivers.filter((each) => each !== before);
+    this.archivers = [{ reportedAtMs: nowMs, token, sinceMs, ...report }, ...others].slice(0, archivesMax);
+  }
+
+  /** The names of the archivers that could take this archive over. */
+  standbysOf({ location }: KnownArchive, nowMs: number): readonly string[] {
+    const ready = this.archivers.filter(
+      (each) => isPresent(each, nowMs) && each.isStandby && each.problem === undefined,
+    );
+    return ready.flatMap((each) => (each.location === location ? each.name : [])).toSorted();
   }
 
   retire(id: string): void {

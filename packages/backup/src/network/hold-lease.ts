@@ -1,0 +1,30 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isStoreProblem } from '../objects/object-store.ts';
+import type { Turn } from '../store/lease.ts';
+import type { Spool } from '../store/spool.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
+
+const beatsPerTimeout = 4;
+const pollMs = 100;
+/** Without an answer by then, the standbys wait for the timeout. */
+const resignMsMax = 2000;
+
+/** Renews the lease beside the uploads, which can take minutes, but only while a node sends its log. */
+export async function holdLease(writer: ArchiveWriter, spool: Spool, turn: Turn, signal: AbortSignal): Promise<never> {
+  for (let receipts = 0; ; ) {
+    while (writer.receipts === receipts) await sleep(pollMs, undefined, { signal });
+    receipts = writer.receipts;
+    await (await spool.writer(signal)).renew(signal).catch((error: unknown) => {
+      // The uploads report it.
+      if (!isStoreProblem(error)) throw error;
+    });
+    await sleep(turn.timeoutMs / beatsPerTimeout, undefined, { signal });
+  }
+}
+
+/** Lets a standby take over at once, unless the last upload has done so. */
+export async function resign(spool: Spool): Promise<void> {
+  if (spool.isEmptied) return;
+  const signal = AbortSignal.timeout(resignMsMax);
+  await (await spool.writer(signal)).resign(signal).catch(() => {});
+}

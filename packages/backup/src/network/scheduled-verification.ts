@@ -1,0 +1,119 @@
+import type { backupProtocol, LoadedMachine } from '@kimberlite/node';
+import type { Archive } from '../archive/archive.ts';
+import {
+  baseFileName,
+  basesOf,
+  type Catalog,
+  filesOfBases,
+  logFileName,
+  type Verification,
+} from '../archive/catalog.ts';
+import { type Problem, sizeProblems, verifyFromBase } from '../archive/verify-archive.ts';
+import { catalogObject, failedWith } from '../objects/object-store.ts';
+import { takenOver } from '../store/store-writer.ts';
+import { readStored } from '../store/stored-catalog.ts';
+import { storedFiles } from '../store/stored-files.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
+
+// A *pass* verifies one base after another with its log, the newest first. The catalog records each step, so the schedule and an
+// unfinished pass outlast the archiver.
+
+/** Bounds the catalog. `kimberlite verify` lists the rest. */
+const problemsMax = 20;
+/** A pass is overdue after half of its period, but not sooner than this. */
+const graceMsMin = 600_000;
+
+type Pass = NonNullable<Verification['pass']>;
+const newPass = (followsRepair: boolean): Pass => ({ beforeOp: null, problems: [], followsRepair });
+
+/** Keeps the last result if the period changes. An archiver without a period ends the schedule. */
+export function schedule(catalog: Catalog, everyMs: number | undefined, nowMs: number): void {
+  if (everyMs === undefined) delete catalog.verification;
+  else catalog.verification = { scheduledAtMs: nowMs, last: null, pass: null, ...catalog.verification, everyMs };
+}
+
+export function isVerificationDue(catalog: Catalog, nowMs: number): boolean {
+  if (catalog.verification === undefined) return false;
+  const { last, pass, everyMs } = catalog.verification;
+  // The distance, because the clock may have been set back.
+  if (last === null || pass !== null || Math.abs(nowMs - last.atMs) >= everyMs) return true;
+  if (last.problems.length === 0) return false;
+  // The warning should end once the damaged files are pruned.
+  const logs = catalog.ranges.flatMap((range) => range.logs.map(logFileName));
+  const listed = new Set([
+    catalogObject,
+    ...logs,
+    ...basesOf(catalog).map(baseFileName),
+    ...filesOfBases(basesOf(catalog)).keys(),
+  ]);
+  return !last.problems.some(({ file }) => listed.has(file));
+}
+
+export const describeProblems = ([first, ...rest]: readonly Problem[]): string | undefined =>
+  first && `${first.file}: ${first.message}${rest.length > 0 ? `, and ${rest.length} more` : ''}`;
+
+export function verificationReport({ verification }: Catalog, nowMs: number): backupProtocol.Report {
+  if (verification === undefined) return {};
+  const { last, everyMs, scheduledAtMs } = verification;
+  const overdueAtMs = (last === null ? scheduledAtMs : last.atMs + everyMs) + Math.max(graceMsMin, everyMs / 2);
+  return {
+    verifyWithinMs: Math.max(0, Math.round(overdueAtMs - nowMs)),
+    ...(last !== null && { verifiedAgeMs: Math.max(0, nowMs - last.atMs), damage: describeProblems(last.problems) }),
+  };
+}
+
+/** What a restore would read, which excludes the spool. */
+async function openDurable(writer: ArchiveWriter, signal: AbortSignal): Promise<Pick<Archive, 'catalog' | 'files'>> {
+  const { catalog, spool, local } = writer;
+  if (spool === undefined) return { catalog: structuredClone(catalog), files: local };
+  const { store } = spool.destination;
+  await spool.ship(catalog, signal);
+  const stored = await readStored(store, signal);
+  if (!stored?.catalog) throw takenOver(store.location);
+  return { catalog: stored.catalog, files: storedFiles(store, stored.files, signal) };
+}
+
+interface Verifying {
+  readonly writer: ArchiveWriter;
+  readonly machine: LoadedMachine | null;
+  readonly signal: AbortSignal;
+}
+
+/** Returns the problems of the pass's next base, and its op if there is an older one. */
+async function checkNext({ writer, machine, signal }: Verifying, { beforeOp }: Pass) {
+  try {
+    const archive = await openDurable(writer, signal);
+    const remaining = basesOf(archive.catalog).filter(({ op }) => op < (beforeOp ?? Infinity));
+    const base = remaining.pop();
+    const problems = beforeOp === null ? await sizeProblems(archive) : [];
+    if (base === undefined) return { problems, op: null };
+    problems.push(...(await verifyFromBase(archive, base, { machine, spoolDir: writer.path, signal })));
+    return { problems, op: remaining.length > 0 ? base.op : null };
+  } catch (error) {
+    if (!failedWith(error, 'BackupDamaged')) throw error;
+    return { problems: [{ file: catalogObject, offset: 0, message: (error as Error).message }], op: null };
+  }
+}
+
+/**
+ * Takes one step of a pass, during which nothing may be pruned. Returns the pass's problems if it was the last. Damage makes a
+ * new base due, and then one more pass, which shows what is left of it.
+ */
+export async function verifyNext(verifying: Verifying, state: Verification): Promise<readonly Problem[] | null> {
+  const { writer } = verifying;
+  const pass = (state.pass ??= newPass(false));
+  const found = await checkNext(verifying, pass);
+  const problems = [...new Map([...pass.problems, ...found.problems].map((each) => [each.file, each])).values()];
+  await writer.spool?.resendLogs(found.problems.map(({ file }) => file));
+  pass.problems = problems.slice(0, problemsMax);
+  pass.beforeOp = found.op;
+  if (found.op === null) {
+    const isNews = pass.problems.some(({ file }) => !state.last?.problems.some((known) => known.file === file));
+    const repairs = isNews && !pass.followsRepair;
+    state.last = { atMs: Date.now(), problems: pass.problems };
+    state.pass = repairs ? newPass(true) : null;
+    writer.catalog.isUnverified ||= repairs;
+  }
+  writer.save();
+  return found.op === null ? pass.problems : null;
+}

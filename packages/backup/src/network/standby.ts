@@ -1,0 +1,164 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CliFailure, type Endpoints } from '@kimberlite/tooling';
+import type { Destination } from '../store/destination.ts';
+import { keepUnsentOncePassed } from '../store/keep-unsent.ts';
+import { pulseOf, timeoutOf, type Turn } from '../store/lease.ts';
+import { setAside, spoolIdIn } from '../store/spool-files.ts';
+import { type Head, readHead } from '../store/stored-catalog.ts';
+import { firstOf } from '../store/tasks.ts';
+import { lastReportMsMax, reportEveryMs } from './metrics-reporter.ts';
+import { requestOffer, sendReport } from './node-requests.ts';
+import { Sources } from './sources.ts';
+
+/** Each poll is a billed request. It also bounds how long a stopped archiver has no successor. */
+const pollMsMax = 2000;
+const pollsPerTimeout = 10;
+const firstReadPollMs = 50;
+
+/** Why this archiver's last turn failed, and how long it therefore leaves the store to the others. */
+export interface Setback {
+  readonly problem: string;
+  readonly waitMs: number;
+}
+
+export interface StandbyOptions extends Omit<Turn, 'pulse'> {
+  readonly endpoints: Endpoints;
+  /** Called for each new writer of the store, with its name if it has one. */
+  readonly onWriter: (name: string | null) => void;
+}
+
+/** An archiver that waits for its turn. It reads one small object now and then, and fetches nothing. */
+export class Standby {
+  private readonly destination: Destination;
+  private readonly options: StandbyOptions;
+  private readonly sources: Sources;
+  private readonly pollMs: number;
+  /** What keeps it from taking over. */
+  private problem: string | undefined;
+  private hasRead = false;
+  private warnedAtMs = Number.NEGATIVE_INFINITY;
+  private writer: string | undefined;
+
+  constructor(destination: Destination, options: StandbyOptions) {
+    this.destination = destination;
+    this.options = options;
+    this.sources = new Sources({ endpoints: options.endpoints, archived: () => null, onStuck: () => {} });
+    this.pollMs = Math.min(pollMsMax, options.timeoutMs / pollsPerTimeout);
+  }
+
+  /** Resolves once the store has no working archiver, and this one could do the work. */
+  async awaitTurn(setback: Setback | null, signal: AbortSignal): Promise<Turn> {
+    this.problem = setback?.problem;
+    try {
+      return await firstOf(signal, [
+        (stop) => sleep(setback?.waitMs ?? 0, undefined, { signal: stop }).then(() => this.watch(stop)),
+        (stop) => this.keepReporting(stop),
+        (stop) => keepUnsentOncePassed(this.destination, stop),
+      ]);
+    } finally {
+      if (signal.aborted) await this.report(true);
+    }
+  }
+
+  /** Silence is measured on this process's monotonic clock, so the hosts' clocks need not agree. */
+  private async watch(signal: AbortSignal): Promise<Turn> {
+    const { holder, timeoutMs } = this.options;
+    let last = { pulse: null as string | null, atMs: 0, silentMs: 0 };
+    for (; ; await sleep(this.pollMs, undefined, { signal })) {
+      const head = await this.read(signal);
+      if (head === undefined) continue;
+      const [pulse, atMs, limitMs] = [pulseOf(head), performance.now(), timeoutOf(head)];
+      // An outage of the store does not count, because the holder could not write either.
+      const silentMs = pulse === last.pulse ? last.silentMs + Math.min(atMs - last.atMs, 2 * this.pollMs) : 0;
+      last = { pulse, atMs, silentMs };
+      const isOwn = this.noteWriter(head);
+      if (silentMs < limitMs / 2) continue;
+      // After an outage of the cluster, the holder has half of the time to resume. A spool is uploaded even without the cluster.
+      if (!isOwn && !(await this.canFetch(signal))) last.silentMs = limitMs / 2;
+      else if (silentMs >= limitMs) return { holder, timeoutMs, pulse };
+    }
+  }
+
+  /** Undefined if the catalog cannot be read. */
+  private async read(signal: AbortSignal): Promise<Head | null | undefined> {
+    try {
+      const found = await readHead(this.destination.store, signal);
+      this.problem = undefined;
+      this.hasRead = true;
+      return found?.head ?? null;
+    } catch (error) {
+      if (!(error instanceof CliFailure)) throw error;
+      if (error.message !== this.problem) this.destination.warn(error.message);
+      this.problem = error.message;
+      return undefined;
+    }
+  }
+
+  /** Returns whether the catalog came from this host's spool. A spool that was displaced is set aside, to free its space. */
+  private noteWriter(head: Head | null): boolean {
+    if (head === null) return false;
+    const { spoolPath } = this.destination;
+    const spool = spoolIdIn(spoolPath);
+    if (spool !== null && spool !== head.spool) setAside(spoolPath);
+    if (head.writer !== this.writer && head.activeAtMs !== null) this.options.onWriter(head.lease?.holder ?? null);
+    this.writer = head.writer;
+    return spool === head.spool;
+  }
+
+  /** Whether a node that has a quorum serves this archiver. */
+  private async canFetch(signal: AbortSignal): Promise<boolean> {
+    const ask = (stop: AbortSignal): Promise<boolean> =>
+      Promise.any(this.sources.nodes.map((node) => requestOffer(node, stop))).then(
+        () => true,
+        (error: AggregateError) => {
+          const [first] = error.errors as Error[];
+          if (first !== undefined && !stop.aborted)
+            this.warnOfCluster(`No node serves this archiver: ${first.message}.`);
+          return false;
+        },
+      );
+    if (await firstOf(signal, [ask])) return true;
+    await this.findNodes();
+    return firstOf(signal, [ask]);
+  }
+
+  private async findNodes(): Promise<void> {
+    await this.sources.connect().catch((error: unknown) => {
+      if (!(error instanceof CliFailure)) throw error;
+      this.warnOfCluster(error.message);
+    });
+  }
+
+  private warnOfCluster(problem: string): void {
+    if (performance.now() - this.warnedAtMs < reportEveryMs) return;
+    this.warnedAtMs = performance.now();
+    this.destination.warn(problem);
+  }
+
+  /** The reports also show this archiver's token to the nodes, which warn before it expires. */
+  private async keepReporting(signal: AbortSignal): Promise<never> {
+    // A report without a problem says that it could take over.
+    while (!this.hasRead && this.problem === undefined) await sleep(firstReadPollMs, undefined, { signal });
+    for (;;) {
+      await this.findNodes();
+      signal.throwIfAborted();
+      const { problem } = this;
+      await this.report(false);
+      const dueMs = performance.now() + reportEveryMs;
+      while (this.problem === problem && performance.now() < dueMs) await sleep(this.pollMs, undefined, { signal });
+    }
+  }
+
+  private async report(isLast: boolean): Promise<void> {
+    const { location } = this.destination.store;
+    const report = {
+      archiver: this.options.holder,
+      location,
+      standby: 1,
+      stopped: Number(isLast),
+      problem: this.problem,
+    };
+    const timeoutMs = isLast ? lastReportMsMax : undefined;
+    await Promise.allSettled(this.sources.nodes.map((node) => sendReport(node, report, timeoutMs)));
+  }
+}

@@ -1,0 +1,59 @@
+import { statfsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fail } from '@kimberlite/tooling';
+import type { Destination } from './destination.ts';
+import { firstOf } from './tasks.ts';
+
+/** Left to a node on the same disk, which begins to refuse writes with a little over 1 GiB. */
+const reserveBytes = 4 * 2 ** 30;
+/** What may be taken of the reserve, so that a small database on a small disk is still archived. */
+const allowance = { share: 1 / 4, bytesMax: 256 * 2 ** 20 } as const;
+const pollMs = 250;
+
+type Disk = Pick<Destination, 'spoolPath' | 'sharesDisk'>;
+
+function freeBytesAt(path: string): number {
+  const { bavail, bsize } = statfsSync(path);
+  return bavail * bsize;
+}
+
+/** The part of the free space that the archiver may take. */
+export function usableBytes({ spoolPath, sharesDisk }: Disk, freeBytes = freeBytesAt(spoolPath)): number {
+  if (!sharesDisk) return freeBytes;
+  return Math.max(freeBytes - reserveBytes, Math.min(allowance.bytesMax, allowance.share * freeBytes));
+}
+
+/** Runs `work`, but stops it and throws `DiskLow` once the usable space of a shared disk is gone. */
+export function withinDiskShare<T>(
+  disk: Disk | undefined,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  if (disk?.sharesDisk !== true) return work(signal);
+  const freeBytes = freeBytesAt(disk.spoolPath);
+  const shareBytes = usableBytes(disk, freeBytes);
+  const watch = async (stop: AbortSignal): Promise<never> => {
+    while (freeBytes - freeBytesAt(disk.spoolPath) <= shareBytes) await sleep(pollMs, undefined, { signal: stop });
+    const problem = `It needs more than the ${Math.floor(shareBytes / 2 ** 20)} MiB that ${disk.spoolPath} can spare beside a node.`;
+    throw fail('DiskLow', problem, 'Free space, or enlarge the disk.');
+  };
+  return firstOf(signal, [work, watch]);
+}
+
+/** Runs `fetch`, but not while the log that awaits its upload crowds a shared disk. The nodes hold the later log meanwhile. */
+export async function whileDiskAllows(
+  disk: Disk | undefined,
+  unsentBytes: () => number,
+  signal: AbortSignal,
+  fetch: (signal: AbortSignal) => Promise<never>,
+): Promise<never> {
+  if (disk?.sharesDisk !== true) return fetch(signal);
+  const isCrowded = (): boolean => unsentBytes() > usableBytes(disk);
+  const untilCrowded = async (stop: AbortSignal): Promise<void> => {
+    while (!isCrowded()) await sleep(pollMs, undefined, { signal: stop });
+  };
+  for (;;) {
+    await firstOf(signal, [fetch, untilCrowded]);
+    while (isCrowded()) await sleep(pollMs, undefined, { signal });
+  }
+}

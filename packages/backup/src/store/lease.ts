@@ -1,0 +1,29 @@
+import { activeMsMax, type Head } from './stored-catalog.ts';
+
+// Archivers with `--standby` take turns by a lease in the store's catalog. Its holder counts `beat` up while it reaches both the
+// cluster and the store. The lease only decides when to claim the store: the claim's conditional write keeps two writers apart.
+
+/** A new holder downloads a log file and finds a node before its first beat. */
+const firstBeatFactor = 3;
+
+/** What a standby needs to claim the store. */
+export interface Turn {
+  readonly holder: string;
+  readonly timeoutMs: number;
+  /** The `pulseOf` the catalog that it found abandoned. */
+  readonly pulse: string | null;
+}
+
+/** Changes while the writer works. Null if there is none. A writer without a lease shows itself only by its uploads. */
+export const pulseOf = (head: Head | null): string | null =>
+  head === null || head.activeAtMs === null ? null : `${head.writer} ${head.lease?.beat ?? head.sequence}`;
+
+/** How long the pulse must stand still before a standby takes over. */
+export function timeoutOf(head: Head | null): number {
+  if (head === null || head.activeAtMs === null) return 0;
+  const { lease } = head;
+  return lease === undefined ? activeMsMax : lease.timeoutMs * (lease.beat === 0 ? firstBeatFactor : 1);
+}
+
+/** False if another standby was faster, or the holder has recovered. */
+export const isStillAbandoned = (head: Head | null, { pulse }: Turn): boolean => [null, pulse].includes(pulseOf(head));
