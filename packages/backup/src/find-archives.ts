@@ -3,7 +3,7 @@ import { expectTarget } from './archive/replay-archive.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { openStore, type StoreAccess } from './objects/location.ts';
 import { failedWith } from './objects/object-store.ts';
-import { clustersIn, withBackup } from './open-backup.ts';
+import { clustersIn, withStored } from './open-backup.ts';
 
 /** What an archive's catalog says. Its files are not checked. */
 export interface FoundArchive {
@@ -18,10 +18,10 @@ export interface FoundArchive {
   readonly expectTarget: (until: ReplayOptions['until']) => void;
 }
 
-/** Null if the location holds no archive that can be restored yet. */
+/** Null if the location holds no archive that can be restored yet. With keys, one that is not encrypted is an error. */
 export async function findArchive(location: string, access: StoreAccess): Promise<FoundArchive | null> {
   try {
-    return await withBackup<FoundArchive | null>(location, access, {
+    return await withStored<FoundArchive | null>(location, access, {
       directory: async () => null,
       async archive(open) {
         const archive = await open();

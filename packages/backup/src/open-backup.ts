@@ -96,7 +96,7 @@ async function withDownloaded<T>(
   }
 }
 
-async function withStored<T>(location: string, access: StoreAccess, reader: BackupReader<T>): Promise<T> {
+export async function withStored<T>(location: string, access: StoreAccess, reader: BackupReader<T>): Promise<T> {
   const store = await openStore(location, access);
   try {
     const { catalog, files, rebuilt } = await requireStored(store);

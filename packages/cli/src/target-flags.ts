@@ -26,7 +26,7 @@ export function parseMoment(text: string, flag: '--at' | '--since' = '--at'): Un
 }
 
 /** Adds the flags that choose the state to copy. */
-export const withTarget = (command: Command): Command =>
+export const withMoment = (command: Command): Command =>
   command
     .option(
       '--at <position|time>',
@@ -37,8 +37,13 @@ export const withTarget = (command: Command): Command =>
       new Option('--before <position>', 'copy the state just before the command at this position')
         .argParser(wholeNumber('--before', 1, Number.MAX_SAFE_INTEGER))
         .conflicts('at'),
-    )
-    .option('--unchecked', 'copy even if --machine does not reproduce the states that the cluster had');
+    );
+
+export const withTarget = (command: Command): Command =>
+  withMoment(command).option(
+    '--unchecked',
+    'copy even if --machine does not reproduce the states that the cluster had',
+  );
 
 export const targetOf = ({ at, before }: TargetFlags): Until | undefined =>
   before === undefined ? at : { type: 'position', position: before - 1 };

@@ -31,6 +31,8 @@ export {
   nodeConfig,
 } from './init/cluster-files.ts';
 export { basePortDefault, dataDirDefault, deploySettings, newClusterId, portsOf } from './init/defaults.ts';
+export { layoutOf } from './init/keep-layout.ts';
+export { ownFilesIn, withOwnSettings } from './init/keep-settings.ts';
 export { addressValues, type ConfigValues, nodeConfigFile } from './init/node-config.ts';
 export { isNodeKey, type OldCluster, type OldNode, readOldCluster } from './init/old-cluster.ts';
 export { memberConfig } from './member/member-config.ts';

@@ -10,10 +10,13 @@ import {
   dataDirOf,
   fileNames,
   isNodeKey,
+  layoutOf,
   newClusterId,
   nodeConfig,
   type OldCluster,
+  ownFilesIn,
   readOldCluster,
+  withOwnSettings,
 } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
@@ -23,8 +26,6 @@ import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
-import { layoutOf } from './keep-layout.ts';
-import { ownFilesIn, withOwnSettings } from './keep-settings.ts';
 import { restoreSummary } from './restore-summary.ts';
 import { writeCluster } from './write-cluster.ts';
 

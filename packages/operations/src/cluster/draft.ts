@@ -1,5 +1,7 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { syncPath } from '@kimberlite/tooling';
+import { retiredName } from '../directory/cluster-directory.ts';
 import type { NewFile } from '../directory/new-files.ts';
 import { readCredential } from '../directory/read-keys.ts';
 import { replaceFile } from '../directory/replace-files.ts';
@@ -36,6 +38,14 @@ export class DraftDirectory {
 
   write(...files: readonly NewFile[]): void {
     for (const file of files) this.changes.set(file.name, file);
+  }
+
+  /** Moves those of these files that exist to a new folder of retired/. It takes effect at once. */
+  retire(label: string, names: readonly string[]): void {
+    const folder = this.file(retiredName(label));
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    for (const name of names) if (existsSync(this.file(name))) renameSync(this.file(name), join(folder, name));
+    for (const path of [folder, this.path]) syncPath(path);
   }
 
   /** Writes the files one by one, in the order in which they were first given. */

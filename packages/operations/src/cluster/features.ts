@@ -1,7 +1,8 @@
 import { https } from './https.ts';
 import type { Feature } from './model.ts';
 import { packages } from './packages.ts';
+import { restoring } from './restore-marker.ts';
 import { software } from './software.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [software, packages, https];
+export const features: readonly Feature[] = [software, packages, https, restoring];

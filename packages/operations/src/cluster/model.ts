@@ -14,6 +14,8 @@ export interface Requests {
   readonly confirmUpgrade?: boolean;
   /** Applies this directory although another copy of it has changed the hosts. */
   readonly overwrite?: boolean;
+  /** Sets this host's data aside, so that it copies the others'. */
+  readonly rebuild?: string | undefined;
 }
 
 /** Which version of the cluster's directory a host last received. */

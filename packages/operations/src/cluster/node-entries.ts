@@ -11,7 +11,7 @@ import type { DraftDirectory } from './draft.ts';
 import type { NodeEntry } from './model.ts';
 import { readRecord, recordFile } from './record.ts';
 
-function readEntry(directory: DraftDirectory, name: string): NodeEntry {
+export function readEntry(directory: DraftDirectory, name: string): NodeEntry {
   const path = directory.file(name);
   const values = parseConfigText(directory.read(name), path);
   if (!values.ok) throw fail('ConfigInvalid', explainProblems(values.error));

@@ -10,6 +10,7 @@ import { readEntries } from './node-entries.ts';
 import { observe, type Observer } from './observe.ts';
 import type { Ports } from './ports.ts';
 import { saveRevision } from './record.ts';
+import { refuseUnplacedRestore } from './restore-marker.ts';
 import { SpecFile, type SpecFlag } from './spec-file.ts';
 import { sshPorts } from './ssh-ports.ts';
 
@@ -33,7 +34,7 @@ export async function allEnded(tasks: readonly Promise<unknown>[]): Promise<void
 }
 
 /** Each observation finds the same things to warn about. */
-function warningOnce({ info, warn }: Messages): Messages {
+export function warningOnce({ info, warn }: Messages): Messages {
   const given = new Set<string>();
   return {
     info,
@@ -48,6 +49,7 @@ function warningOnce({ info, warn }: Messages): Messages {
 export async function withSession<T>(options: SessionOptions, work: (session: Session) => Promise<T>): Promise<T> {
   const { env, requests = {}, purpose = 'cluster up' } = options;
   const directory = typeof options.directory === 'string' ? new DraftDirectory(options.directory) : options.directory;
+  refuseUnplacedRestore(directory);
   const file = new SpecFile(directory, options.flags);
   const ports = options.ports ?? sshPorts(directory, env);
   try {
@@ -86,11 +88,12 @@ export class Session implements model.Run {
   readonly messages: Messages;
   readonly observer: Observer;
   private readonly found: SessionOptions['found'];
-  private isRecorded = false;
+  /** Whether this run has begun to change the hosts. */
+  isRecorded = false;
 
   constructor(observer: Observer, observation: model.Observation, found: SessionOptions['found']) {
-    // The first observation has renewed them.
-    this.observer = { ...observer, requests: { ...observer.requests, renewCertificates: false } };
+    // These requests apply once, to the first observation.
+    this.observer = { ...observer, requests: { ...observer.requests, renewCertificates: false, rebuild: undefined } };
     this.observation = observation;
     this.messages = observer.messages;
     this.found = found;

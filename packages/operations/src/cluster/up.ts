@@ -1,4 +1,5 @@
 import { CliFailure, fail } from '@kimberlite/tooling';
+import { memberItems } from './member-plan.ts';
 import type { Observation, Step } from './model.ts';
 import { type Plan, planOf } from './plan.ts';
 import { troubleOf } from './quorum.ts';
@@ -27,9 +28,14 @@ const restartsMax = 2;
 const settleMsMax = 10_000;
 const pollMs = 250;
 
-async function planFor({ observation, observer }: Session, { found }: UpOptions): Promise<Plan> {
+async function planFor(session: Session, { found }: UpOptions): Promise<Plan> {
+  const { observation, observer } = session;
   const items = await Promise.all(observer.features.map(async (feature) => feature.plan?.(observation) ?? []));
-  return planOf(observation, items.flat(), found === undefined ? 'format' : 'restore');
+  return planOf(
+    observation,
+    [...items.flat(), ...(await memberItems(session))],
+    found === undefined ? 'format' : 'restore',
+  );
 }
 
 function show({ messages, observation }: Session, { steps, remains }: Plan): void {

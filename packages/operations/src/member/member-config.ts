@@ -72,7 +72,11 @@ function sharedValues(directory: ClusterDirectory, models: readonly NodeConfig[]
 }
 
 /** A member keeps the settings of its own file. Any other node gets those that the members share. */
-export function memberConfig(directory: ClusterDirectory, roster: Roster, plan: MemberPlan): MemberConfig {
+export function memberConfig(
+  directory: ClusterDirectory,
+  roster: Pick<Roster, 'isMember' | 'replicasFor'>,
+  plan: MemberPlan,
+): MemberConfig {
   const { replica, host } = plan;
   const members = directory.configs.filter((config) => roster.isMember(config.replica));
   const models = members.length > 0 ? members : directory.configs;

@@ -1,20 +1,14 @@
 import { basename, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '@kimberlite/node';
-import {
-  type ClusterPlan,
-  type ConfigValues,
-  fileNames,
-  isNodeKey,
-  type NewFile,
-  type OldCluster,
-  type OldNode,
-  pairName,
-  readable,
-  readCredential,
-  securityKeys,
-} from '@kimberlite/operations';
+import { fileNames, pairName, securityKeys } from '../directory/credential-files.ts';
+import { readable } from '../directory/directory-login.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { readCredential } from '../directory/read-keys.ts';
+import type { ClusterPlan } from './cluster-files.ts';
 import { peerOf } from './keep-layout.ts';
+import type { ConfigValues } from './node-config.ts';
+import { isNodeKey, type OldCluster, type OldNode } from './old-cluster.ts';
 
 type Warn = (text: string) => void;
 type Values = Record<string, ConfigValues[string]>;

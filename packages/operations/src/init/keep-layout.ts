@@ -1,13 +1,9 @@
 import { posix } from 'node:path';
 import { formatAddress } from '@kimberlite/node';
-import {
-  addressValues,
-  basePortDefault,
-  type ClusterPlan,
-  type ConfigValues,
-  dataDirDefault,
-  type OldNode,
-} from '@kimberlite/operations';
+import type { ClusterPlan } from './cluster-files.ts';
+import { basePortDefault, dataDirDefault } from './defaults.ts';
+import { addressValues, type ConfigValues } from './node-config.ts';
+import type { OldNode } from './old-cluster.ts';
 
 /** What the command line says about the layout. It takes precedence over the old cluster's. */
 interface LayoutFlags {

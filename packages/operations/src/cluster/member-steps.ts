@@ -1,0 +1,158 @@
+import { posix } from 'node:path';
+import { assert, unreachable } from '@kimberlite/base';
+import { fail, type StatusDocument } from '@kimberlite/tooling';
+import { asUser, kimberlite, layout, runChecked, script } from '../hosts/index.ts';
+import type { Change, NamedReplica } from '../member/changes.ts';
+import { askPrimary } from '../operate.ts';
+import type { MemberState } from './model.ts';
+import { dataDirOf } from './node-files.ts';
+import { mayStop, rowOf, troubleOf, votersOf } from './quorum.ts';
+import { retire } from './removed-hosts.ts';
+import type { Session } from './session.ts';
+import { forgetNode, setDataAside, stopUnits } from './vacate.ts';
+
+const { user, unit, configDirectory } = layout.node;
+
+const pollMs = 250;
+/** How long the primary may refuse a change for now, as in `kimberlite member`. */
+const changeMsMax = 60_000;
+/** An epoch starts with a view change, and its backups count as healthy only after the next heartbeats. */
+const settleMsMax = 20_000;
+
+/** The first status that passes, or else the last. */
+export async function awaitStatus(
+  session: Session,
+  msMax: number,
+  test: (status: StatusDocument) => boolean,
+): Promise<StatusDocument | null> {
+  const { ports } = session.observer;
+  for (const untilMs = ports.nowMs() + msMax; ; await ports.pause(pollMs)) {
+    const status = await session.status();
+    if ((status !== null && test(status)) || ports.nowMs() >= untilMs) return status;
+  }
+}
+
+export const isRunning = (status: StatusDocument, replica: number): boolean =>
+  rowOf(status, replica) !== undefined || rowOf(status, status.primary)?.health?.contacts.includes(replica) === true;
+
+const isMember = (status: StatusDocument, replica: number): boolean =>
+  status.replicas.some((row) => row.replica === replica);
+
+/** Asks until the status shows the change, because an answer can be lost. The primary checks the quorum each time. */
+async function changeGroup(
+  session: Session,
+  { replica, name }: NamedReplica,
+  action: string,
+  isDone: (status: StatusDocument) => boolean,
+): Promise<void> {
+  const { ports } = session.observer;
+  const before = session.observation.status;
+  const hasSettled = (status: StatusDocument): boolean =>
+    status.canCommit &&
+    votersOf(status).every((voter) => troubleOf(status, voter) === null || troubleOf(before, voter) !== null);
+  let reason = 'no node answers';
+  for (const untilMs = ports.nowMs() + changeMsMax; ports.nowMs() < untilMs; await ports.pause(pollMs)) {
+    const status = await awaitStatus(session, settleMsMax, hasSettled);
+    if (status === null) continue;
+    if (isDone(status)) return;
+    // A primary cannot remove itself.
+    const route = status.primary === replica ? '/transfer' : `/members/${replica}/${action}`;
+    const answer = await askPrimary(await session.endpoints(), route);
+    if (answer['ok'] === true) await awaitStatus(session, settleMsMax, ({ view }) => view > status.view);
+    reason = String(answer['reason'] ?? 'the new group has not started');
+  }
+  throw fail(
+    'NotChanged',
+    `Could not change the membership of ${name}: ${reason}.`,
+    'Look at `kimberlite status`, and run the command again.',
+  );
+}
+
+/** Stops the host's node, and sets aside the data of its former replica and of the one that it is to run. */
+async function vacate({ messages }: Session, { host, name, facts, config }: MemberState): Promise<void> {
+  await stopUnits(host, unit);
+  if (facts.config !== null && dataDirOf(facts.config) !== dataDirOf(config))
+    await setDataAside(host, dataDirOf(facts.config), messages);
+  if (await setDataAside(host, dataDirOf(config), messages)) return;
+  throw fail(
+    'DirectoryNotEmpty',
+    `${dataDirOf(config)} on ${name} is a mount point, and cannot be set aside.`,
+    'Mount the volume at its parent directory, and run the command again.',
+  );
+}
+
+/** Turns a member's host into an empty one, which the next plan lets join. */
+export async function rebuild(session: Session, member: MemberState): Promise<void> {
+  const { name, replica, host } = member;
+  if (!mayStop(await awaitStatus(session, settleMsMax, (status) => mayStop(status, replica)), replica)) {
+    const fix = 'Start or repair them first; see `kimberlite status`.';
+    throw fail('QuorumAtRisk', `${name} keeps its data, because the other nodes form no healthy quorum.`, fix);
+  }
+  await vacate(session, member);
+  await forgetNode(host);
+  await awaitStatus(session, settleMsMax, (status) => !isRunning(status, replica));
+}
+
+const withLogin = `
+IFS= read -r KIMBERLITE_TOKEN
+export KIMBERLITE_TOKEN KIMBERLITE_CA="$1"
+shift
+exec "$@"`;
+
+async function join(session: Session, member: MemberState): Promise<void> {
+  const { host, facts, config } = member;
+  const { status, build } = session.observation;
+  await vacate(session, member);
+  await session.installNode(member);
+  const urls = status?.replicas.flatMap(({ reachable, endpoint }) => (reachable && endpoint) || []) ?? [];
+  const add = kimberlite(
+    { node: facts.nodePath, build: build.id },
+    'member',
+    'add',
+    '--config',
+    layout.node.config,
+    '--endpoints',
+    urls.join(),
+  );
+  const ca = posix.resolve(configDirectory, String(config['tlsCa']));
+  const options = { input: `${(await session.endpoints()).token?.() ?? ''}\n`, timeoutMs: 3 * changeMsMax };
+  await session.observer.ports.control(host).createData(dataDirOf(config), async (staged) => {
+    await runChecked(
+      host,
+      'join the cluster',
+      asUser(user, script(withLogin, ca, ...add, '--data-dir', staged)),
+      options,
+    );
+  });
+  await session.startNode(member);
+}
+
+function ofReplica<Node extends { readonly replica: number }>(nodes: readonly Node[], { replica }: NamedReplica): Node {
+  const node = nodes.find((each) => each.replica === replica);
+  assert(node !== undefined, 'the first change of a plan concerns an observed node');
+  return node;
+}
+
+export async function applyChange(session: Session, change: Change): Promise<void> {
+  const { node } = change;
+  const { reached, departed } = session.observation;
+  const hasLeft = (status: StatusDocument): boolean => !isMember(status, node.replica);
+  switch (change.type) {
+    case 'join':
+      return join(session, ofReplica(reached, node));
+    case 'promote':
+      // After an interruption, the standby may still be copying the data.
+      await session.startNode(ofReplica(reached, node));
+      return changeGroup(session, node, 'promote', (status) => votersOf(status).includes(node.replica));
+    case 'replace':
+      await session.startNode(ofReplica(reached, change.by));
+      return changeGroup(session, node, `hand-over?to=${change.by.replica}`, hasLeft);
+    case 'remove':
+    case 'reset':
+      return changeGroup(session, node, 'remove', hasLeft);
+    case 'retire':
+      return retire(session, ofReplica(departed, node));
+    default:
+      return unreachable(change);
+  }
+}

@@ -1,0 +1,85 @@
+import { CliFailure } from '@kimberlite/tooling';
+import { configName } from '../directory/cluster-directory.ts';
+import { pairName } from '../directory/credential-files.ts';
+import { layout } from '../hosts/index.ts';
+import { type KnownHost, knownHostAt, lookoutDays, readKnownHosts, setKnownHost } from './known-hosts.ts';
+import type { NodeEntry, Step } from './model.ts';
+import { dataDirOf } from './node-files.ts';
+import type { Session } from './session.ts';
+import { clearHost, ownAddressIn } from './vacate.ts';
+
+/** Most hosts that were down at their removal never return, and each run looks for them. */
+const lookMsMax = 3000;
+/** A removed node stops by itself once the new group has all of its data. */
+const leaveMsMax = 15_000;
+const pollMs = 500;
+
+/** The files of the cluster's directory that belong to one node. The configuration comes first. */
+export const filesOfReplica = (replica: number): readonly string[] => [
+  configName(replica),
+  `node-${replica}.token`,
+  ...(['node', 'peer'] as const).flatMap((role) => [
+    `${pairName(replica, role)}.pem`,
+    `${pairName(replica, role)}-key.pem`,
+  ]),
+];
+
+/** Null if the host runs commands. */
+async function problemOf({ observer }: Session, { ssh }: KnownHost, options = {}): Promise<string | null> {
+  try {
+    await observer.ports.host(ssh).run(['true'], options);
+    return null;
+  } catch (error) {
+    if (error instanceof CliFailure) return error.message;
+    throw error;
+  }
+}
+
+async function clear({ observer, observation, messages }: Session, { ssh, address }: KnownHost): Promise<void> {
+  const { ports, lock, directory } = observer;
+  const host = lock.guard(ports.host(ssh));
+  const control = ports.control(host);
+  const { config } = await control.facts(undefined);
+  // The name may lead to another machine by now.
+  if (config?.['clusterId'] === observation.clusterId && ownAddressIn(config) === address) {
+    const untilMs = ports.nowMs() + leaveMsMax;
+    while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)
+      await ports.pause(pollMs);
+    await clearHost(host, dataDirOf(config), messages);
+  }
+  setKnownHost(directory, address, null);
+}
+
+/** Clears the host of a node that is no longer a member, now or when it returns, and frees its replica number. */
+export async function retire(session: Session, { replica, address }: NodeEntry): Promise<void> {
+  const { directory, ports } = session.observer;
+  const known = knownHostAt(directory, address);
+  const problem = await problemOf(session, known);
+  if (problem === null) await clear(session, known);
+  else {
+    setKnownHost(directory, address, { ssh: known.ssh, removedAtMs: ports.nowMs() });
+    session.messages.warn(
+      `warning: ${known.ssh} is no longer a member, but its disk still has the cluster's secrets. ${problem}\n` +
+        `If it returns within ${lookoutDays} days, \`kimberlite cluster up\` clears it. Otherwise wipe it.`,
+    );
+  }
+  directory.save();
+  directory.retire(`node-${replica}`, filesOfReplica(replica));
+}
+
+/** Clears removed hosts that have come back. Only a run's first plan looks for them. */
+export async function returnedHostSteps(session: Session): Promise<readonly Step[]> {
+  if (session.isRecorded) return [];
+  const { directory, departed } = session.observation;
+  const removed = readKnownHosts(directory).filter(
+    ({ address, removedAtMs }) => removedAtMs !== undefined && !departed.some((entry) => entry.address === address),
+  );
+  const problems = await Promise.all(removed.map((host) => problemOf(session, host, { timeoutMs: lookMsMax })));
+  return removed
+    .filter((_, i) => problems[i] === null)
+    .map((host) => ({
+      stage: 'members',
+      title: `${host.ssh}: this removed host is back; stop the services, delete the secrets, and keep the data`,
+      apply: () => clear(session, host),
+    }));
+}

@@ -1,0 +1,57 @@
+import { randomUUID } from 'node:crypto';
+import { fileNames } from '../directory/credential-files.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { layout } from '../hosts/index.ts';
+import { clusterFiles } from '../init/cluster-files.ts';
+import { newClusterId } from '../init/defaults.ts';
+import { layoutOf } from '../init/keep-layout.ts';
+import { withOwnSettings } from '../init/keep-settings.ts';
+import { readOldCluster } from '../init/old-cluster.ts';
+import type { Messages } from '../messages.ts';
+import type { DraftDirectory } from './draft.ts';
+import { knownHostsName } from './known-hosts.ts';
+import type { NodeEntry } from './model.ts';
+import { recordFile, recordName } from './record.ts';
+import { filesOfReplica } from './removed-hosts.ts';
+
+const keptKeys: readonly string[] = [fileNames.ca, fileNames.caKey, fileNames.signingKey, fileNames.authKeys];
+
+/** What changes in the directory when a new cluster succeeds its old one. The keys and secrets stay, and so do users' sessions. */
+export async function successorFiles(
+  directory: DraftDirectory,
+  entries: readonly NodeEntry[],
+  addresses: readonly string[],
+  messages: Messages,
+): Promise<{ files: NewFile[]; obsolete: string[] }> {
+  const old = readOldCluster(directory.path);
+  const warn = (text: string): void => messages.warn(`warning: ${text}`);
+  // An old host keeps its number if it can, and with it its ports.
+  const kept = addresses.map(
+    (_, n) => entries.find(({ replica, address }) => replica === n && addresses.includes(address))?.address,
+  );
+  const others = addresses.filter((address) => !kept.includes(address));
+  const hosts = kept.map((address) => address ?? others.shift() ?? '');
+  const isSameHosts = hosts.every((host) => entries.some(({ address }) => address === host));
+  // The warnings about the layout name flags of `kimberlite restore`.
+  const places = layoutOf(
+    { hosts, dataDir: isSameHosts ? undefined : layout.node.stateDirectory },
+    old.nodes,
+    () => {},
+  );
+  const plan = { clusterId: newClusterId(), hosts, ...places, settings: old.settings };
+  const generated = await clusterFiles(withOwnSettings(plan, old, {}, warn), old.keys);
+  const edited = directory.changed.map((name) => ({ name, text: directory.read(name), isSecret: false }));
+  return {
+    files: [
+      ...edited,
+      ...generated.filter(({ name }) => !keptKeys.includes(name)),
+      recordFile({ phase: 'new', revisions: [randomUUID()] }),
+    ],
+    obsolete: [
+      ...entries.flatMap(({ replica }) => filesOfReplica(replica)),
+      fileNames.adminToken,
+      recordName,
+      knownHostsName,
+    ],
+  };
+}

@@ -1,0 +1,124 @@
+import { posix } from 'node:path';
+import type { Restored } from '@kimberlite/backup';
+import { fail } from '@kimberlite/tooling';
+import { readable } from '../directory/directory-login.ts';
+import {
+  ensureDirectory,
+  ensureUser,
+  type Host,
+  kimberlite,
+  layout,
+  runChecked,
+  script,
+  type Software,
+} from '../hosts/index.ts';
+import type { ConfigValues } from '../init/node-config.ts';
+import type { Messages } from '../messages.ts';
+import { archiveFiles, readStoreVariables } from './archive-access.ts';
+import type { DraftDirectory } from './draft.ts';
+import { dataDirOf } from './node-files.ts';
+import type { Until } from './restore-source.ts';
+
+// Each host reads the archive itself, so the data never passes through the operator's machine.
+
+const { user, stateDirectory, configDirectory } = layout.node;
+
+/** A host downloads and replays the whole state. */
+const replayMsMax = 24 * 3_600_000;
+
+/** Beside the data directory, so that a rename puts the result in place. No node ever runs on what it holds. */
+const workOf = (config: ConfigValues): string => posix.join(posix.dirname(dataDirOf(config)), 'unfinished-restore');
+const stagedOf = (config: ConfigValues): string => `${workOf(config)}/${config['clusterId']}`;
+
+// The input has three files in base64, and then the variables. Writing fails once the operator has gone, which ends the replay.
+const replay = `
+work=$1 private=/run/kimberlite-restore
+shift
+rm -rf -- "$work" "$private"
+trap 'rm -rf -- "$private"' EXIT
+trap 'exit 1' HUP TERM
+install -d -m 700 -o ${user} -g ${user} -- "$work"
+install -d -m 750 -g ${user} -- "$private"
+for name in node.json backup.key ca.pem; do read -r line; echo "$line" | base64 -d > "$private/$name"; done
+while IFS= read -r line; do export "$line"; done
+if [ -s "$private/ca.pem" ]; then export NODE_EXTRA_CA_CERTS="$private/ca.pem"; fi
+umask 077
+runuser -u ${user} -- "$@" --config "$private/node.json" --key-file "$private/backup.key" --spool-dir "$work" &
+trap '' PIPE
+while kill -0 $! 2> /dev/null; do printf '\\0' 2> /dev/null || kill $!; sleep 1; done
+wait $! || { rm -rf -- "$work"; exit 1; }`;
+
+export interface Replay {
+  readonly directory: DraftDirectory;
+  readonly location: string;
+  readonly until: Until;
+  /** Whether the hosts use their roles. */
+  readonly usesMetadata: boolean;
+  readonly messages: Messages;
+}
+
+/** The value of `--at`, to the microsecond. */
+export function targetText(until: NonNullable<Until>): string {
+  if (until.type === 'position') return String(until.position);
+  const micros = String(Math.abs(until.timestamp % 1000)).padStart(3, '0');
+  return new Date(Math.floor(until.timestamp / 1000)).toISOString().replace('Z', `${micros}Z`);
+}
+
+function inputOf(directory: DraftDirectory, config: ConfigValues): string {
+  const { clusterId, replica, replicas, checkpointInterval, protocolVersionMax, machine } = config;
+  const node = {
+    clusterId,
+    replica,
+    // Only their number is stored, and real addresses would need the keys for TLS.
+    replicas: [replicas].flat().map((_, i) => `127.0.0.1:${i + 1}`),
+    checkpointInterval,
+    protocolVersionMax,
+    machine: machine && posix.resolve(configDirectory, String(machine)),
+    dataDir: stagedOf(config),
+  };
+  const { key, storeCa } = archiveFiles;
+  const files = [JSON.stringify(node), directory.read(key), directory.has(storeCa) ? directory.read(storeCa) : ''];
+  const variables = Object.entries(readStoreVariables(directory)).map(([name, value]) => `${name}=${value}`);
+  return [...files.map((text) => Buffer.from(text).toString('base64')), ...variables, ''].join('\n');
+}
+
+/** Restores a node's data beside its data directory. */
+export async function replayOn(
+  host: Host,
+  software: Software,
+  config: ConfigValues,
+  options: Replay,
+): Promise<Restored> {
+  const { directory, location, until, usesMetadata, messages } = options;
+  await ensureUser(host, user);
+  await ensureDirectory(host, stateDirectory, { owner: user, group: user, mode: 0o700 });
+  const flags = [
+    ...(until === undefined ? [] : ['--at', targetText(until)]),
+    ...('machine' in config ? [] : ['--hold']),
+    ...(usesMetadata ? ['--metadata-credentials'] : []),
+  ];
+  const command = script(replay, workOf(config), ...kimberlite(software, 'restore', location, '--json', ...flags));
+  const { code, stdout, stderr } = await host.run(command, {
+    input: inputOf(directory, config),
+    timeoutMs: replayMsMax,
+  });
+  type Answer = Restored & { readonly error?: { readonly code: string; readonly message: string } };
+  const [answer] = readable([stdout.replaceAll('\0', '')], (json) => JSON.parse(json) as Answer);
+  if (code !== 0 || answer === undefined) {
+    const reason = answer?.error?.message ?? (stderr.trim() || `exit code ${code}`);
+    throw fail(answer?.error?.code ?? 'CannotRestore', `${host.name} could not restore ${location}: ${reason}`);
+  }
+  // The catalog names a dead archiver for another minute. Comparing the hosts' states covers a living one.
+  const notes = stderr.split('\n').filter((line) => line !== '' && !line.includes('an archiver is extending'));
+  for (const note of notes) messages.warn(`warning: ${note.replace(/^warning: /i, '')}`);
+  return answer;
+}
+
+export const isStaged = async (host: Host, config: ConfigValues): Promise<boolean> =>
+  (await host.run(['test', '-d', stagedOf(config)])).code === 0;
+
+/** Fails, and changes nothing, unless the data directory is empty or missing. */
+export async function placeStaged(host: Host, config: ConfigValues): Promise<void> {
+  const move = 'mv -T -- "$1" "$2"; sync -- "${2%/*}/"; rm -rf -- "${1%/*}"';
+  await runChecked(host, `create ${dataDirOf(config)}`, script(move, stagedOf(config), dataDirOf(config)));
+}

@@ -1,0 +1,82 @@
+import { rmSync } from 'node:fs';
+import type { Restored } from '@kimberlite/backup';
+import { fail, syncPath } from '@kimberlite/tooling';
+import { z } from 'zod';
+import { replaceFile } from '../directory/replace-files.ts';
+import type { DraftDirectory } from './draft.ts';
+import type { Feature } from './model.ts';
+
+// A restore writes this file once every host has the restored data beside its old data. Before that, `up` returns to the old
+// cluster. From then on the directory is the new cluster's.
+
+const markerName = 'restoring.json';
+
+const markerSchema = z.object({
+  /** What was asked for. A run that asks for the same continues. */
+  request: z.string(),
+  /** Only for the final message. */
+  restored: z.custom<Restored>((value) => typeof value === 'object' && value !== null),
+  /** The new cluster's files and those that only the old one had, until the directory is switched. */
+  pending: z
+    .object({
+      files: z.array(z.object({ name: z.string(), text: z.string(), isSecret: z.boolean() })),
+      obsolete: z.array(z.string()),
+    })
+    .nullable(),
+  /** Whether each host has the restored data in place. `up` can do the rest. */
+  isPlaced: z.boolean(),
+});
+
+export type RestoreMarker = z.output<typeof markerSchema>;
+
+export function readMarker(directory: DraftDirectory): RestoreMarker | null {
+  if (!directory.has(markerName)) return null;
+  const text = directory.read(markerName);
+  try {
+    return markerSchema.parse(JSON.parse(text));
+  } catch {
+    const fix = 'Delete it, and run `kimberlite cluster restore --set-aside`.';
+    throw fail('ConfigInvalid', `${directory.file(markerName)} is damaged.`, fix);
+  }
+}
+
+export const writeMarker = ({ path }: DraftDirectory, marker: RestoreMarker): void =>
+  replaceFile(path, { name: markerName, text: `${JSON.stringify(marker, null, 2)}\n`, isSecret: true });
+
+/** Gives the directory the new cluster's files, if a restore has got that far. The old ones go to retired/. */
+export function switchDirectory(directory: DraftDirectory): RestoreMarker | null {
+  const marker = readMarker(directory);
+  if (marker === null || marker.pending === null) return marker;
+  const { files, obsolete } = marker.pending;
+  directory.retire('cluster', obsolete);
+  directory.write(...files);
+  directory.save();
+  writeMarker(directory, { ...marker, pending: null });
+  return readMarker(directory);
+}
+
+const unfinished = (): Error =>
+  fail(
+    'RestoreUnfinished',
+    'A restore was interrupted before every host had its data.',
+    'Run the same `kimberlite cluster restore` again.',
+  );
+
+export function refuseUnplacedRestore(directory: DraftDirectory): void {
+  if (readMarker(directory)?.isPlaced === false) throw unfinished();
+}
+
+/** Lets `up` finish a restore, and keeps it from formatting a host of the restored cluster. */
+export const restoring: Feature = {
+  prepare({ directory, isNew, members }) {
+    if (isNew && directory.has(markerName) && members.some(({ facts }) => facts?.hasData !== true)) throw unfinished();
+  },
+  plan({ directory }) {
+    const apply = async (): Promise<void> => {
+      rmSync(directory.file(markerName));
+      syncPath(directory.path);
+    };
+    const title = 'finish the restore; due work stays held until `kimberlite work release`';
+    return directory.has(markerName) ? [{ stage: 'finish', title, apply }] : [];
+  },
+};

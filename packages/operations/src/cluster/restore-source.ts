@@ -1,0 +1,76 @@
+import { tmpdir } from 'node:os';
+import {
+  clustersBelow,
+  findArchive,
+  type FoundArchive,
+  parseS3Url,
+  readKeyFile,
+  type RestoreOptions,
+  s3Url,
+  type StoreAccess,
+} from '@kimberlite/backup';
+import { fail, reportOf } from '@kimberlite/tooling';
+import type { Messages } from '../messages.ts';
+import { type ArchiveAccess, archiveLocation } from './archive-access.ts';
+
+// Each restore starts a cluster with a new id and a new archive. The directory may be a copy from before that, so the bucket
+// decides which archive is the newest. Those that the directory's key opens are of this cluster's line.
+
+export type Until = RestoreOptions['until'];
+
+export async function storeAccessOf({ env, keyFile }: ArchiveAccess, { warn }: Messages): Promise<StoreAccess> {
+  const keys = await readKeyFile(keyFile);
+  return { env, keys, usesMetadata: false, spoolDir: tmpdir(), warn: (text) => warn(`warning: ${text}`) };
+}
+
+/** The archives of the cluster, of its ancestors and of its successors. */
+export async function archivesOfLine(
+  to: string,
+  clusterId: string,
+  access: StoreAccess,
+): Promise<readonly FoundArchive[]> {
+  const archives: FoundArchive[] = [];
+  let wrongKey: unknown;
+  for (const id of await clustersBelow(to, access)) {
+    try {
+      const archive = await findArchive(archiveLocation(to, id), access);
+      if (archive !== null) archives.push(archive);
+    } catch (error) {
+      if (id === clusterId || !['WrongKey', 'NotEncrypted'].includes(reportOf(error).code)) throw error;
+      wrongKey = error;
+    }
+  }
+  if (archives.length > 0) return archives;
+  const fix = 'Check `backup` in cluster.yaml, or name another archive with --from.';
+  throw wrongKey ?? fail('NoSuchBackup', `${to} holds no archive of this cluster.`, fix);
+}
+
+export const endOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): string => ranges.at(-1)?.to ?? '';
+
+/** A restored cluster takes its positions from the clock. Unlike times, they stay ahead of an old cluster that runs again. */
+const lastPositionOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): number => ranges.at(-1)?.lastPosition ?? 0;
+
+/** The archive of the cluster that ran at the target. If none holds it, the nearest, which can explain why. */
+export function chooseArchive<Archive extends Pick<FoundArchive, 'ranges'>>(
+  archives: readonly Archive[],
+  until: Until,
+): Archive {
+  const oldestFirst = archives.toSorted((a, b) => lastPositionOf(a) - lastPositionOf(b));
+  if (until === undefined) return oldestFirst.at(-1) as Archive;
+  const target = until.type === 'position' ? until.position : Math.floor(until.timestamp / 1000);
+  const spanOf = (archive: Archive): readonly [number, number] => {
+    const { firstPosition = 0, from = null } = archive.ranges[0] ?? {};
+    if (until.type === 'position') return [firstPosition, lastPositionOf(archive)];
+    return [from === null ? 0 : Date.parse(from), Date.parse(endOf(archive))];
+  };
+  const begun = oldestFirst.filter((archive) => spanOf(archive)[0] <= target);
+  // A restored cluster's archive can begin at its own target, while its ancestor went on.
+  return begun.find((archive) => target <= spanOf(archive)[1]) ?? begun.at(-1) ?? (oldestFirst[0] as Archive);
+}
+
+export async function namedArchive(url: string, access: StoreAccess): Promise<FoundArchive> {
+  const location = s3Url(parseS3Url(url));
+  const archive = await findArchive(location, access);
+  if (archive !== null) return archive;
+  throw fail('NoSuchBackup', `${location} holds no archive.`, 'Check --from.');
+}
