@@ -15,6 +15,7 @@ interface Flags extends Requests {
   readonly zones?: readonly string[];
   readonly domain?: string;
   readonly backup?: string;
+  readonly backupCredentials?: string;
   readonly acmeDirectory?: string;
   readonly acmeEmail?: string;
   readonly acmeCa?: string;
@@ -46,6 +47,7 @@ function specFlags(context: Context, flags: Flags): readonly SpecFlag[] {
     ...given('--acme-email', ['acme', 'email'], flags.acmeEmail),
     ...given('--acme-ca', ['acme', 'ca'], acmeCa && resolve(context.directory, acmeCa)),
     ...given('--backup', ['backup', 'to'], flags.backup),
+    ...given('--backup-credentials', ['backup', 'credentials'], flags.backupCredentials),
     ...(flags.set ?? []),
   ];
 }
@@ -101,9 +103,14 @@ export function addCluster(program: Command, context: Context): void {
     .option('--acme-email <address>', 'give the ACME server this contact')
     .option('--acme-ca <file>', 'trust this certificate authority for the ACME server')
     .option('--backup <url>', 'archive to this s3:// location')
+    .option(
+      '--backup-credentials <kind>',
+      "use this machine's AWS key (key, the default) or each host's role (host-role)",
+    )
     .option('--set <key=value>', 'give all nodes this configuration key; repeat it for more', parseSetting)
     .option('--renew-certificates', 'renew the certificates although they are not due')
     .option('--confirm-upgrade', 'let the new protocol version come into force, after which there is no rollback')
+    .option('--renew-backup-credentials', "give the archivers this machine's current AWS key, region and endpoint")
     .option('--overwrite', 'apply this directory although another copy of it has changed the hosts')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--yes', 'apply the plan without asking on a terminal')

@@ -10,6 +10,8 @@ export interface Requests {
   readonly dryRun?: boolean;
   /** Issues new node certificates although they are not due. */
   readonly renewCertificates?: boolean;
+  /** Takes the bucket's credentials, region and endpoint from the environment again. */
+  readonly renewBackupCredentials?: boolean;
   /** Lets the new protocol version come into force, which ends the way back. */
   readonly confirmUpgrade?: boolean;
   /** Applies this directory although another copy of it has changed the hosts. */

@@ -47,7 +47,21 @@ const domain = hostName(
   (name) => isIP(name) === 0 && !/[_*]/.test(name),
 );
 
-const duration = text('a duration such as 12h or 30d', (value) => /^(?=.*[1-9])(\d+(\.\d+)?[smhdwy])+$/.test(value));
+const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800, y: 31_536_000 };
+
+/** The archiver's flags take from a second to a hundred years. */
+const duration = text('a duration such as 12h or 30d', (value) => {
+  if (!/^(\d+(\.\d+)?[smhdwy])+$/.test(value)) return false;
+  const parts = [...value.matchAll(/([\d.]+)(\w)/g)].map(
+    ([, count, unit = '']) => Number(count) * (unitSeconds[unit] ?? 0),
+  );
+  const seconds = parts.reduce((sum, each) => sum + each, 0);
+  return seconds >= 1 && seconds <= 100 * 31_536_000;
+});
+
+/** With the cluster's id, it must fit the 256 characters by which the nodes know an archive. */
+const isBucketUrl = (value: string): boolean =>
+  /^s3:\/\/[a-z\d][\w.-]*[a-z\d](\/|$)/i.test(value) && !/\/\.\.?(\/|$)/.test(value) && value.length <= 220;
 
 /** Keys of a node's configuration. The node's own rules check their values. */
 const settings = z
@@ -85,7 +99,9 @@ export const specSchema = section({
   backup: orOnly(
     'to',
     section({
-      to: text('a location such as s3://backups/app'),
+      to: text('a location such as s3://backups/app', isBucketUrl),
+      /** `key` is the access key in the cluster's directory. */
+      credentials: z.enum(['key', 'host-role'], expected('key or host-role')).optional(),
       retain: duration.optional(),
       verifyEvery: duration.optional(),
     }),

@@ -1,0 +1,141 @@
+import { tmpdir } from 'node:os';
+import {
+  clustersBelow,
+  parseKeyFile,
+  probeStore,
+  readStoreState,
+  type StoreAccess,
+  type StoreState,
+} from '@kimberlite/backup';
+import { CliFailure, fail, reportOf, type StatusDocument } from '@kimberlite/tooling';
+import { layout, serviceFailure } from '../hosts/index.ts';
+import { pause } from '../operate.ts';
+import { archiveAccessOf, archiveFiles, archiveLocation } from './archive-access.ts';
+import { archiverName, type BackupSpec } from './archiver-files.ts';
+import type { Cluster, Member, Observation, Run } from './model.ts';
+import { specName } from './spec.ts';
+
+const pollMs = 1000;
+/** Covers a takeover from an archiver that died before its first renewal, and the reports after it. */
+const startMsMax = 120_000;
+/** An archiver tries again after ten seconds, so a problem that lasts this long needs the operator. */
+const problemMsMax = 30_000;
+/** A first backup copies all the data. */
+const firstBackupMsMax = 24 * 3_600_000;
+const progressEveryMs = 60_000;
+
+async function storeOf(
+  { directory, clusterId, env }: Cluster,
+  { to }: BackupSpec,
+): Promise<readonly [string, StoreAccess]> {
+  const access = archiveAccessOf(directory, to, clusterId, env);
+  const keys = await parseKeyFile(access.keyFile, Buffer.from(directory.read(archiveFiles.key)));
+  return [access.location, { env: access.env, keys, usesMetadata: false, spoolDir: tmpdir(), warn: () => {} }];
+}
+
+const settingsAdvice = (directory: Cluster['directory']): string =>
+  `Check that the bucket exists, and the AWS_ variables${
+    directory.changed.includes(archiveFiles.store)
+      ? ''
+      : ` in ${directory.file(archiveFiles.store)}. --renew-backup-credentials replaces them with this machine's`
+  }.`;
+
+/** Throws unless the archivers could use the bucket with the directory's settings. */
+export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise<void> {
+  const { directory, clusterId, messages, requests } = cluster;
+  const [location, access] = await storeOf(cluster, backup);
+  const usesRole = backup.credentials === 'host-role';
+  const elsewhere = `Choose another \`backup\` in ${specName}.`;
+  try {
+    const found = (await readStoreState(location, access)).cluster ?? clusterId;
+    if (found !== clusterId)
+      throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
+    if (!usesRole && requests.dryRun !== true) await probeStore(location, access);
+    // With a new key, they are not this directory's earlier clusters.
+    const [other] =
+      cluster.isNew && directory.changed.includes(archiveFiles.key) ? await clustersBelow(backup.to, access) : [];
+    if (other !== undefined)
+      messages.warn(
+        `warning: ${backup.to} has an archive of cluster ${other}, which stays. This cluster starts empty; \`kimberlite cluster restore\` with that one's directory brings its data back.`,
+      );
+  } catch (error) {
+    const { code, message } = reportOf(error);
+    const [problem = ''] = message.split('\n');
+    if (code === 'WrongKey')
+      throw fail(
+        code,
+        problem,
+        `Put the archive's key back into that file. If it is lost, choose another \`backup\` in ${specName}.`,
+      );
+    if (code === 'StoreUnsuitable') throw fail(code, problem, 'Use a store that honours If-Match and If-None-Match.');
+    if (!code.startsWith('Store')) throw error;
+    if (!usesRole) throw fail(code, problem, settingsAdvice(directory));
+    messages.warn(`warning: this machine cannot read ${location}, as a restore must. ${problem}`);
+  }
+}
+
+/** Null if this machine cannot read the store. */
+const storeState = async (cluster: Cluster, backup: BackupSpec): Promise<StoreState | null> =>
+  readStoreState(...(await storeOf(cluster, backup))).catch((error: unknown) => {
+    if (error instanceof CliFailure) return null;
+    throw error;
+  });
+
+const rowsOf = (status: StatusDocument | null) => status?.replicas.filter((row) => row.reachable) ?? [];
+
+/** Each node's view of each archive. A node learns of an archive once it can be restored. */
+export const knownArchives = (status: StatusDocument | null) => rowsOf(status).flatMap(({ archives = [] }) => archives);
+
+/** Nodes of release 0.5.0 know nothing of archivers. */
+const knowsArchivers = (status: StatusDocument | null): boolean =>
+  rowsOf(status).some(({ hasBackup }) => hasBackup !== undefined);
+
+/** Whether the archive can be restored and is being extended. If neither the nodes nor the store can tell, it counts as so. */
+export async function isArchiving(cluster: Cluster, backup: BackupSpec, status: StatusDocument): Promise<boolean> {
+  const wanted = archiveLocation(backup.to, cluster.clusterId);
+  if (knowsArchivers(status))
+    return knownArchives(status).some(({ location, archiver }) => location === wanted && archiver !== null);
+  const state = await storeState(cluster, backup);
+  return state === null ? backup.credentials === 'host-role' : state.cluster !== null && state.hasWriter;
+}
+
+/** Waits until the archive is being extended, and each of `started` does that or could take over. */
+export async function awaitArchiving(
+  run: Run,
+  observation: Observation,
+  backup: BackupSpec,
+  started: readonly Member[],
+): Promise<void> {
+  const location = archiveLocation(backup.to, observation.clusterId);
+  const startMs = performance.now();
+  for (let [busyAtMs, soundAtMs, shownAtMs] = [startMs, startMs, startMs]; ; await pause(pollMs)) {
+    const status = await run.status();
+    const archives = knownArchives(status).filter((each) => each.location === location);
+    const ready = archives.flatMap(({ archiver, standbys }) => [archiver, ...standbys]);
+    const late = knowsArchivers(status) ? started.find((member) => !ready.includes(archiverName(member))) : undefined;
+    if (status !== null && late === undefined && (await isArchiving(observation, backup, status))) return;
+    const nowMs = performance.now();
+    const problem = rowsOf(status)
+      .flatMap(({ warnings = [] }) => warnings)
+      .find(({ code }) => code === 'archiver-problem');
+    if (problem === undefined) soundAtMs = nowMs;
+    else if (nowMs - soundAtMs > problemMsMax)
+      throw fail(
+        'BackupFailed',
+        `The nodes are running, but ${problem.message}`,
+        'Repair that, and run `kimberlite cluster up` again.',
+      );
+    if (archives.length === 0 && nowMs - shownAtMs >= progressEveryMs) {
+      shownAtMs = nowMs;
+      if ((await storeState(observation, backup))?.hasWriter ?? backup.credentials === 'host-role') busyAtMs = nowMs;
+      run.messages.info('Still waiting for the first backup. The archivers go on if you interrupt this command.');
+    }
+    if (nowMs - busyAtMs <= startMsMax && nowMs - startMs <= firstBackupMsMax) continue;
+    const { host, name } = late ?? (observation.reached[0] as Member);
+    throw await serviceFailure(
+      host,
+      layout.archiver.unit,
+      `The archiver on ${name} neither archives to ${location} nor can take over.`,
+    );
+  }
+}
