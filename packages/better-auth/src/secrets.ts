@@ -74,7 +74,7 @@ function versionedSecrets(options: BetterAuthOptions, tenantId: number): BetterA
 
 async function acceptedSecret(context: ActionContext): Promise<string | undefined> {
   const given = process.env['BETTER_AUTH_ACCEPTED_SECRET'];
-  if (!given) return undefined;
+  if (!given || Date.parse(process.env['BETTER_AUTH_ACCEPTED_UNTIL'] ?? '') <= Date.now()) return undefined;
   const word = given.trim();
   if (word === 'default') return (await defaultSecret(context)).secret;
   // A mistyped "default", or a placeholder such as "none", would be a secret that anyone can guess.

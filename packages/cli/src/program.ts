@@ -145,6 +145,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/deploy.ts')).addDeploy,
       },
       {
+        name: 'env',
+        summary: "set, list or remove the application's secrets",
+        load: async () => (await import('./commands/env.ts')).addEnv,
+      },
+      {
         name: 'migrate',
         summary: "create or update the tenant and tables of an application's module",
         load: async () => (await import('./commands/migrate.ts')).addMigrate,

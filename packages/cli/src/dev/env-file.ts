@@ -6,6 +6,23 @@ import { placeholderIn } from '../placeholders.ts';
 /** These would configure the nodes rather than the application, and a project's file often has them for other programs. */
 const isReserved = (name: string): boolean => /^(KIMBERLITE|NODE)_/i.test(name);
 
+interface EnvFile {
+  readonly used: readonly (readonly [name: string, value: string])[];
+  readonly skipped: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export function parseEnvFile(text: string, isWanted: (name: string) => boolean): EnvFile {
+  // Node's own `parseEnv` cuts a value at its second quote, and may join two lines.
+  const variables = parse(text);
+  const isUsed = (name: string): boolean => !isReserved(name) && isWanted(name);
+  const used = Object.entries(variables).filter(([name]) => isUsed(name));
+  const warnings = used
+    .filter(([, value]) => placeholderIn(value) !== undefined)
+    .map(([name]) => `warning: ${name} contains \${…}, which is not expanded. Write the value out.`);
+  return { used, skipped: Object.keys(variables).filter((name) => !isUsed(name)), warnings };
+}
+
 /** Adds a file's variables to an environment that lacks them. Returns a note for the user, or null if there is no such file. */
 export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): string | null {
   let text: string;
@@ -16,12 +33,7 @@ export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): stri
   } catch (error) {
     return `Cannot read ${path} (${(error as Error).message}); continuing without its variables.`;
   }
-  // Node's own `parseEnv` cuts a value at its second quote, and may join two lines.
-  const variables = Object.entries(parse(text));
-  const used = variables.filter(([name]) => !isReserved(name) && environment[name] === undefined);
+  const { used, skipped, warnings } = parseEnvFile(text, (name) => environment[name] === undefined);
   Object.assign(environment, Object.fromEntries(used));
-  const warnings = used
-    .filter(([, value]) => placeholderIn(value) !== undefined)
-    .map(([name]) => `warning: ${name} contains \${…}, which is not expanded. Write the value out.`);
-  return [`Using ${used.length} of the ${variables.length} variables in ${path}.`, ...warnings].join('\n');
+  return [`Using ${used.length} of the ${used.length + skipped.length} variables in ${path}.`, ...warnings].join('\n');
 }

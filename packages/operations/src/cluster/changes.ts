@@ -4,6 +4,7 @@ import type { Cluster, DesiredFile, Effect, MemberState, ServiceState } from './
 import { changedKeys, dataDirOf } from './node-files.ts';
 import type { HostControl, Ports } from './ports.ts';
 import { mayStop, rowOf, troubleOf, votersOf } from './quorum.ts';
+import { awaitSecrets } from './secrets-wait.ts';
 
 const { unit } = layout.node;
 
@@ -86,6 +87,7 @@ export class MemberChanges {
     await this.orRevert(unit, async () => {
       await control.service('restart', unit);
       await this.awaitCaughtUp();
+      await awaitSecrets(this.ports, this.cluster, member);
     });
     await control.settle(unit);
   }
@@ -108,6 +110,7 @@ export class MemberChanges {
         : reloadFailures(status, member.replica).find((message) => !known.includes(message));
     const signal = async (): Promise<void> => {
       await control.service('reload', unit);
+      await awaitSecrets(this.ports, this.cluster, member);
       await this.ports.pause(pollMs);
       const problem = problemIn(await this.poll(reloadMsMax, (status) => problemIn(status) === undefined));
       if (problem !== undefined) throw fail('ServiceFailed', `The node on ${member.name} did not reload: ${problem}`);

@@ -1,8 +1,10 @@
+import { checks } from './checks.ts';
 import { https } from './https.ts';
 import type { Feature } from './model.ts';
 import { packages } from './packages.ts';
 import { restoring } from './restore-marker.ts';
+import { secrets } from './secrets.ts';
 import { software } from './software.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [software, packages, https, restoring];
+export const features: readonly Feature[] = [checks, software, packages, secrets, https, restoring];

@@ -1,5 +1,6 @@
 import { parseAddress } from '@kimberlite/node';
 import { type Endpoints, statusDocument } from '@kimberlite/tooling';
+import { requireBasics } from '../checks/basics.ts';
 import { ClusterDirectory } from '../directory/cluster-directory.ts';
 import { DirectoryLogin } from '../directory/directory-login.ts';
 import { lockHosts, Ssh } from '../hosts/index.ts';
@@ -65,7 +66,7 @@ export function sshPorts(directory: DraftDirectory, env: Cluster['env']): Ports 
   return {
     host: (destination) => ssh.host(destination),
     hostName: (destination) => ssh.host(destination).hostname(),
-    lock: lockHosts,
+    lock: (hosts, options) => requireBasics(hosts).then(() => lockHosts(hosts, options)),
     control: controlOf,
     build: pinBuild,
     endpoints,

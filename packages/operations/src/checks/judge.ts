@@ -1,0 +1,152 @@
+// Turns measurements into findings. A host whose node exists gets only warnings, because the run may be its repair.
+import type { Finding } from './finding.ts';
+import type { ClockRange } from './probe.ts';
+import { type BrokenLink, type Domain, isWeb, type Measured, type Survey } from './survey.ts';
+
+const [mib, gib] = [2 ** 20, 2 ** 30];
+/** The manual's sizes. A machine that is sold with them reports a little less. */
+const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
+/** With less, a node cannot keep its first log files and checkpoints. */
+const freeBytesMin = 128 * mib;
+/** Several times an SSD's, also over a cloud's network. */
+const slowSyncMs = 20;
+/** The alert's threshold, and the difference from which the cluster outvotes a clock. */
+const clockMs = { warn: 250, outvoted: 1000 } as const;
+/** This machine's clock dates the certificates and tokens. */
+const ownClockMsMax = 30_000;
+
+const syncTime =
+  'Install chrony or systemd-timesyncd, run `timedatectl set-ntp true`, and wait until `timedatectl` reports a synchronized clock.';
+
+const sizeText = (bytes: number): string =>
+  bytes < gib ? `${Math.floor(bytes / mib)} MiB` : `${(bytes / gib).toFixed(1)} GiB`;
+const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+type Check = false | readonly [isFatal: boolean, problem: string, remedy: string];
+
+const about = (subject: string, checks: readonly Check[]): Finding[] =>
+  checks
+    .filter((check) => check !== false)
+    .map(([isFatal, problem, remedy]) => ({ isFatal, subject, problem, remedy }));
+
+function machineChecks({ machine, state, syncMs }: Measured, dataBytes: number): readonly Check[] {
+  if (machine === undefined)
+    return [[false, 'the checks did not finish', "Check the host's load, its disks and the connection."]];
+  const { memoryBytes, freeBytes, directory, isInMemory, isClockSynchronized } = machine;
+  const space = `${directory} has ${sizeText(freeBytes)} free`;
+  if (state !== 'fresh') return [freeBytes < gib && [false, space, 'Free some space, or enlarge the volume.']];
+  const wantedBytes = Math.max(advised.freeBytes, 2 * dataBytes);
+  const mount = `Mount a writable SSD volume of at least ${sizeText(wantedBytes)} at /var/lib/kimberlite.`;
+  return [
+    freeBytes < advised.share * wantedBytes && [freeBytes < freeBytesMin, space, mount],
+    isInMemory && [false, `${directory} is in memory, so a reboot erases it`, mount],
+    typeof syncMs === 'string' && [true, `${directory} cannot be written (${syncMs})`, mount],
+    typeof syncMs === 'number' &&
+      syncMs > slowSyncMs && [false, `a sync takes ${Math.round(syncMs)} ms, and every write waits for one`, mount],
+    memoryBytes < advised.share * advised.memoryBytes && [
+      false,
+      `the host has ${sizeText(memoryBytes)} of memory`,
+      `Give it ${sizeText(advised.memoryBytes)}, or see docs/operations/sizing.md.`,
+    ],
+    !isClockSynchronized && [false, 'the clock is not synchronized', syncTime],
+  ];
+}
+
+/** How far two clocks differ at least. */
+const gapMs = (a: ClockRange, b: ClockRange): number => Math.max(0, a.minMs - b.maxMs, b.minMs - a.maxMs);
+
+/** The least difference within which a clock agrees with more than half of these. */
+const offMs = (clock: ClockRange, hosts: readonly Measured[]): number =>
+  hosts.map((host) => gapMs(clock, host.clock)).sort((a, b) => a - b)[hosts.length >> 1] ?? 0;
+
+function clockCheck({ clock, state }: Measured, hosts: readonly Measured[]): Check {
+  // A running cluster's time is that of its working nodes.
+  const working = hosts.filter((host) => host.state === 'working');
+  const ms = offMs(clock, working.length > 0 ? working : hosts);
+  const problem = `the clock differs from the other hosts' by at least ${secondsText(ms)}`;
+  return ms > clockMs.warn && [state === 'fresh' && ms >= clockMs.outvoted, problem, syncTime];
+}
+
+function portChecks({ refused, state }: Measured, isHealthy: boolean): readonly Check[] {
+  const isFatal = state === 'fresh' || isHealthy;
+  return refused.map(({ key, host, port, code }) =>
+    code === 'EADDRINUSE'
+      ? [isFatal, `port ${port} (${key}) is in use`, 'Stop the program that `sudo ss -ltnp` shows for the port.']
+      : [
+          isFatal,
+          `cannot listen on ${host} (${code})`,
+          "In cluster.yaml, set the host's `address` to one that it has itself, or to a name.",
+        ],
+  );
+}
+
+function linkFindings({ from, to, listener: { key, port }, code }: BrokenLink): Finding[] {
+  const isName = code === 'ENOTFOUND' || code === 'EAI_AGAIN';
+  const problem = isName
+    ? `cannot resolve ${to.address}`
+    : `cannot reach ${to.address} on port ${port} (${key}, ${code})`;
+  if (from === null) {
+    const remedy =
+      '`kimberlite deploy` and `status` need the client ports. Make them reachable from here, for example by a VPN.';
+    return about('this machine', [[false, problem, remedy]]);
+  }
+  if (isName && key !== 'peer') return [];
+  const remedy = isName
+    ? 'Add the name to DNS or to /etc/hosts, or list the host in cluster.yaml as { ssh: NAME, address: IP }.'
+    : 'Allow these TCP ports between all hosts, in their firewalls and security groups.';
+  return about(from.host.name, [[key === 'peer' && from.state !== 'troubled', problem, remedy]]);
+}
+
+/** Only warnings: records may still be spreading, and the nodes keep trying to get their certificate. */
+function domainFindings({ name, records }: Domain, hosts: readonly Measured[]): Finding[] {
+  const point = "Give the domain an A or AAAA record for each host's public address, and no other.";
+  if (records.length === 0) return about(name, [[false, 'the name has no address', point]]);
+  const probed = hosts.filter(({ opened }) => opened.some(isWeb)).map(({ host }) => host.name);
+  const closed = records.filter(({ code }) => code !== null);
+  const missing = probed.filter((host) => !records.some(({ greeting }) => greeting === host));
+  const isOurs = (address: string): boolean =>
+    records.some(({ host, greeting }) => host === address && probed.includes(greeting));
+  const foreign = records.filter(({ host, code }) => code === null && !isOurs(host)).map(({ host }) => host);
+  return about(name, [
+    ...closed.map(
+      ({ host, port, code }): Check => [
+        false,
+        `${host} does not answer on port ${port} (${code})`,
+        "Open ports 80 and 443 to the internet, or remove the record if it is not a host's.",
+      ],
+    ),
+    missing.length > 0 && [false, `no record reaches ${missing.join(', ')}`, point],
+    probed.length === hosts.length &&
+      foreign.length > 0 && [false, `another server answers at ${[...new Set(foreign)].join(', ')}`, point],
+  ]);
+}
+
+export interface ClusterFacts {
+  /** What a working node has on its disk. */
+  readonly dataBytes: number;
+  /** Whether every member works, so that the run repairs nothing. */
+  readonly isHealthy: boolean;
+}
+
+export function judge(survey: Survey, { dataBytes, isHealthy }: ClusterFacts): readonly Finding[] {
+  const { hosts, brokenLinks } = survey;
+  const ownMs = offMs({ minMs: 0, maxMs: 0 }, hosts);
+  return [
+    ...hosts.flatMap((each) =>
+      about(each.host.name, [
+        ...machineChecks(each, dataBytes),
+        clockCheck(each, hosts),
+        ...portChecks(each, isHealthy),
+      ]),
+    ),
+    ...about('this machine', [
+      ownMs > ownClockMsMax && [
+        false,
+        `the clock differs from the hosts' by ${secondsText(ownMs)}`,
+        'Correct the wrong one, or the nodes may refuse new certificates and tokens.',
+      ],
+    ]),
+    ...brokenLinks.flatMap(linkFindings),
+    ...survey.domains.flatMap((domain) => domainFindings(domain, hosts)),
+  ];
+}

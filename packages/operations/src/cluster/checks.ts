@@ -1,0 +1,56 @@
+import { checkConfig } from '@kimberlite/node';
+import { reportFindings } from '../checks/finding.ts';
+import { judge } from '../checks/judge.ts';
+import { type Candidate, type Listener, surveyHosts } from '../checks/survey.ts';
+import type { ConfigValues } from '../init/node-config.ts';
+import type { Feature, MemberState, Observation } from './model.ts';
+import { dataDirOf } from './node-files.ts';
+import { rowOf, troubleOf } from './quorum.ts';
+
+/** Null if the configuration is invalid. */
+function listenersOf(values: ConfigValues | null): readonly Omit<Listener, 'isTaken'>[] | null {
+  const checked = checkConfig(values ?? {});
+  if (!checked.ok) return null;
+  const {
+    peer,
+    client,
+    admin,
+    domains = [],
+    http = { host: '::', port: 80 },
+    https = { host: '::', port: 443 },
+  } = checked.value.config;
+  const addresses = { peer, client, admin, ...(domains.length > 0 && { http, https }) };
+  return Object.entries(addresses).map(([key, { host, port }]) => ({ key: key as Listener['key'], host, port }));
+}
+
+function candidateOf({ isNew, status }: Observation, member: MemberState): Candidate {
+  const { host, address, facts, config, node, replica } = member;
+  const isFresh = !node.isActive && (isNew || (!facts.hasData && facts.record === null));
+  // After an interrupted change, the file does not say which ports the running node has.
+  const taken = isFresh ? [] : node.pending === null ? listenersOf(facts.config) : null;
+  return {
+    host,
+    address,
+    nodePath: facts.nodePath,
+    dataDir: dataDirOf(config),
+    state: isFresh ? 'fresh' : troubleOf(status, replica) === null ? 'working' : 'troubled',
+    listeners: (listenersOf(config) ?? []).map((each) => ({
+      isTaken: taken?.some(({ port }) => port === each.port) ?? true,
+      ...each,
+    })),
+  };
+}
+
+/** Examines the hosts before a run changes them. */
+export const checks: Feature = {
+  async check(observation) {
+    const { reached, members, status, spec, messages } = observation;
+    const survey = await surveyHosts(
+      reached.map((member) => candidateOf(observation, member)),
+      spec.domain ?? [],
+    );
+    const isHealthy = members.every(({ replica }) => troubleOf(status, replica) === null);
+    const dataBytes = rowOf(status, status?.primary ?? null)?.diskUsedBytes ?? 0;
+    reportFindings(judge(survey, { isHealthy, dataBytes }), messages);
+  },
+};

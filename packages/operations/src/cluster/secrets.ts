@@ -1,0 +1,88 @@
+import { isReadAtStart, parseSecrets, type Secrets, secretsDigest } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import { fileNames } from '../directory/credential-files.ts';
+import { layout, readFile } from '../hosts/index.ts';
+import type { Cluster, DesiredFile, Effect, Feature, Member, Step } from './model.ts';
+import { rowOf } from './quorum.ts';
+import { changedNames, readSecrets, secretsFileOf, secretsName, withNewSalt } from './secret-store.ts';
+import { withSignInSecret } from './sign-in-secret.ts';
+import { isOlder } from './upgrade.ts';
+
+const { secrets: path, user, unit } = layout.node;
+
+export const secretsOn = async ({ host }: Member): Promise<Secrets> => parseSecrets((await readFile(host, path)) ?? '');
+
+/** A node of release 0.5.0 gets its secrets only from systemd, when it starts. */
+export const reloadsSecrets = ({ facts }: Member): boolean => facts?.config?.['secretsFile'] !== undefined;
+
+/** The file for a host that now has `current`. */
+export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets): DesiredFile {
+  const reloads = reloadsSecrets(member);
+  const needsRestart = changedNames(current.values, wanted.values).some((name) => !reloads || isReadAtStart(name));
+  const effect: Effect = needsRestart ? 'restart' : reloads ? 'reload' : 'none';
+  return { path, content: secretsFileOf(wanted).text, group: user, mode: 0o640, unit, effect };
+}
+
+/** For a cluster that was set up by hand, or a directory that has lost its file. */
+async function fetchSecrets({ members, directory, isNew }: Cluster): Promise<Secrets> {
+  const holders = members.filter(({ facts }) => facts?.config != null);
+  const [first, ...rest] = await Promise.all(holders.map(secretsOn));
+  if (first === undefined && !isNew)
+    throw fail(
+      'ConfigInvalid',
+      `${directory.file(secretsName)} is missing, and no reachable host has a copy.`,
+      'Put it back.',
+    );
+  if (first === undefined) return withNewSalt(new Map());
+  const differing = new Set(rest.flatMap(({ values }) => changedNames(first.values, values)));
+  if (differing.size === 0) return first;
+  throw fail(
+    'SecretsDiffer',
+    `The hosts' files ${path} differ in ${[...differing].join(', ')}.`,
+    `Copy the right one to ${directory.file(secretsName)}. A variable that must differ belongs in a drop-in of ${unit}.`,
+  );
+}
+
+/** Gives every host the directory's secrets. */
+export const secrets: Feature = {
+  async prepare(cluster) {
+    const { directory, isNew } = cluster;
+    const isKept = directory.has(secretsName);
+    const found = isKept ? readSecrets(directory) : await fetchSecrets(cluster);
+    // A restored cluster keeps its keys, and its users need the secret that they had, even the default.
+    const isFounding = isNew && directory.changed.includes(fileNames.caKey);
+    const values = isFounding ? withSignInSecret(found.values) : found.values;
+    if (values !== found.values || found.salt === '') directory.write(secretsFileOf(withNewSalt(values)));
+    else if (!isKept) directory.write(secretsFileOf(found));
+  },
+
+  settings: ({ build }) => (isOlder(build.version, '0.6.0') ? {} : { secretsFile: secretsName }),
+
+  files: async ({ directory }, member) => [desiredSecrets(member, await secretsOn(member), readSecrets(directory))],
+
+  /** A file that was copied by hand matches, but is not in force. */
+  plan({ reached, status, directory }) {
+    const digest = secretsDigest(readSecrets(directory));
+    return reached.flatMap((member): Step[] => {
+      const { name, node, replica } = member;
+      const row = rowOf(status, replica);
+      if ((row?.secretsDigest ?? digest) === digest || node.changed.length > 0 || node.pending !== null) return [];
+      if (row?.warnings?.some(({ code }) => code === 'secrets-need-restart'))
+        return [
+          {
+            stage: 'restart',
+            title: `${name}: restart the node (${secretsName})`,
+            apply: (run) => run.restartNode(member),
+          },
+        ];
+      const files = node.files.filter((file) => file.path === path);
+      return [
+        {
+          stage: 'reload',
+          title: `${name}: reload the node (${secretsName})`,
+          apply: (run) => run.reloadNode(member, files),
+        },
+      ];
+    });
+  },
+};
