@@ -8,6 +8,7 @@ import { type Context, examples, printJson, withJson } from '../context.ts';
 import { layoutOptions } from '../init/init-options.ts';
 import { listOf } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
+import { addClusterRestore } from './cluster-restore.ts';
 
 interface Flags extends Requests {
   readonly cluster: string;
@@ -111,6 +112,7 @@ export function addCluster(program: Command, context: Context): void {
     .option('--renew-certificates', 'renew the certificates although they are not due')
     .option('--confirm-upgrade', 'let the new protocol version come into force, after which there is no rollback')
     .option('--renew-backup-credentials', "give the archivers this machine's current AWS key, region and endpoint")
+    .option('--rebuild <host>', "set this host's data aside, and copy it again from the other nodes")
     .option('--overwrite', 'apply this directory although another copy of it has changed the hosts')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--yes', 'apply the plan without asking on a terminal')
@@ -119,4 +121,5 @@ export function addCluster(program: Command, context: Context): void {
     ['create a cluster', 'kimberlite cluster up --hosts db-0,db-1,db-2 --domain app.example --backup s3://backups/app'],
     ['see what an edit of cluster/cluster.yaml would do', 'kimberlite cluster up --dry-run'],
   ]);
+  addClusterRestore(cluster, context);
 }

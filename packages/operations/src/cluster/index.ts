@@ -1,3 +1,4 @@
+export { clusterRestore, type ClusterRestoreOptions } from './restore.ts';
 export type { SpecFlag } from './spec-file.ts';
 export { clusterUp, type UpResult } from './up.ts';
 export { editSecrets, type EnvOptions, type EnvResult, rotateSignIn, secretNames } from './env.ts';

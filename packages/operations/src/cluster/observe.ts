@@ -1,7 +1,9 @@
 import { type ClusterLock, isUnreachable, isWritten, layout } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import { addressOf } from './addresses.ts';
+import { updateKnownHosts } from './known-hosts.ts';
 import type * as model from './model.ts';
+import { admitNewcomers } from './newcomers.ts';
 import { renewCertificate } from './node-certificates.ts';
 import { generateEntries, keepOutOfGit, readEntries } from './node-entries.ts';
 import { configOf, configProblems, dataDirOf, nodeFiles } from './node-files.ts';
@@ -101,8 +103,10 @@ async function observeMember(
 /** Changes only the draft of the directory. */
 export async function observe(observer: Observer): Promise<model.Observation> {
   const { features, file } = observer;
-  const cluster = await observeCluster(observer);
-  refuseMismatch(cluster);
+  const found = await observeCluster(observer);
+  refuseMismatch(found);
+  const cluster = await admitNewcomers(found);
+  updateKnownHosts(cluster);
   for (const feature of features) await feature.prepare?.(cluster);
   const configured = cluster.members.map((member) => ({ member, config: configOf(cluster, member, features) }));
   const problems = configured.flatMap(({ member, config }) => configProblems(cluster, member, config));
