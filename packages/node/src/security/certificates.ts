@@ -16,6 +16,8 @@ export interface Certificates {
   readonly dialContext: SecureContext;
   /** Of the certificate that expires first, the CA's included. Milliseconds since 1970. */
   readonly validity: Validity;
+  /** Of the CA that the peer certificate leads to. */
+  readonly authorityValidity: Validity;
   /** The advertised host names that the server certificate is not valid for. */
   readonly uncoveredHosts: readonly string[];
   readonly loaded: LoadedTls;
@@ -157,6 +159,7 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
     // Throws on whatever else OpenSSL refuses, such as a short key.
     createSecureContext(server);
     const validity = [leaf, ...peerPath].map(validityOf).reduce((a, b) => (a.toMs <= b.toMs ? a : b));
+    const authorityValidity = validityOf(peerPath.at(-1) ?? leaf);
     const uncoveredHosts = uncoveredHostsOf(leaf, config);
     const certificates = [describeChain('node', file(tlsCert), file(tlsKey), file(tlsCa))];
     if (tlsPeerCert !== tlsCert)
@@ -165,7 +168,16 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
     const loaded = { authorities: { path: tlsCa, fingerprints }, certificates };
     const [chain, trusted] = [parseCertificates(file(tlsPeerCert)), parseCertificates(file(tlsCa))];
     const identity = { chain, trusted, ca, key: createPrivateKey(peer.key) };
-    return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts, loaded, identity };
+    return {
+      server,
+      peer,
+      dialContext: createSecureContext(peer),
+      validity,
+      authorityValidity,
+      uncoveredHosts,
+      loaded,
+      identity,
+    };
   };
 
   const parse: FileSource<Certificates>['parse'] = (texts, previous) => {

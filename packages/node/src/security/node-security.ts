@@ -53,16 +53,25 @@ export function checkSecurityFiles(config: NodeConfig): readonly ConfigProblem[]
 
 /** A certificate draws a warning for this long before it expires, or for the last quarter of a shorter life. */
 const expiryWarningMs = 30 * 86_400_000;
+/** Every client must learn of a new CA, so its warning comes this early, or for the last tenth of a shorter life. */
+const authorityWarningMs = 180 * 86_400_000;
 
 /** By status warning code. */
-function certificateWarnings({ validity, uncoveredHosts }: Certificates): ReadonlyMap<string, ConfigProblem> {
+function certificateWarnings({
+  validity,
+  authorityValidity: authority,
+  uncoveredHosts,
+}: Certificates): ReadonlyMap<string, ConfigProblem> {
   const warnings = new Map<string, ConfigProblem>();
   const warn = (code: string, message: string, fix: string): void =>
     void warnings.set(code, { severity: 'warning', key: 'tlsCert', message, fix });
   const { fromMs, toMs } = validity;
   if (toMs - Date.now() < Math.min(expiryWarningMs, (toMs - fromMs) / 4)) {
     const message = `(or the peer certificate, or their CA) is valid only until ${new Date(toMs).toISOString()}`;
-    warn('certificate-expiring', message, 'Replace the files; the node reloads them.');
+    warn('certificate-expiring', message, 'Run `kimberlite cluster up`, or replace the files; the node reloads them.');
+  } else if (authority.toMs - Date.now() < Math.min(authorityWarningMs, (authority.toMs - authority.fromMs) / 10)) {
+    const message = `has a CA that is valid only until ${new Date(authority.toMs).toISOString()}`;
+    warn('certificate-expiring', message, 'Replace the CA with `kimberlite rotate ca`.');
   }
   if (uncoveredHosts.length > 0) {
     const message = `is not valid for ${uncoveredHosts.join(' or ')}, which this node advertises`;
