@@ -1,3 +1,4 @@
+import { archivers } from './archivers.ts';
 import { checks } from './checks.ts';
 import { https } from './https.ts';
 import type { Feature } from './model.ts';
@@ -7,4 +8,4 @@ import { secrets } from './secrets.ts';
 import { software } from './software.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [checks, software, packages, secrets, https, restoring];
+export const features: readonly Feature[] = [checks, software, packages, secrets, https, restoring, archivers];
