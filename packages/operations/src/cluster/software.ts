@@ -144,9 +144,10 @@ export function versionAdvice({ directory, spec }: Cluster): string | undefined 
 
 /** Chooses the nodes' build, and records it in the draft of the directory. */
 export async function pinBuild(cluster: Unpinned): Promise<Cluster['build']> {
-  const { directory, spec, status, isNew, requests } = cluster;
+  const { directory, spec, status, isNew, requests, messages } = cluster;
+  const before = isNew ? undefined : (readPins(directory) ?? (await recoverPins(cluster)));
   const pins = chooseBuild({
-    pins: isNew ? undefined : (readPins(directory) ?? (await recoverPins(cluster))),
+    pins: before,
     version: spec.version,
     own: { id: ownBuild().id, protocol: protocolVersion },
     protocolInForce: Math.max(0, ...(status?.replicas ?? []).map((row) => (row.reachable ? row.versionInForce : 0))),
@@ -154,6 +155,11 @@ export async function pinBuild(cluster: Unpinned): Promise<Cluster['build']> {
   const confirms = requests.confirmUpgrade === true && wayBack(pins) !== undefined;
   if (confirms) await requireRolledOut(cluster, pins).then(() => requireNewArchivers(cluster, pins));
   else requireHold(cluster, heldProtocol(pins) ?? Infinity);
+  if (confirms) messages.info(`Confirming the upgrade to ${pins.current}. There is no rollback after this.`);
+  else if (before !== undefined && before.current !== pins.current)
+    messages.info(
+      `${wayBack(pins) === undefined ? 'Rolling back' : 'Upgrading'} from ${before.current} to ${pins.current}.`,
+    );
   writePins(directory, confirms ? confirmed(pins) : pins);
   return { id: pins.current, version: versionOfBuild(pins.current) };
 }

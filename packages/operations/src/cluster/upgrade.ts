@@ -111,5 +111,6 @@ export function chooseBuild({ pins, version, own, protocolInForce }: Choice): Pi
   }
   if (next.protocol < protocolInForce) throw tooLate(`protocol version ${protocolInForce} is in force`);
   const builds = pins.builds.some(({ id }) => id === next.id) ? pins.builds : [...pins.builds, next];
-  return { ...pins, current: next.id, builds };
+  const archiver = pins.archiver !== undefined && next === own ? own.id : pins.archiver;
+  return { current: next.id, builds, archiver };
 }
