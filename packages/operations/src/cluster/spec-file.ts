@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fail, UsageFailure } from '@kimberlite/tooling';
-import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml';
+import { type Document, isAlias, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml';
 import type { DraftDirectory } from './draft.ts';
 import { type ClusterSpec, specName, specSchema } from './spec.ts';
 
@@ -130,11 +130,11 @@ export class SpecFile {
     const { document } = this;
     for (let length = 1; length < path.length; length++) {
       const parent = document.getIn(path.slice(0, length), true);
-      if (!isScalar(parent)) continue;
-      const key = shortForms[String(path[0])];
-      const expanded = document.createNode(key === undefined || parent.value === '' ? {} : { [key]: parent });
-      expanded.commentBefore = parent.commentBefore ?? null;
-      parent.commentBefore = null;
+      if (!isScalar(parent) && !isAlias(parent)) continue;
+      const held: unknown = parent.toJS(document);
+      const short = typeof held === 'string' ? { [shortForms[String(path[0])] ?? '']: held } : held;
+      const expanded = document.createNode(withoutBlanks(short ?? {}));
+      expanded.commentBefore = [parent.commentBefore ?? [], parent.comment ?? []].flat().join('\n') || null;
       document.setIn(path.slice(0, length), expanded);
     }
     document.setIn(path, typeof value === 'string' ? value : document.createNode(value));

@@ -1,0 +1,3 @@
+import { describeKills } from './cluster-up-fixture.ts';
+
+describeKills(1);
