@@ -4,7 +4,7 @@ import { CliFailure, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { type ClusterLock, type Host, installBuild, isUnreachable, layout, ownBuild } from '../hosts/index.ts';
 import type { Messages } from '../messages.ts';
 import { addressOf, resolveAddresses } from './addresses.ts';
-import { archiveAccessOf, readStoreVariables } from './archive-access.ts';
+import { archiveAccessOf } from './archive-access.ts';
 import { DraftDirectory } from './draft.ts';
 import { knownHostAt } from './known-hosts.ts';
 import type { NodeEntry } from './model.ts';
@@ -306,7 +306,7 @@ class Restore {
     const newest = (await findArchive(source.newest.location, source.access)) ?? source.newest;
 
     messages.info('Restoring the archive on each host');
-    const usesMetadata = readStoreVariables(directory).AWS_ACCESS_KEY_ID === undefined;
+    const usesMetadata = this.setting.spec.backup?.credentials === 'host-role';
     const replay = { directory, location: source.archive.location, until: options.until, usesMetadata, messages };
     const replays = targets.map(({ host, facts, config }) =>
       replayOn(host, { node: facts.nodePath, build: build.id }, config, replay),
