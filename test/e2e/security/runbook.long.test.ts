@@ -62,7 +62,7 @@ test('a transfer, a lost node and a lost quorum', { timeout }, async () => {
   await cluster.signOut(eve);
   await cluster.shell('kimberlite transfer --to 1');
 
-  const [prepare, recover] = commandsUnder('Lost node');
+  const [prepare, recover] = commandsUnder('Recover a lost node', 'docs/operations/membership.md');
   await cluster.stop([2]);
   rmSync(cluster.path('host-2'), { recursive: true });
   await cluster.shell(`rm node-2.pem node-2-key.pem\n${prepare.replace('db-5.internal', '127.0.0.1')}`, 'cluster');
@@ -146,7 +146,7 @@ test('undoing a DeleteTenant, and restoring an earlier state', { timeout }, asyn
   await cluster.expectRefuses(eve);
 
   await cluster.stop();
-  await restore(cluster, commandsUnder('Restore', backupPage)[0].replace(/--at \S+/, `--at ${position}`));
+  await restore(cluster, commandsUnder('Restore', backupPage)[1].replace(/--at \S+/, `--at ${position}`));
   await cluster.expectServes(ada);
   await cluster.expectRefuses(eve);
   await cluster.deploy();
