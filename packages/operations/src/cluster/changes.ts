@@ -61,8 +61,9 @@ export class MemberChanges {
     await this.control.settle(unit);
   }
 
-  createData(fill = (staged: string) => this.control.format(this.software, staged)): Promise<void> {
-    return this.control.createData(dataDirOf(this.member.config), fill);
+  createData(): Promise<void> {
+    const { control, member, software } = this;
+    return control.createData(dataDirOf(member.config), (staged) => control.format(software, staged));
   }
 
   /** Starts the node with the files that it has. */

@@ -22,10 +22,10 @@ function reasonOf({ facts, config }: MemberState, files: readonly DesiredFile[])
   return names.length === 0 ? '' : ` (${names.join(', ')})`;
 }
 
-function creation({ reached }: Observation, verb: string): readonly Step[] {
+function creation({ reached }: Observation): readonly Step[] {
   const prepare = (member: MemberState): Step => ({
     stage: 'create',
-    title: `${member.name}: configure replica ${member.replica}${member.facts.hasData ? '' : `, and ${verb} ${dataDirOf(member.config)}`}`,
+    title: `${member.name}: configure replica ${member.replica}${member.facts.hasData ? '' : `, and format ${dataDirOf(member.config)}`}`,
     isParallel: true,
     apply: async (run) => {
       await run.installNode(member);
@@ -108,14 +108,14 @@ function inRollingOrder({ status }: Observation, members: readonly MemberState[]
   return members.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** Adds the steps for files and services to those of the features. `verb` says how a new cluster gets its data. */
-export function planOf(observation: Observation, ofFeatures: readonly Item[], verb = 'format'): Plan {
+/** Adds the steps for files and services to those of the features. */
+export function planOf(observation: Observation, ofFeatures: readonly Item[]): Plan {
   const { isNew, reached, members, newcomers, status } = observation;
   const isInGroup = ({ replica, facts }: MemberState): boolean =>
     facts.hasData && status?.replicas.some((row) => row.replica === replica) !== false;
   const working = isNew ? reached : inRollingOrder(observation, reached.filter(isInGroup));
   const items: readonly Item[] = [
-    ...(isNew ? creation(observation, verb) : working.flatMap((member) => nodeItems(observation, member))),
+    ...(isNew ? creation(observation) : working.flatMap((member) => nodeItems(observation, member))),
     ...working.flatMap(serviceSteps),
     ...ofFeatures,
   ];

@@ -21,8 +21,6 @@ export interface SessionOptions extends Pick<model.Cluster, 'env' | 'messages'> 
   readonly purpose?: string;
   readonly flags?: readonly SpecFlag[];
   readonly requests?: model.Requests;
-  /** Creates a new cluster's data directories in place of `format`. The node's files and user exist. */
-  readonly found?: (member: model.MemberState, stagedDataDir: string, run: model.Run) => Promise<void>;
   readonly features?: readonly model.Feature[];
   readonly ports?: Ports;
 }
@@ -72,7 +70,7 @@ export async function withSession<T>(options: SessionOptions, work: (session: Se
         messages,
         features: options.features ?? features,
       };
-      return await work(new Session(observer, await observe(observer), options.found));
+      return await work(new Session(observer, await observe(observer)));
     } finally {
       await lock.release();
     }
@@ -87,16 +85,14 @@ export class Session implements model.Run {
   observation: model.Observation;
   readonly messages: Messages;
   readonly observer: Observer;
-  private readonly found: SessionOptions['found'];
   /** Whether this run has begun to change the hosts. */
   isRecorded = false;
 
-  constructor(observer: Observer, observation: model.Observation, found: SessionOptions['found']) {
+  constructor(observer: Observer, observation: model.Observation) {
     // These requests apply once, to the first observation.
     this.observer = { ...observer, requests: { ...observer.requests, renewCertificates: false, rebuild: undefined } };
     this.observation = observation;
     this.messages = observer.messages;
-    this.found = found;
   }
 
   /** Saves the directory, and makes its other copies out of date. It must precede any change to a host. */
@@ -128,9 +124,8 @@ export class Session implements model.Run {
   }
 
   createData(member: model.MemberState): Promise<void> {
-    const { found, observation } = this;
-    assert(observation.isNew, 'only a cluster that has never run is formatted');
-    return this.changesOf(member).createData(found && ((staged) => found(member, staged, this)));
+    assert(this.observation.isNew, 'only a cluster that has never run is formatted');
+    return this.changesOf(member).createData();
   }
 
   markFounded(): Promise<void> {

@@ -28,14 +28,10 @@ const restartsMax = 2;
 const settleMsMax = 10_000;
 const pollMs = 250;
 
-async function planFor(session: Session, { found }: UpOptions): Promise<Plan> {
+async function planFor(session: Session): Promise<Plan> {
   const { observation, observer } = session;
   const items = await Promise.all(observer.features.map(async (feature) => feature.plan?.(observation) ?? []));
-  return planOf(
-    observation,
-    [...items.flat(), ...(await memberItems(session))],
-    found === undefined ? 'format' : 'restore',
-  );
+  return planOf(observation, [...items.flat(), ...(await memberItems(session))]);
 }
 
 function show({ messages, observation }: Session, { steps, remains }: Plan): void {
@@ -92,7 +88,7 @@ async function troubles(session: Session): Promise<readonly string[]> {
 
 async function up(session: Session, options: UpOptions): Promise<UpResult> {
   const { observation: first, observer } = session;
-  let plan = await planFor(session, options);
+  let plan = await planFor(session);
   if (plan.steps.length > 0) for (const feature of observer.features) await feature.check?.(first);
   const isDryRun = first.requests.dryRun === true;
   if (plan.steps.length > 0 || (isDryRun && plan.remains.length > 0)) show(session, plan);
@@ -105,7 +101,7 @@ async function up(session: Session, options: UpOptions): Promise<UpResult> {
   while (plan.steps.length > 0) {
     await apply(session, plan, steps);
     await session.observe();
-    plan = await planFor(session, options);
+    plan = await planFor(session);
   }
   const isUnrecorded = session.observation.reached.some(({ facts }) => facts.hasData && facts.record === null);
   if (isUnrecorded || first.directory.changed.length + changedElsewhere(session.observation).length > 0)
