@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { awsEnv, faultyStore, type S3Server } from '../../support/object-store.ts';
 import { until } from '../../support/wait.ts';
 import { singleNode, statusOf } from './fixture.ts';
@@ -16,7 +16,7 @@ export async function takingTurns(server: S3Server, prefix: string, ...flags: st
   };
   const archive = async () => (await statusOf(node)).archives?.[0];
   const shows = (archiver: string, ...standbys: string[]) =>
-    expect.poll(archive, { timeout: 90_000 }).toMatchObject({ location: url, archiver, standbys });
+    vi.waitFor(async () => expect(await archive()).toMatchObject({ location: url, archiver, standbys }), 90_000);
   /** Writes, and expects the archive to reach the node's state without a gap. */
   const expectComplete = async (): Promise<void> => {
     await node.insert(3);
