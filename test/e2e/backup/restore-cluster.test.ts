@@ -198,7 +198,7 @@ it("--reuse keeps the public certificate, and each node's own settings and files
   for (const n of [0, 1, 2]) {
     const file = space.path(`old/node-${n}.yaml`);
     const text = readFileSync(file, 'utf8').replace('auth-keys.pem', '/etc/keys.pem');
-    writeFileSync(file, `${text}${peers}clientsMax: 7${n}\nfailureTimeoutMs: 50${n}\n`);
+    writeFileSync(file, `${text}${peers}clientsMax: 7${n}\nfailureTimeoutMs: 50${n}\nwebhookFile: /hook-${n}\n`);
   }
   const { err } = await space.cli(
     'restore',
@@ -215,6 +215,7 @@ it("--reuse keeps the public certificate, and each node's own settings and files
   expect(err).toMatch(/on w, authKeys is auth-keys.pem[^]*public certificate node-2.pem/);
   const configs = [0, 1, 2].map((n) => configOf(space, 'new', n));
   expect(configs).toMatchObject([71, 72, 70].map((clientsMax) => ({ clientsMax, failureTimeoutMs: 900 })));
+  expect(configs.flatMap(({ webhookFile }) => webhookFile ?? [])).toEqual([]);
   const [{ tlsCert, tlsKey, tlsPeerCert, tlsPeerName, authKeys }] = configs;
   expect([authKeys, statSync(tlsKey).mode & 0o077]).toEqual(['/etc/keys.pem', 0]);
   expect(readFileSync(tlsCert)).toEqual(readFileSync(space.path('old/node-1.pem')));

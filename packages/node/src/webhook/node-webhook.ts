@@ -149,7 +149,7 @@ export class NodeWebhook {
     if (assessment.senders[0] !== replica || (!assessment.hasMajority && this.minorityMs < delayMs))
       return this.standBy();
     this.posters = assessment.senders;
-    if (this.tracker.record(assessment, Date.now(), delayMs)) await this.share();
+    if (this.tracker.record(Date.now(), delayMs)) await this.share();
     this.delivering ??= this.deliver()
       .catch(this.logFault)
       .finally(() => (this.delivering = null));

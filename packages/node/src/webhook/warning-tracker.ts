@@ -24,12 +24,15 @@ interface Tracked {
 export class WarningTracker {
   private readonly ledger: Ledger;
   private readonly tracked = new Map<string, Tracked>();
+  /** Unlike an assessment's, it counts a node that has since stopped again. */
+  private sinceRestartMs = 0;
 
   constructor(ledger: Ledger) {
     this.ledger = ledger;
   }
 
-  observe({ findings, canRuleOut }: Assessment, elapsedMs: number, delayMs: number): void {
+  observe({ findings, canRuleOut, sinceRestartMs }: Assessment, elapsedMs: number, delayMs: number): void {
+    this.sinceRestartMs = Math.min(this.sinceRestartMs + elapsedMs, sinceRestartMs);
     const open = this.ledger.open();
     for (const finding of [...findings, ...open]) {
       if (!this.tracked.has(finding.key))
@@ -47,9 +50,9 @@ export class WarningTracker {
   }
 
   /** Adds the starts and ends that are due to the ledger. Returns whether there were any. */
-  record({ sinceRestartMs }: Assessment, atMs: number, delayMs: number): boolean {
+  record(atMs: number, delayMs: number): boolean {
     const open = this.ledger.open();
-    const isRolling = sinceRestartMs < delays.rolling * delayMs;
+    const isRolling = this.sinceRestartMs < delays.rolling * delayMs;
     const due = [...this.tracked].flatMap(([key, { finding, isPresent, presentMs, absentMs }]) => {
       const start = open.find((notice) => notice.key === key);
       if (start !== undefined) return absentMs >= delayMs * Math.min(2 ** start.relapses, delays.endMax) ? start : [];

@@ -1,0 +1,42 @@
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { cliInProcess } from '../../support/cli.ts';
+import { SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
+import { startReceiver, webhookSecret } from '../../support/webhook-receiver.ts';
+
+test('a secure cluster sends a warning once, reports its lost quorum, and keeps the URL secret', async () => {
+  const receiver = await startReceiver();
+  receiver.status = 500;
+  const cluster = await SecureCluster.format(3);
+  onTestFinished(() => cluster.close());
+  cluster.write('hook', receiver.url);
+  for (const replica of cluster.replicas)
+    await cluster.restart(replica, { webhookFile: cluster.path('hook'), webhookDelaySeconds: '1' });
+  await cluster.settled();
+  let printed = '';
+  const run = async (args: string[], role = 'admin') => {
+    const env = {
+      KIMBERLITE_ENDPOINTS: cluster.endpoint(),
+      KIMBERLITE_CA: cluster.path('ca.pem'),
+      KIMBERLITE_TOKEN: await cluster.token({ role }),
+    };
+    const ran = await cliInProcess(args, { env });
+    printed += ran.out + ran.err;
+    return ran;
+  };
+
+  expect(await run(['status', '--test-webhook'])).toMatchObject({ code: 1, out: expect.stringContaining('HTTP 500') });
+  await until('status warns', async () => /webhook-failing.*HTTP 500/.test((await run(['status'])).out));
+  await run(['sysdump', '--out', cluster.path('dump.json')]);
+  receiver.status = 200;
+  expect((await run(['status', '--test-webhook'], 'write')).err).toContain('admin');
+  expect((await run(['status', '--test-webhook'])).code).toBe(0);
+  expect(receiver.eventsOf('test')).toHaveLength(3);
+  await receiver.gets('no-backup');
+
+  for (const node of cluster.nodes.slice(0, 2)) await node.stop();
+  await receiver.gets('writes-stopped');
+  expect(receiver.eventsOf('no-backup')).toEqual(['warning']);
+  expect(printed + JSON.stringify(cluster.log) + readFileSync(cluster.path('dump.json'))).not.toContain(webhookSecret);
+}, 120_000);
