@@ -73,7 +73,7 @@ async function up(context: Context, flags: Flags): Promise<void> {
     env,
     messages: { info, warn: (text) => line(terminal.err, text) },
     flags: specFlags(context, flags),
-    requests: flags,
+    requests: { ...flags, webhookFile: flags.webhookFile && resolve(context.directory, flags.webhookFile) },
     confirm: async () => flags.yes === true || confirm(context, 'Apply this plan?'),
   });
   const { outcome, steps, remains, observation } = result;
@@ -108,6 +108,7 @@ export function addCluster(program: Command, context: Context): void {
       '--backup-credentials <kind>',
       "use this machine's AWS key (key, the default) or each host's role (host-role)",
     )
+    .option('--webhook-file <file>', 'send warnings to the URL in this file')
     .option('--set <key=value>', 'give all nodes this configuration key; repeat it for more', parseSetting)
     .option('--renew-certificates', 'renew the certificates although they are not due')
     .option('--confirm-upgrade', 'let the new protocol version come into force, after which there is no rollback')

@@ -6,6 +6,7 @@ import { packages } from './packages.ts';
 import { restoring } from './restore-marker.ts';
 import { secrets } from './secrets.ts';
 import { software } from './software.ts';
+import { webhook } from './webhook.ts';
 
 /** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [checks, software, packages, secrets, https, restoring, archivers];
+export const features: readonly Feature[] = [checks, software, packages, secrets, https, webhook, restoring, archivers];

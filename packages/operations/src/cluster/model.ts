@@ -12,6 +12,8 @@ export interface Requests {
   readonly renewCertificates?: boolean;
   /** Takes the bucket's credentials, region and endpoint from the environment again. */
   readonly renewBackupCredentials?: boolean;
+  /** The absolute path of a file whose URL becomes the webhook's. */
+  readonly webhookFile?: string | undefined;
   /** Lets the new protocol version come into force, which ends the way back. */
   readonly confirmUpgrade?: boolean;
   /** Applies this directory although another copy of it has changed the hosts. */

@@ -13,6 +13,7 @@ import { saveRevision } from './record.ts';
 import { refuseUnplacedRestore } from './restore-marker.ts';
 import { SpecFile, type SpecFlag } from './spec-file.ts';
 import { sshPorts } from './ssh-ports.ts';
+import { webhookFlags } from './webhook.ts';
 
 export interface SessionOptions extends Pick<model.Cluster, 'env' | 'messages'> {
   /** The cluster's directory. */
@@ -48,7 +49,7 @@ export async function withSession<T>(options: SessionOptions, work: (session: Se
   const { env, requests = {}, purpose = 'cluster up' } = options;
   const directory = typeof options.directory === 'string' ? new DraftDirectory(options.directory) : options.directory;
   refuseUnplacedRestore(directory);
-  const file = new SpecFile(directory, options.flags);
+  const file = new SpecFile(directory, [...(options.flags ?? []), ...webhookFlags(requests)]);
   const ports = options.ports ?? sshPorts(directory, env);
   try {
     const entries = readEntries(directory);

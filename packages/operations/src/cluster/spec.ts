@@ -107,6 +107,11 @@ export const specSchema = section({
     }),
   ).optional(),
   settings,
+  /** A relative path starts at the cluster's directory. */
+  webhook: z
+    .string(expected('the path of a file with the URL'))
+    .refine((value) => !/https?:/i.test(value), 'must name a file, because the URL is a secret. Put it into one.')
+    .optional(),
   packages: z.array(text('a package such as sharp@0.34.1'), expected('a list such as [sharp@0.34.1]')).default([]),
   version: text('a version such as 0.6.0').optional(),
 });

@@ -1,0 +1,45 @@
+import { posix, resolve } from 'node:path';
+import { readWebhookUrl } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import { layout } from '../hosts/index.ts';
+import type { Cluster, Feature, Requests } from './model.ts';
+import type { SpecFlag } from './spec-file.ts';
+import { specName } from './spec.ts';
+import { isOlder } from './upgrade.ts';
+
+/** The file with the URL, in the cluster's directory and on the hosts. */
+const webhookName = 'webhook.url';
+
+/** cluster.yaml names the directory's copy of the given file, so that the directory suffices for a restore. */
+export const webhookFlags = ({ webhookFile }: Requests): readonly SpecFlag[] =>
+  webhookFile === undefined ? [] : [{ flag: '--webhook-file', path: ['webhook'], value: webhookName }];
+
+const isActive = ({ spec, build }: Cluster): boolean => spec.webhook !== undefined && !isOlder(build.version, '0.6.0');
+
+/** Gives every node the URL for its warnings. No message quotes the path, which may be the URL by mistake. */
+export const webhook: Feature = {
+  async prepare(cluster) {
+    const { spec, directory, requests, messages, build } = cluster;
+    if (spec.webhook === undefined) return;
+    const url = await readWebhookUrl(requests.webhookFile ?? resolve(directory.path, spec.webhook));
+    if (!url.ok) {
+      const source = requests.webhookFile === undefined ? `\`webhook\` in ${specName}` : '--webhook-file';
+      throw fail('ConfigInvalid', `${source}: ${url.error}.`, "Put the webhook's URL into a file, and give its path.");
+    }
+    const text = `${url.value.href}\n`;
+    if (!directory.has(webhookName) || directory.read(webhookName) !== text)
+      directory.write({ name: webhookName, text, isSecret: true });
+    if (!isActive(cluster)) messages.warn(`warning: nodes of version ${build.version} send nothing to the webhook.`);
+  },
+
+  settings: (cluster) => (isActive(cluster) ? { webhookFile: webhookName } : {}),
+
+  files(cluster, { base, spec }) {
+    if (isActive(cluster) || [base, spec.settings, cluster.spec.settings].some((keys) => 'webhookFile' in keys))
+      return [];
+    const { configDirectory, user, unit } = layout.node;
+    return [
+      { path: posix.join(configDirectory, webhookName), content: null, group: user, mode: 0o640, unit, effect: 'none' },
+    ];
+  },
+};
