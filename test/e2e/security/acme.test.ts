@@ -25,7 +25,6 @@ async function prepare(count: number) {
       https: `${addressOf(replica)}:${httpsPort}`,
       acmeDirectory,
       acmeCa: cluster.path('ca.pem'),
-      acmeEmail: 'ops@app.test',
       failureTimeoutMs: '2000',
       // The peers then use TLS only for the certificate, and the HTTPS port must still require it.
       tlsMode: 'allow',

@@ -53,6 +53,20 @@ function detailOf(problem: unknown): string | undefined {
   return typeof detail === 'string' ? detail : undefined;
 }
 
+/** Looks for the account first, because the library would otherwise send an existing one an empty update, which a CA may refuse. */
+async function openAccount(): Promise<Client> {
+  const { directory: directoryUrl, accountKey, email } = input;
+  const client = new acme.Client({ directoryUrl, accountKey });
+  const contact = email === undefined ? {} : { contact: [`mailto:${email}`] };
+  try {
+    await client.createAccount({ onlyReturnExisting: true, ...contact });
+  } catch (error) {
+    if (last.status !== 400) throw error;
+    await client.createAccount({ termsOfServiceAgreed: true, ...contact });
+  }
+  return client;
+}
+
 /** Continues the previous attempt's order unless the CA has rejected or forgotten it. */
 async function openOrder(client: Client): Promise<{ order: Order; key: string }> {
   if (input.order !== null) {
@@ -96,10 +110,7 @@ async function settled(client: Client, start: Order): Promise<Order> {
 
 async function obtain(): Promise<Pair> {
   configureRequests();
-  const { directory: directoryUrl, accountKey, email, names } = input;
-  const client = new acme.Client({ directoryUrl, accountKey });
-  // For a key that it knows, the CA returns the existing account.
-  await client.createAccount({ termsOfServiceAgreed: true, ...(email && { contact: [`mailto:${email}`] }) });
+  const client = await openAccount();
   const { order: opened, key } = await openOrder(client);
   const authorizations = opened.status === 'pending' ? await client.getAuthorizations(opened) : [];
   const open = authorizations.filter(({ status }) => status === 'pending').map(httpChallengeOf);
@@ -111,7 +122,7 @@ async function obtain(): Promise<Pair> {
   for (const challenge of open) if (challenge.status === 'pending') await client.completeChallenge(challenge);
   let order = await settled(client, opened);
   if (order.status === 'ready') {
-    const [, request] = await acme.crypto.createCsr({ altNames: [...names] }, key);
+    const [, request] = await acme.crypto.createCsr({ altNames: [...input.names] }, key);
     order = await settled(client, await client.finalizeOrder(order, request));
   }
   return { cert: String(await client.getCertificate(order)), key };
