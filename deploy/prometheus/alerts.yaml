@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|timers-failed|old-copy|log-conflict|protocol-held"} == 1
+        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|public-certificate-.+|.+-reload-failed|provider-keys-.+|timers-retrying|timers-failed|old-copy|log-conflict|protocol-held"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
@@ -81,6 +81,22 @@ groups:
         annotations:
           summary: "The certificate or CA of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: deploy/runbook.md#certificate-expiry
+      - alert: KimberlitePublicRenewalFailing
+        # With a host down, a few attempts may fail by chance.
+        expr: count(kimberlite_warning{code="public-certificate-failing"} == 1)
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The public certificate cannot be renewed; `kimberlite status` gives the CA's reason"
+          runbook_url: deploy/runbook.md#the-public-certificate
+      - alert: KimberlitePublicCertificateUrgent
+        # A node warns of the expiry for the last sixth of the lifetime, however short that is.
+        expr: count by (code) (kimberlite_warning{code=~"public-certificate-(missing|expiring)"} == 1)
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "A node reports {{ $labels.code }}; `kimberlite status` gives the CA's reason"
+          runbook_url: deploy/runbook.md#the-public-certificate
       - alert: KimberliteReloadFailed
         expr: kimberlite_warning{code=~".+-reload-failed"} == 1
         for: 1m
