@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import { failureTimeoutMs, statusOf } from './access.ts';
+import { type Lab, labForTest } from './lab/lab.ts';
+import { CheckedLoad } from './load.ts';
+import { interrupt, listHosts } from './operator.ts';
+
+const up = ['cluster', 'up'];
+const hostOf = ({ endpoint }) => new URL(endpoint).hostname;
+
+async function create(lab: Lab, ...flags: readonly string[]): Promise<CheckedLoad> {
+  await lab.kimberlite(...up, '--hosts', 'db-0,db-1,db-2', '--set', `failureTimeoutMs=${failureTimeoutMs}`, ...flags);
+  return CheckedLoad.start(lab);
+}
+
+async function changeTo(lab: Lab, names: readonly string[], ...flags: readonly string[]): Promise<string> {
+  listHosts(lab, ...names);
+  const { code, out, err } = await lab.cli([...up, ...flags], { timeoutMs: 600_000 });
+  console.log(out + err);
+  expect(code, out + err).toBe(0);
+  const { replicas } = await statusOf(lab);
+  expect(replicas.map(hostOf).toSorted()).toEqual(names.toSorted());
+  expect(replicas[0].voters).toHaveLength(names.length);
+  return out + err;
+}
+
+async function expectCleared(lab: Lab, name: string): Promise<void> {
+  const host = lab.host(name);
+  const states = await host.run('systemctl show --value -p ActiveState,UnitFileState kimberlite kimberlite-archiver');
+  expect(states).not.toMatch(/^(activ|enabled)/m);
+  expect(await host.run('find /etc/kimberlite* -type f')).toBe('');
+  expect(await host.run('ls /var/lib/kimberlite/set-aside-*')).toContain('superblock');
+}
+
+test('a cluster grows and shrinks through interruptions, and its archive has no gap', async () => {
+  const lab = await labForTest(5);
+  const load = await create(lab, '--backup', (await lab.startBucket()).url);
+  expect(await changeTo(lab, ['db-2', 'db-0', 'db-1'])).toContain('Nothing to do');
+  listHosts(lab, 'db-0', 'db-l', 'db-3');
+  expect(await lab.cli(up)).toMatchObject({ code: 1, err: expect.stringContaining('until the new host db-l answers') });
+  expect((await statusOf(lab)).replicas).toMatchObject([{ epoch: 0 }, {}, {}]);
+
+  const five = lab.hosts.map(({ name }) => name);
+  await load.planned('grow', async () => {
+    listHosts(lab, ...five);
+    await interrupt(lab, up, async () => (await statusOf(lab)).replicas.length === 4);
+    await interrupt(lab, up, /\] db-4: become a voter/);
+    await changeTo(lab, five);
+  });
+
+  const { primary } = await statusOf(lab);
+  const three = five.filter((name) => name !== `db-${primary}`).slice(1);
+  await load.planned('shrink, with the primary', async () => {
+    listHosts(lab, ...three);
+    await interrupt(lab, up, /\] db-\d: stop the services/);
+    await changeTo(lab, three);
+  });
+  for (const name of five.filter((each) => !three.includes(each))) await expectCleared(lab, name);
+  await load.finish();
+  await load.checkArchive('--cluster', 'cluster');
+});
+
+test('dead, emptied and damaged hosts are replaced', async () => {
+  const lab = await labForTest(4);
+  const load = await create(lab);
+
+  await load.unplanned('lose db-2', () => lab.host('db-2').destroy());
+  await lab.add('db-2');
+  await load.planned('the same name', () => changeTo(lab, ['db-0', 'db-1', 'db-2']));
+
+  await load.unplanned('lose db-1', () => lab.host('db-1').powerOff());
+  const hosts = ['db-0', 'db-2', 'db-3'];
+  expect(await load.planned('a new name', () => changeTo(lab, hosts))).toContain("still has the cluster's secrets");
+  await load.planned('db-1 returns', async () => {
+    await lab.host('db-1').boot();
+    await changeTo(lab, hosts);
+  });
+  await expectCleared(lab, 'db-1');
+
+  await lab.host('db-3').run('systemctl stop kimberlite; mv /var/lib/kimberlite/node-3 /srv');
+  expect((await lab.cli(up)).err).toContain('Check that its volume is mounted');
+  expect((await lab.cli([...up, '--rebuild', 'db-0'])).err).toContain('db-0 keeps its data');
+  await load.planned('rebuild', () => changeTo(lab, hosts, '--rebuild', 'db-3'));
+  await load.finish();
+});
+
+test('all hosts are replaced in one run, and a removed one can join again', async () => {
+  const lab = await labForTest(6);
+  const load = await create(lab, '--backup', (await lab.startBucket()).url);
+  await load.planned('replace all', () => changeTo(lab, ['db-3', 'db-4', 'db-5']));
+  await load.planned('list db-1 again', () => changeTo(lab, ['db-1', 'db-4', 'db-5']));
+  await load.finish();
+  await load.checkArchive('--cluster', 'cluster');
+});
