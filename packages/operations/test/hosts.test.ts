@@ -19,6 +19,7 @@ import {
   unitFiles,
   writeFile,
 } from '../src/hosts/index.ts';
+import { carriedLines } from '../src/hosts/units.ts';
 import { localSsh, scratch } from './local-ssh.ts';
 
 const pieces = [...`'"\\\n\r\t $\`;&|<>(){}*?!#~%=-aé😀`, '$(echo x)', '$nl', '\\n', '\u0001', '\u0081', '\u007f'];
@@ -147,3 +148,13 @@ test.each([layout.node.unit, layout.archiver.unit])(
     expect(replaced).toHaveLength(unit.content.match(/^Exec.*kimberlite/gm)?.length ?? -1);
   },
 );
+
+test("the drop-in repeats the operator's own commands before a start, but not itself", () => {
+  const listing = [
+    '# /etc/systemd/system/kimberlite.service\nExecStartPre=/dropped',
+    '# /etc/systemd/system/kimberlite.service.d/override.conf\nExecStartPre=',
+    'ExecStartPre=kimberlite config check node.yaml\nExecStartPre=mountpoint\\\n/data',
+    '# /etc/systemd/system/kimberlite.service.d/zz-build.conf\nExecStartPre=\nExecStartPre=/earlier',
+  ];
+  expect(carriedLines(layout.node.unit, listing.join('\n'))).toEqual(['ExecStartPre=mountpoint /data']);
+});

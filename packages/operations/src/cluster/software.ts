@@ -5,7 +5,7 @@ import { digestOf, readFile } from '../hosts/files.ts';
 import { runningInstallation } from '../hosts/installation.ts';
 import { layout } from '../hosts/layout.ts';
 import { ownBuild } from '../hosts/own-build.ts';
-import { commandFile, generatedNote, unitFiles, unitWord } from '../hosts/units.ts';
+import { carriedLines, commandFile, generatedNote, unitFiles, unitWord } from '../hosts/units.ts';
 import { provideBuild, reachableTargets, softwareOf, unitTextOf } from './host-software.ts';
 import type { Cluster, DesiredFile, Effect, Feature, Step, Target } from './model.ts';
 import { dataDirOf } from './node-files.ts';
@@ -98,8 +98,8 @@ export const isOperatorsUnit = (installed: string | undefined, shipped: string):
   ![unitOfRelease050, directivesDigest(shipped)].includes(directivesDigest(installed));
 
 /** A cluster that was taken over may keep its data where the sandbox does not allow writing. */
-const accessTo = (dataDir: string): string =>
-  `${dataDir}/`.startsWith(`${layout.node.stateDirectory}/`) ? '' : `ReadWritePaths=${unitWord(dataDir)}\n`;
+const accessTo = (dataDir: string): readonly string[] =>
+  `${dataDir}/`.startsWith(`${layout.node.stateDirectory}/`) ? [] : [`ReadWritePaths=${unitWord(dataDir)}`];
 
 async function buildSteps(cluster: Cluster, pins: Pins, { name, host }: Target): Promise<Step[]> {
   const installed = (await installedBuilds(host)).filter(isBuildId);
@@ -183,9 +183,17 @@ export const software: Feature = {
       unit,
       effect,
     });
+    const listing = (await member.host.run(['systemctl', 'cat', '--', unit])).stdout;
+    const isTheirs = isOperatorsUnit(await readFile(member.host, main.path), shipped);
+    const added = [
+      ...carriedLines(unit, listing),
+      // Changes of settings, certificates and secrets depend on it.
+      ...(isTheirs ? ['ExecReload=', ...(shipped.match(/^ExecReload=.*/gm) ?? [])] : []),
+      ...accessTo(dataDirOf(member.base)),
+    ];
     return [
-      desired({ ...dropIn, content: dropIn.content + accessTo(dataDirOf(member.base)) }, 'restart'),
-      ...(isOperatorsUnit(await readFile(member.host, main.path), shipped) ? [] : [desired(main, 'restart')]),
+      desired({ ...dropIn, content: dropIn.content + added.map((line) => `${line}\n`).join('') }, 'restart'),
+      ...(isTheirs ? [] : [desired(main, 'restart')]),
       // Before a takeover, the unit may start the node through this path.
       desired(commandFile(runs), 'restart'),
       desired({ ...main, path: pinsCopy, content: cluster.directory.read(pinsName) }, 'none'),

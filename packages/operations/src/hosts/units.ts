@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import type { HostFile } from './files.ts';
 import { cliEntry, dropInPath, kimberlite, layout, type Software } from './layout.ts';
 import { ownPackage } from './own-build.ts';
@@ -39,6 +39,26 @@ export function unitFiles(unit: string, software: Software, text = shippedUnit(u
     rootFile(`${layout.units}/${unit}`, text),
     rootFile(buildDropIn(unit), [generatedNote, '[Service]', ...lines, ''].join('\n')),
   ];
+}
+
+/**
+ * The lines that the build's drop-in must add for a unit that an operator has changed, given the output of `systemctl cat`. systemd
+ * can only reset all commands of `ExecStartPre`, so the drop-in repeats the operator's own.
+ */
+export function carriedLines(unit: string, listing: string): readonly string[] {
+  const isEarlier = (file: string): boolean => {
+    const name = posix.basename(file.split('\n', 1)[0] ?? '');
+    return name === unit || name < posix.basename(buildDropIn(unit));
+  };
+  const files = listing.split(/^# (?=\/\S+\.(?:service|conf)$)/m).filter(isEarlier);
+  const lines =
+    files
+      .join('')
+      .replaceAll('\\\n', ' ')
+      .match(/^ExecStartPre=.*/gm) ?? [];
+  return lines
+    .slice(lines.findLastIndex((line) => line.trim() === 'ExecStartPre=') + 1)
+    .filter((line) => !line.includes(' config check '));
 }
 
 /** Puts `kimberlite` on the host's PATH. Like npm's link, which it may replace, it also works as an argument of `node`. */
