@@ -116,7 +116,7 @@ function comparisons(replicas: readonly SurveyedReplica[], answered: readonly An
 /** Null if one of the nodes knows of a backup, or cannot tell. */
 export const describeMissingBackup = (rows: readonly Pick<StatusRow, 'hasBackup'>[]): string | null =>
   rows.every(({ hasBackup }) => hasBackup === false)
-    ? 'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host.'
+    ? 'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host, or `kimberlite cluster up --backup URL`.'
     : null;
 
 /** A node without a digest may have the same values from its environment, so it does not count. */
