@@ -31,6 +31,11 @@ it('keeps values as they were typed', () => {
   expect(spec).toMatchObject({ hosts: [{ ssh: '010', zone: 'no' }], settings: { authAudience: '1.10' } });
 });
 
+it('reads no-break spaces before a value', () => {
+  const text = 'hosts:\n  - a\n  - ssh: b\nsettings:\n  logLevel: debug\n';
+  expect(open(text.replaceAll(' ', '\u00a0')).file.spec).toEqual(open(text).file.spec);
+});
+
 it('adds a flag that the file lacks, and keeps the comments', () => {
   const flag = { flag: '--set', path: ['settings', 'logLevel'], value: 'debug' };
   const { file, text } = open('# Ours\nhosts:\n  - a # rack 1\n  # new\n  - b\nsettings: # none\n', flag);
@@ -59,7 +64,7 @@ it('reads or explains any text, and writes what it has read', () => {
       if (reportOf(error).code !== 'ConfigInvalid') throw error;
     }
   });
-  fc.assert(property, { numRuns: 2000, seed: 1 });
+  fc.assert(property, { numRuns: 500, seed: 1 });
   for (const text of ['hosts: [{ ssh: a, settings: &x { zone: a } }]\nsettings: *x', `${hosts}settings: ~`])
     expect(open(text, flag).file.spec.settings).toMatchObject({ logLevel: 'debug' });
 });

@@ -78,7 +78,11 @@ export class SpecFile {
 
   private parse(text: string): Document {
     const options = { schema: 'failsafe', lineCounter: this.lines, prettyErrors: false, logLevel: 'error' } as const;
-    const document = parseDocument(text.replace(/\r\n?/g, '\n'), { ...options, merge: true });
+    // Text from a web page may have no-break spaces where YAML needs plain ones.
+    const plain = text
+      .replace(/\r\n?/g, '\n')
+      .replace(/^[ \u00a0-]*(\w+:[ \u00a0]+)?/gm, (start) => start.replaceAll('\u00a0', ' '));
+    const document = parseDocument(plain, { ...options, merge: true });
     const [error] = document.errors;
     if (error === undefined) return document;
     const problem = error.code === 'MULTIPLE_DOCS' ? 'A second document starts here' : error.message;
