@@ -49,6 +49,7 @@ export function addBackup(program: Command, context: Context): void {
         "With two directories, copy a node's data directory, then verify the copy by checking every byte and replaying the log.\n" +
         'The node may be running. If it was up to date, the backup holds every write acknowledged before the copy began.\n\n' +
         'The destination may be s3://bucket/prefix, with the standard AWS_ variables. --key-file encrypts it with age.\n' +
+        'So does --cluster, with its own key, if its cluster.yaml has a `backup`.\n' +
         'Use `kimberlite verify` to check a backup and `kimberlite restore` to create a new cluster from it.',
     )
     .argument('<dir>', 'write the backup here; or, with a second argument, copy this data directory')

@@ -18,7 +18,7 @@ import { epochOf, escapeControls, formatView, unreachable, viewInEpoch } from '@
 import { counted, fail, UsageFailure } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { type BackupFlags, type BackupLocation, backupLocation, withBackupFlags } from '../backup-location.ts';
+import { type BackupFlags, type BackupLocation, backupLocation, withBackupSource } from '../backup-location.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { machineFrom, machineOption } from '../machine-option.ts';
 import { table } from '../rows-table.ts';
@@ -39,7 +39,7 @@ type DirectorySubject =
 type Subject = DirectorySubject | { readonly type: 'archive' } | { readonly type: 'commands' };
 
 export function addInspect(program: Command, context: Context): void {
-  const command = withBackupFlags(withJson(program.command('inspect')))
+  const command = withBackupSource(withJson(program.command('inspect')))
     .summary('show the contents of a data directory')
     .description(
       "Show the contents of a node's data directory. `wal` lists the ops in the log, `superblock` shows the durable replica\n" +
@@ -50,7 +50,7 @@ export function addInspect(program: Command, context: Context): void {
     )
     .usage('[options] wal|superblock|checkpoint|op N|archive|commands <dir>')
     .argument('<what>', 'select wal, superblock, checkpoint, op, archive or commands')
-    .argument('<rest...>', 'give the op number (only for op), then the directory or s3:// URL')
+    .argument('[rest...]', 'give the op number (only for op), then the directory or s3:// URL')
     .option('--last <n>', 'show only the last n ops or commands (default: 50; all ops with --json)')
     .option('--type <type>', 'list only commands of this type, such as DeleteTenant, and transactions that hold one')
     .option('--tenant <n>', 'list only commands for this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
@@ -59,7 +59,12 @@ export function addInspect(program: Command, context: Context): void {
     )
     .option(...machineOption)
     .action(async (what: string, rest: string[], flags: Flags) =>
-      show(context, parseSubject(what, rest, flags), await backupLocation(context, rest.at(-1) ?? '', flags), flags),
+      show(
+        context,
+        parseSubject(what, rest, flags),
+        await backupLocation(context, rest[what === 'op' ? 1 : 0], flags),
+        flags,
+      ),
     );
   examples(command, [
     ["list the ops in a node's log", 'kimberlite inspect wal .kimberlite/node-0'],
@@ -71,7 +76,7 @@ export function addInspect(program: Command, context: Context): void {
 
 function parseSubject(what: string, rest: readonly string[], flags: Flags): Subject {
   const wanted = what === 'op' ? 2 : 1;
-  if (rest.length !== wanted) {
+  if (rest.length !== wanted && (flags.cluster === undefined || rest.length !== wanted - 1)) {
     throw new UsageFailure(
       `Wrong number of arguments. Example: kimberlite inspect ${what}${what === 'op' ? ' 12' : ''} .kimberlite/node-0`,
     );

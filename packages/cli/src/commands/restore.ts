@@ -2,7 +2,7 @@ import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
 import { checkSecurityFiles, flagOf } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
+import { type BackupFlags, backupLocation, withBackupSource } from '../backup-location.ts';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { layoutOptions } from '../init/init-options.ts';
 import { machineFrom } from '../machine-option.ts';
@@ -27,7 +27,7 @@ export function addRestore(program: Command, context: Context): void {
         'The new cluster has its own clusterId, so that it refuses clients of the old cluster: they may have seen writes\n' +
         'that the backup lacks.',
     )
-    .argument('<backup...>', 'restore the most advanced of these backups, archives and data directories')
+    .argument('[backup...]', 'restore the most advanced of these backups, archives and data directories')
     .option('--hold', 'run no timer or started action until `kimberlite work release`')
     .action((paths: string[], flags: Flags) => restore(context, paths, flags));
   for (const option of Object.values(layoutOptions)) command.addOption(option());
@@ -35,7 +35,7 @@ export function addRestore(program: Command, context: Context): void {
     '--reuse <dir>',
     "keep the CA, signing key, layout and settings in the old cluster's directory from `init`",
   );
-  examples(withConfigFlags(withBackupFlags(withTarget(withJson(command)))), [
+  examples(withConfigFlags(withBackupSource(withTarget(withJson(command)))), [
     ['restore a cluster', 'kimberlite restore archive --hosts db-0,db-1,db-2 --reuse cluster --out restored'],
     [
       'undo the command at a position',
@@ -52,12 +52,14 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
     before: _before,
     hold,
     unchecked,
+    cluster: _cluster,
     keyFile: _key,
     spoolDir: _spool,
     metadataCredentials: _metadata,
     ...rest
   } = flags;
-  const located = await Promise.all(paths.map((path) => backupLocation(context, path, flags)));
+  const named = paths.length > 0 ? paths : [undefined];
+  const located = await Promise.all(named.map((path) => backupLocation(context, path, flags)));
   const options = {
     until: targetOf(flags),
     hold,

@@ -10,14 +10,14 @@ import {
 } from '@kimberlite/backup';
 import { formatView } from '@kimberlite/base';
 import type { Command } from 'commander';
-import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
+import { type BackupFlags, backupLocation, withBackupSource } from '../backup-location.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { machineFrom, machineOption } from '../machine-option.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 export function addVerify(program: Command, context: Context): void {
-  const command = withBackupFlags(withJson(program.command('verify')))
+  const command = withBackupSource(withJson(program.command('verify')))
     .summary('check a data directory for damage')
     .description(
       "Check every byte of a data directory, then replay the log from the oldest checkpoint with the node's state machine.\n" +
@@ -25,35 +25,37 @@ export function addVerify(program: Command, context: Context): void {
         'An archive is replayed from each of its bases. Its gaps are listed, but do not count as problems.\n' +
         'The command is read-only, and the node may be running. The exit code is 1 if a problem is found.',
     )
-    .argument('<dir>', 'check this data directory, backup or archive, or an s3:// URL')
+    .argument('[dir]', 'check this data directory, backup or archive, or an s3:// URL')
     .option(
       '--op <n>',
       'replay only up to this op, to compare with an earlier state hash',
       wholeNumber('--op', 0, 2 ** 48),
     )
     .option(...machineOption)
-    .action(async (path: string, options: BackupFlags & { json?: boolean; op?: number; machine?: string }) => {
-      const machine = await machineFrom(context, options.machine);
-      const { location, access } = await backupLocation(context, path, options);
-      const reporter = terminalReporter(context.terminal);
-      const settings = { toOp: options.op, machine, reporter, spoolDir: access.spoolDir };
-      const { ok } = await withBackup<{ readonly ok: boolean }>(location, access, {
-        async archive(open) {
-          const verdict = await verifyArchive(open, settings);
-          if (options.json === true) printJson(context, verdict);
-          else printArchiveVerdict(context.terminal, verdict);
-          return verdict;
-        },
-        async directory(directory) {
-          const { document } = await verifyDirectory(directory, settings);
-          if (options.json === true) printJson(context, document);
-          else printVerdict(context.terminal, document);
-          warnOfOmittedOps(reporter, document.omittedOps);
-          return document;
-        },
-      });
-      process.exitCode = ok ? 0 : 1;
-    });
+    .action(
+      async (path: string | undefined, options: BackupFlags & { json?: boolean; op?: number; machine?: string }) => {
+        const machine = await machineFrom(context, options.machine);
+        const { location, access } = await backupLocation(context, path, options);
+        const reporter = terminalReporter(context.terminal);
+        const settings = { toOp: options.op, machine, reporter, spoolDir: access.spoolDir };
+        const { ok } = await withBackup<{ readonly ok: boolean }>(location, access, {
+          async archive(open) {
+            const verdict = await verifyArchive(open, settings);
+            if (options.json === true) printJson(context, verdict);
+            else printArchiveVerdict(context.terminal, verdict);
+            return verdict;
+          },
+          async directory(directory) {
+            const { document } = await verifyDirectory(directory, settings);
+            if (options.json === true) printJson(context, document);
+            else printVerdict(context.terminal, document);
+            warnOfOmittedOps(reporter, document.omittedOps);
+            return document;
+          },
+        });
+        process.exitCode = ok ? 0 : 1;
+      },
+    );
   examples(command, [
     ['check a node of the local dev cluster', 'kimberlite verify .kimberlite/node-0'],
     ['compare with the running node', `kimberlite verify .kimberlite/node-0 --json | jq '[.stateHashOp, .stateHash]'`],
