@@ -6,7 +6,7 @@ import type { Lab } from './lab/lab.ts';
 const packages = { kimberlite: '.', esbuild: 'test/node_modules/esbuild', 'better-auth': 'node_modules/better-auth' };
 
 /** Makes the lab's directory a project, and deploys a module of `app/` to its `cluster`. */
-export function deployApp(lab: Lab, module: 'plain' | 'sandboxed' = 'plain'): Promise<string> {
+export function deployApp(lab: Lab, module: 'plain' | 'sandboxed' | 'secretive' = 'plain'): Promise<string> {
   const modules = join(lab.directory, 'node_modules');
   if (!existsSync(modules)) {
     mkdirSync(modules);
