@@ -65,7 +65,10 @@ function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<st
       throw refuse(`${JSON.stringify(path)} has a name that some systems cannot store`, 'Rename it');
     const data = readFileSync(path);
     if (isPrivateKey(data))
-      throw refuse(`${path} is a private key`, "Keep it out of the release; secrets belong in the nodes' environment");
+      throw refuse(
+        `${path} is a private key`,
+        "Keep it out of the release; secrets belong in the nodes' environment, as by `kimberlite env set`",
+      );
     contents.set(name, data);
   }
   return contents;

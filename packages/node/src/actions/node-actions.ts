@@ -154,7 +154,7 @@ export class NodeActions {
           child.kill();
           resolve();
         },
-        ended: (why: string) => reject(new Error(`the module ${why}`)),
+        ended: (why: string) => reject(new Error(`a trial process ${why}`)),
         message: () => {},
         uncaught: () => {},
       };

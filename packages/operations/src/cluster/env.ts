@@ -9,7 +9,7 @@ import type { Cluster, MemberState } from './model.ts';
 import type { Ports } from './ports.ts';
 import { rowOf } from './quorum.ts';
 import { changedNames, edited, readSecrets, secretsFileOf, secretsName, withNewSalt } from './secret-store.ts';
-import { desiredSecrets, reloadsSecrets, secretsOn } from './secrets.ts';
+import { desiredSecrets, reloadsSecrets, secretsOn, warnOfEdits } from './secrets.ts';
 import { type Session, withSession } from './session.ts';
 import { checkSignInChange, rotationSteps, signInNames } from './sign-in-secret.ts';
 import { specName } from './spec.ts';
@@ -98,6 +98,7 @@ async function giveTo(session: Session, member: MemberState, wanted: Secrets): P
   const [current, digest] = [await secretsOn(member), secretsDigest(wanted)];
   const inForce = rowOf(session.observation.status, member.replica)?.secretsDigest ?? digest;
   if (secretsDigest(current) === digest && inForce === digest && member.node.pending === null) return false;
+  warnOfEdits(session.observation, member, current);
   const files = [desiredSecrets(member, current, wanted)];
   const narrowed = { ...member, node: { ...member.node, files, changed: files } };
   if (!member.node.isActive) return session.installNode(narrowed).then(() => false);
@@ -132,7 +133,8 @@ async function rollOut(session: Session, values: SecretValues): Promise<EnvResul
       ? 'The change is saved, and `kimberlite cluster up` finishes it.'
       : 'The change was not saved.';
     // The message may quote the node's journal.
-    throw fail(code, redactSecrets(message, [...values.values(), ...before.values.values()]), state);
+    const hidden = [...values, ...before.values].flatMap(([name, value]) => (name === signInNames.until ? [] : value));
+    throw fail(code, redactSecrets(message, hidden), state);
   }
   saveOnce();
   return { changed, updated, missed: missedHosts(session) };

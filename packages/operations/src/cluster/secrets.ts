@@ -23,6 +23,16 @@ export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets
   return { path, content: secretsFileOf(wanted).text, group: user, mode: 0o640, unit, effect };
 }
 
+/** `env` changes the salt with the values, so other values under the same salt come from an editor. */
+export function warnOfEdits({ directory, messages }: Cluster, { name }: Member, current: Secrets): void {
+  const { values, salt } = readSecrets(directory);
+  const names = changedNames(current.values, values).filter((each) => current.values.has(each));
+  if (names.length > 0 && [salt, ''].includes(current.salt))
+    messages.warn(
+      `warning: ${path} on ${name} has its own ${names.join(', ')}, which ${directory.file(secretsName)} replaces.`,
+    );
+}
+
 /** For a cluster that was set up by hand, or a directory that has lost its file. */
 async function fetchSecrets({ members, directory, isNew }: Cluster): Promise<Secrets> {
   const holders = members.filter(({ facts }) => facts?.config != null);
@@ -58,7 +68,11 @@ export const secrets: Feature = {
 
   settings: ({ build }) => (isOlder(build.version, '0.6.0') ? {} : { secretsFile: secretsName }),
 
-  files: async ({ directory }, member) => [desiredSecrets(member, await secretsOn(member), readSecrets(directory))],
+  async files(cluster, member) {
+    const current = await secretsOn(member);
+    warnOfEdits(cluster, member, current);
+    return [desiredSecrets(member, current, readSecrets(cluster.directory))];
+  },
 
   /** A file that was copied by hand matches, but is not in force. */
   plan({ reached, status, directory }) {
