@@ -133,6 +133,19 @@ test('the stored secret opens no one-time code, and plugins that store a credent
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/bearer.*requireSignature/)]]);
 });
 
+test('the former secret counts until its time has passed', async () => {
+  atNode({ SECRETS: `1:${first}` });
+  const { auth, inRoute, signIn } = await start();
+  const headers = { cookie: (await signIn()).cookie() };
+  const session = () => inRoute((context) => auth.run(context, (api) => api.getSession({ headers })));
+  atNode({ SECRETS: `2:${second},1:${first}`, ACCEPTED_SECRET: first });
+  vi.stubEnv('BETTER_AUTH_ACCEPTED_UNTIL', new Date(Date.now() + 3_600_000).toISOString());
+  expect((await session()).user.name).toBe('Ada');
+  vi.stubEnv('BETTER_AUTH_ACCEPTED_UNTIL', new Date(Date.now() - 1).toISOString());
+  expect(await session()).toBeNull();
+  await signIn();
+});
+
 test('a sealed text opens unchanged, and only with its tenant and secret', async () => {
   atNode({ SECRET: first });
   const { auth, db, seal, unseal } = await start();
