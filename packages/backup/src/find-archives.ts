@@ -12,8 +12,8 @@ export interface FoundArchive {
   /** At least one. */
   readonly ranges: readonly RangeRow[];
   readonly gaps: readonly GapRow[];
-  /** Stays true for about a minute after an archiver has died. */
-  readonly isRunning: boolean;
+  /** Changes while an archiver works. Null once it has stopped, or about a minute after it has died. */
+  readonly pulse: string | null;
   /** Throws as a restore would if the catalog rules this target out. */
   readonly expectTarget: (until: ReplayOptions['until']) => void;
 }
@@ -28,14 +28,14 @@ export async function findArchive(location: string, access: StoreAccess): Promis
         const { catalog } = archive;
         const [ranges, gaps] = [rangeRows(catalog), gapRows(catalog)];
         if (ranges.length === 0) return null;
-        const isRunning = await archive.isRunning();
+        const pulse = (await archive.isRunning()) ? (archive.pulse ?? null) : null;
         const { cluster } = catalog.origin;
         return {
           location,
           cluster,
           ranges,
           gaps,
-          isRunning,
+          pulse,
           expectTarget: (until) => void expectTarget(archive, until),
         };
       },

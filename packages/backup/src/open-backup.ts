@@ -11,6 +11,7 @@ import { requireDirectory } from './directory/directory.ts';
 import { Workspace } from './segments/workspace.ts';
 import { isStore, openStore, type StoreAccess } from './objects/location.ts';
 import { catalogObject, failedWith, neverAborted, type ObjectStore, UnreadableObject } from './objects/object-store.ts';
+import { pulseOf } from './store/lease.ts';
 import { findStored, type FoundStored, listObjects } from './store/rebuild-catalog.ts';
 import { catalogDamaged, type Files, isActive } from './store/stored-catalog.ts';
 import { storedFiles } from './store/stored-files.ts';
@@ -56,6 +57,7 @@ async function openStoredArchive(store: ObjectStore): Promise<Archive> {
     catalog,
     files: storedFiles(store, files, neverAborted),
     isRunning: async () => isActive(head),
+    pulse: pulseOf(head),
     damaged: rebuilt?.damage ? [{ file: catalogObject, message: rebuilt.damage }] : [],
     tornBytes: 0,
   };

@@ -28,6 +28,8 @@ export interface Archive extends ReadCatalog {
   readonly files: ArchiveFiles;
   /** Whether an archiver is extending it. */
   readonly isRunning: () => Promise<boolean>;
+  /** Changes while the archiver of a stored archive works, even if the cluster is idle. */
+  readonly pulse?: string | null;
   /** Bytes at the end of the last log file that hold no complete op. */
   readonly tornBytes: number;
 }

@@ -53,16 +53,26 @@ function titleOf(change: Change): string {
   }
 }
 
-function rebuildStep(session: Session, wanted: string): Step {
+const stepOf = (session: Session, change: Change): Step => ({
+  stage: 'members',
+  title: titleOf(change),
+  replans: true,
+  apply: () => applyChange(session, change),
+});
+
+function rebuildSteps(session: Session, wanted: string): readonly Step[] {
   const { reached, isNew } = session.observation;
   const member = reached.find(({ name, address }) => name === wanted || address === wanted);
   if (member === undefined || isNew) {
     const names = isNew ? '' : reached.map(({ name }) => name).join(', ');
     throw new UsageFailure(`--rebuild must name a reachable member (${names || 'there is none'}), not "${wanted}".`);
   }
-  const title = `${member.name}: stop the node and set its data aside, to join again`;
-  // Before any step that would try to start it.
-  return { stage: 'create', title, replans: true, apply: () => rebuild(session, member) };
+  const title = `${member.name}: stop the node and set its data aside`;
+  return [
+    // Before any step that would try to start it.
+    { stage: 'create', title, replans: true, apply: () => rebuild(session, member) },
+    ...(['reset', 'join', 'promote'] as const).map((type) => stepOf(session, { type, node: member })),
+  ];
 }
 
 /** What keeps every change of members from being planned. */
@@ -98,7 +108,8 @@ async function changeItems(session: Session): Promise<readonly (Step | Remainder
     const membership = membershipOf(observation, status);
     return membership !== null && nextChange(membership)?.type !== 'obstacle';
   };
-  const now = membershipOf(observation, await awaitStatus(session, settleMsMax, isClear));
+  const status = isClear(observation.status) ? observation.status : await awaitStatus(session, settleMsMax, isClear);
+  const now = membershipOf(observation, status);
   if (now === null) {
     const fix = 'Start a majority of the old hosts. If their data is lost, run `kimberlite cluster restore`.';
     return [{ remains: `The members cannot change while writes do not commit. ${fix}` }];
@@ -109,15 +120,13 @@ async function changeItems(session: Session): Promise<readonly (Step | Remainder
       `warning: removed hosts stop serving ${domain.join(', ')}. Point the DNS records at ${hosts.map(({ ssh }) => ssh).join(', ')}.`,
     );
   return remainingChanges(now).map((change) =>
-    change.type === 'obstacle'
-      ? { remains: change.reason }
-      : { stage: 'members', title: titleOf(change), replans: true, apply: () => applyChange(session, change) },
+    change.type === 'obstacle' ? { remains: change.reason } : stepOf(session, change),
   );
 }
 
 /** The steps that make the listed hosts the members. Only the first runs, and then the cluster is observed again. */
 export async function memberItems(session: Session): Promise<readonly (Step | Remainder)[]> {
   const { isNew, requests } = session.observation;
-  if (requests.rebuild !== undefined) return [rebuildStep(session, requests.rebuild)];
+  if (requests.rebuild !== undefined) return rebuildSteps(session, requests.rebuild);
   return isNew ? [] : [...(await returnedHostSteps(session)), ...(await changeItems(session))];
 }

@@ -101,9 +101,10 @@ exec "$@"`;
 
 async function join(session: Session, member: MemberState): Promise<void> {
   const { host, facts, config } = member;
-  const { status, build } = session.observation;
+  const { build } = session.observation;
   await vacate(session, member);
   await session.installNode(member);
+  const status = await session.status();
   const urls = status?.replicas.flatMap(({ reachable, endpoint }) => (reachable && endpoint) || []) ?? [];
   const add = kimberlite(
     { node: facts.nodePath, build: build.id },
@@ -133,6 +134,12 @@ function ofReplica<Node extends { readonly replica: number }>(nodes: readonly No
   return node;
 }
 
+/** After an interruption, it may still be copying the data. */
+async function awaitStandby(session: Session, node: NamedReplica): Promise<void> {
+  const { status, reached } = session.observation;
+  if (troubleOf(status, node.replica) !== null) await session.startNode(ofReplica(reached, node));
+}
+
 export async function applyChange(session: Session, change: Change): Promise<void> {
   const { node } = change;
   const { reached, departed } = session.observation;
@@ -141,11 +148,10 @@ export async function applyChange(session: Session, change: Change): Promise<voi
     case 'join':
       return join(session, ofReplica(reached, node));
     case 'promote':
-      // After an interruption, the standby may still be copying the data.
-      await session.startNode(ofReplica(reached, node));
+      await awaitStandby(session, node);
       return changeGroup(session, node, 'promote', (status) => votersOf(status).includes(node.replica));
     case 'replace':
-      await session.startNode(ofReplica(reached, change.by));
+      await awaitStandby(session, change.by);
       return changeGroup(session, node, `hand-over?to=${change.by.replica}`, hasLeft);
     case 'remove':
     case 'reset':

@@ -59,7 +59,7 @@ export async function retire(session: Session, { replica, address }: NodeEntry):
   else {
     setKnownHost(directory, address, { ssh: known.ssh, removedAtMs: ports.nowMs() });
     session.messages.warn(
-      `warning: ${known.ssh} is no longer a member, but its disk still has the cluster's secrets. ${problem}\n` +
+      `warning: ${known.ssh} is no longer a member, but its disk still has the cluster's secrets.\n  ${problem.split('\n')[0]}\n  ` +
         `If it returns within ${lookoutDays} days, \`kimberlite cluster up\` clears it. Otherwise wipe it.`,
     );
   }

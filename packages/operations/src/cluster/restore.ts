@@ -44,7 +44,7 @@ export interface ClusterRestoreResult {
   readonly restored: Restored;
 }
 
-/** A running archiver extends its archive more often than this, even if the cluster is idle. */
+/** A working archiver renews its lease twice in this time. */
 const silenceMs = 10_000;
 
 const units = [layout.archiver.unit, layout.node.unit];
@@ -245,11 +245,11 @@ class Restore {
 
   /** The bucket reveals a cluster that runs where this machine cannot see it. */
   private async expectSilent({ newest, access }: Source, waitMs: number): Promise<void> {
-    if (newest.isRunning) await this.setting.ports.pause(waitMs);
+    if (newest.pulse !== null) await this.setting.ports.pause(waitMs);
     const now = await findArchive(newest.location, access);
-    if (now === null || endOf(now) === endOf(newest)) return;
+    if (now === null || now.pulse === null || now.pulse === newest.pulse) return;
     throw checks.stillRunning(
-      `${newest.location} is growing`,
+      `an archiver writes to ${newest.location}`,
       'Stop its nodes and archivers, or use the copy of the directory that lists their hosts.',
     );
   }
