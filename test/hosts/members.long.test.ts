@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { failureTimeoutMs, statusOf } from './access.ts';
 import { type Lab, labForTest } from './lab/lab.ts';
 import { CheckedLoad } from './load.ts';
-import { interrupt, listHosts } from './operator.ts';
+import { archiveOf, interrupt, listHosts } from './operator.ts';
 
 const up = ['cluster', 'up'];
 const hostOf = ({ endpoint }) => new URL(endpoint).hostname;
@@ -56,7 +56,7 @@ test('a cluster grows and shrinks through interruptions, and its archive has no 
   });
   for (const name of five.filter((each) => !three.includes(each))) await expectCleared(lab, name);
   await load.finish();
-  await load.checkArchive('--cluster', 'cluster');
+  await load.checkArchive(...archiveOf(lab));
 });
 
 test('dead, emptied and damaged hosts are replaced', async () => {
@@ -89,5 +89,5 @@ test('all hosts are replaced in one run, and a removed one can join again', asyn
   await load.planned('replace all', () => changeTo(lab, ['db-3', 'db-4', 'db-5']));
   await load.planned('list db-1 again', () => changeTo(lab, ['db-1', 'db-4', 'db-5']));
   await load.finish();
-  await load.checkArchive('--cluster', 'cluster');
+  await load.checkArchive(...archiveOf(lab));
 });

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCli } from '../support/cli.ts';
 import { until } from '../support/wait.ts';
@@ -17,4 +17,16 @@ export async function interrupt(lab: Lab, args: readonly string[], when: RegExp 
   await until(`${when} holds`, () => command.child.exitCode !== null || isDue(), 300_000);
   if (command.child.exitCode !== null) throw new Error(`it ended before ${when}\n${command.out}${command.err}`);
   command.signalGroup('SIGKILL');
+}
+
+/** The arguments that make `verify` read the archive of the directory's cluster. */
+export function archiveOf(lab: Lab): string[] {
+  const valueIn = (name: string, pattern: RegExp) =>
+    pattern.exec(readFileSync(join(lab.directory, 'cluster', name), 'utf8'))[1];
+  const config = readdirSync(join(lab.directory, 'cluster')).find((name) => /^node-\d\.yaml$/.test(name));
+  return [
+    `${valueIn('cluster.yaml', /(s3:\S+)/)}/${valueIn(config, /^clusterId: (\w+)/m)}`,
+    '--key-file',
+    'cluster/backup.key',
+  ];
 }
