@@ -8,5 +8,5 @@ import { secrets } from './secrets.ts';
 import { software } from './software.ts';
 import { webhook } from './webhook.ts';
 
-/** Within a stage, steps run in this order. */
-export const features: readonly Feature[] = [checks, software, packages, secrets, https, webhook, restoring, archivers];
+/** Within a stage, steps run in this order. `restoring` is last, so that a repeated restore continues until all is done. */
+export const features: readonly Feature[] = [checks, software, packages, secrets, https, webhook, archivers, restoring];

@@ -4,6 +4,7 @@ import type { Observation, Step } from './model.ts';
 import { type Plan, planOf } from './plan.ts';
 import { troubleOf } from './quorum.ts';
 import { changedElsewhere } from './record.ts';
+import { readMarker } from './restore-marker.ts';
 import { allEnded, type Session, type SessionOptions, withSession } from './session.ts';
 
 export interface UpOptions extends SessionOptions {
@@ -88,13 +89,15 @@ async function troubles(session: Session): Promise<readonly string[]> {
 
 async function up(session: Session, options: UpOptions): Promise<UpResult> {
   const { observation: first, observer } = session;
+  // A restored cluster already has its application.
+  const wasNew = first.isNew && readMarker(first.directory) === null;
   let plan = await planFor(session);
   if (plan.steps.length > 0) for (const feature of observer.features) await feature.check?.(first);
   const isDryRun = first.requests.dryRun === true;
   if (plan.steps.length > 0 || (isDryRun && plan.remains.length > 0)) show(session, plan);
   if (isDryRun) {
     const steps = plan.steps.map(({ title }) => title);
-    return { outcome: 'planned', steps, remains: plan.remains, wasNew: first.isNew, observation: first };
+    return { outcome: 'planned', steps, remains: plan.remains, wasNew, observation: first };
   }
   if (plan.steps.length > 0 && !(await options.confirm())) throw fail('Declined', 'Nothing was changed.');
   const steps: string[] = [];
@@ -116,7 +119,7 @@ async function up(session: Session, options: UpOptions): Promise<UpResult> {
     throw new CliFailure({ code: 'ChangesRemain', message: message.join('\n'), steps, remains }, fix);
   }
   const outcome = steps.length > 0 ? 'changed' : 'unchanged';
-  return { outcome, steps, remains, wasNew: first.isNew, observation: session.observation };
+  return { outcome, steps, remains, wasNew, observation: session.observation };
 }
 
 /** Makes the hosts match the cluster's directory: it observes, plans and applies until nothing is left to do. */
