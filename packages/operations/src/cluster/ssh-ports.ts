@@ -6,11 +6,15 @@ import { DirectoryLogin } from '../directory/directory-login.ts';
 import { lockHosts, Ssh } from '../hosts/index.ts';
 import { basePortDefault } from '../init/defaults.ts';
 import { pause } from '../operate.ts';
-import type { DraftDirectory } from './draft.ts';
+import { DraftDirectory } from './draft.ts';
 import { controlOf } from './host-control.ts';
+import { knownHostAt } from './known-hosts.ts';
 import type { Cluster, Member } from './model.ts';
+import { readEntries } from './node-entries.ts';
 import type { Ports } from './ports.ts';
 import { pinBuild } from './software.ts';
+
+type Gateway = Pick<Member, 'name' | 'base' | 'facts' | 'replica'>;
 
 /** Reaches the nodes' client ports directly, or through ssh where a firewall admits nothing else. */
 class NodeAccess {
@@ -44,13 +48,25 @@ class NodeAccess {
 
   /** Reads the directory each time, because a run may change its members. */
   private async login(members: readonly Member[], isTunnelled: boolean): Promise<DirectoryLogin> {
-    const reached = isTunnelled ? members.filter(({ facts }) => facts !== null) : [];
+    const reached = isTunnelled ? this.gatewaysOf(members) : [];
     const endpoints = (await Promise.all(reached.map((member) => this.tunnelTo(member)))).join(',');
     const directory = new ClusterDirectory(this.context.directory);
     return DirectoryLogin.open(this.context, directory, endpoints === '' ? {} : { endpoints }, 'admin');
   }
 
-  private async tunnelTo({ name, base, facts, replica }: Member): Promise<string> {
+  /** If no listed host has data, as when all are replaced at once, only the former ones can answer. */
+  private gatewaysOf(members: readonly Member[]): readonly Gateway[] {
+    const reached = members.filter(({ facts }) => facts !== null);
+    if (reached.some(({ facts }) => facts?.hasData)) return reached;
+    const saved = new DraftDirectory(this.context.directory);
+    const former = readEntries(saved).filter(({ replica }) => !members.some((member) => member.replica === replica));
+    return [
+      ...reached,
+      ...former.map((entry) => ({ name: knownHostAt(saved, entry.address).ssh, facts: null, ...entry })),
+    ];
+  }
+
+  private async tunnelTo({ name, base, facts, replica }: Gateway): Promise<string> {
     const client = parseAddress(String((facts?.config ?? base)['client']));
     const { host, port } = client.ok ? client.value : { host: '127.0.0.1', port: basePortDefault + replica };
     const key = `${name} ${host} ${port}`;
