@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { failureTimeoutMs, statusOf } from './access.ts';
 import { type Lab, labForTest } from './lab/lab.ts';
@@ -7,9 +8,8 @@ import { archiveOf, interrupt, listHosts } from './operator.ts';
 const up = ['cluster', 'up'];
 const hostOf = ({ endpoint }) => new URL(endpoint).hostname;
 
-async function create(lab: Lab, ...flags: readonly string[]): Promise<CheckedLoad> {
+async function create(lab: Lab, ...flags: readonly string[]): Promise<void> {
   await lab.kimberlite(...up, '--hosts', 'db-0,db-1,db-2', '--set', `failureTimeoutMs=${failureTimeoutMs}`, ...flags);
-  return CheckedLoad.start(lab);
 }
 
 async function changeTo(lab: Lab, names: readonly string[], ...flags: readonly string[]): Promise<string> {
@@ -33,7 +33,8 @@ async function expectCleared(lab: Lab, name: string): Promise<void> {
 
 test('a cluster grows and shrinks through interruptions, and its archive has no gap', async () => {
   const lab = await labForTest(5);
-  const load = await create(lab, '--backup', (await lab.startBucket()).url);
+  await create(lab, '--backup', (await lab.startBucket()).url);
+  const load = await CheckedLoad.start(lab);
   expect(await changeTo(lab, ['db-2', 'db-0', 'db-1'])).toContain('Nothing to do');
   listHosts(lab, 'db-0', 'db-l', 'db-3');
   expect(await lab.cli(up)).toMatchObject({ code: 1, err: expect.stringContaining('until the new host db-l answers') });
@@ -61,7 +62,8 @@ test('a cluster grows and shrinks through interruptions, and its archive has no 
 
 test('dead, emptied and damaged hosts are replaced', async () => {
   const lab = await labForTest(4);
-  const load = await create(lab);
+  await create(lab);
+  const load = await CheckedLoad.start(lab);
 
   await load.unplanned('lose db-2', () => lab.host('db-2').destroy());
   await lab.add('db-2');
@@ -85,7 +87,15 @@ test('dead, emptied and damaged hosts are replaced', async () => {
 
 test('all hosts are replaced in one run, and a removed one can join again', async () => {
   const lab = await labForTest(6);
-  const load = await create(lab, '--backup', (await lab.startBucket()).url);
+  await create(lab, '--backup', (await lab.startBucket()).url);
+  listHosts(lab, 'db-3', 'db-4', 'db-5');
+  // Only ssh leads from the lab's workstation to the old nodes.
+  const rule = (verb: string) => execFileSync('ip', `rule ${verb} to 10.77.0.0/24 dport 7001-7030 prohibit`.split(' '));
+  rule('add');
+  const plan = await lab.cli([...up, '--dry-run']).finally(() => rule('del'));
+  expect.soft(plan.out, plan.err).toMatch(/db-5: replace db-\d as a voter/);
+
+  const load = await CheckedLoad.start(lab);
   await load.planned('replace all', () => changeTo(lab, ['db-3', 'db-4', 'db-5']));
   await load.planned('list db-1 again', () => changeTo(lab, ['db-1', 'db-4', 'db-5']));
   await load.finish();
