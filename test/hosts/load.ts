@@ -108,11 +108,11 @@ export class CheckedLoad {
   /** Waits until the archive has the last acknowledged write, and checks that it has no damage or gap. `args` go to `verify`. */
   async checkArchive(...args: readonly string[]): Promise<void> {
     let verdict = { position: 0 };
-    const verify = async () => {
+    const isComplete = async () => {
       verdict = JSON.parse(await this.lab.kimberlite('verify', '--json', ...args));
-      return verdict.position;
+      return verdict.position >= this.position;
     };
-    await expect.poll(verify, { timeout: 120_000, interval: 2000 }).toBeGreaterThanOrEqual(this.position);
+    await until(`the archive has position ${this.position}`, isComplete, 120_000);
     expect(verdict).toMatchObject({ ok: true, gaps: [], ranges: [{}] });
   }
 

@@ -69,6 +69,15 @@ export class Journey {
     expect([...ada.failures, ...grace.failures]).toEqual([]);
   }
 
+  /** Both users open the site without their cookies, and sign in. */
+  async comeBack(url: string): Promise<void> {
+    for (const { page } of [this.ada, this.grace]) {
+      await page.context().clearCookies();
+      await page.goto(url);
+    }
+    await Promise.all([this.signInAda(), this.signInGrace()]);
+  }
+
   private async addInvoice(user: User): Promise<void> {
     const number = this.invoices.length + 1;
     await user.submit('Add invoice', { customer: `Customer ${number}`, euros: String(10 * number) });

@@ -19,20 +19,22 @@ const dnsFlags = `--no-daemon --conf-file=/dev/null --no-resolv --no-hosts --loc
 /** Test hosts and the services around them. A workstation has one lab at a time. */
 export class Lab {
   /** Where `kimberlite` runs. */
-  readonly directory: string;
+  directory: string;
   /** The variables of `kimberlite`. `startBucket` adds its own. */
   readonly env: Record<string, string> = {};
   /** The script that `kimberlite` runs. Default: the checkout's. */
   bin: string | undefined;
   private readonly byName = new Map<string, TestHost>();
   private readonly stops: (() => Promise<unknown>)[] = [];
+  private readonly files: string;
   private domainHosts: readonly string[] = [];
   private dns: TestProcess | null = null;
 
   constructor() {
     if (process.env['LAB_CGROUP'] === undefined)
       throw new Error('a lab needs the workstation; use `npm run test:hosts`');
-    this.directory = mkdtempSync('/run/lab/tmp/operator-');
+    this.files = mkdtempSync('/run/lab/tmp/operator-');
+    this.directory = this.files;
   }
 
   /** Boots db-0, db-1 and so on, and points the domain at them. */
@@ -87,7 +89,6 @@ export class Lab {
     return acme;
   }
 
-  /** Takes about 15 seconds of waiting, so start it beside other work. */
   async startBucket(): Promise<Bucket> {
     const starting = startBucket();
     this.stops.push(() =>
@@ -120,7 +121,7 @@ export class Lab {
   async stop(): Promise<void> {
     await Promise.all(this.stops.splice(0).map((stop) => stop()));
     await this.dns?.kill();
-    rmSync(this.directory, { recursive: true, force: true });
+    rmSync(this.files, { recursive: true, force: true });
   }
 }
 
