@@ -1,10 +1,11 @@
-import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { buildAt, ownBuild } from '../../packages/operations/dist/hosts/own-build.js';
 import { accessOf, caughtUp, failureTimeoutMs, httpsGet, statusOf } from './access.ts';
 import { deployApp } from './app.ts';
 import { setUpByTheManual } from './by-the-manual.ts';
+import { home } from './lab/host.ts';
 import { type Lab, labForTest } from './lab/lab.ts';
 import { CheckedLoad } from './load.ts';
 import { oldRelease } from './old-release.mjs';
@@ -114,6 +115,43 @@ test('a cluster of 0.5.0 is taken over, upgraded, rolled back, upgraded and conf
   await expectRefusal(lab, 'cannot go back to 0.5.0');
   await load.finish();
   await load.checkArchive(first.path('/var/lib/kimberlite-archiver/archive'));
+});
+
+test('a takeover replaces a lost host, which gets 0.5.0 and the deployed release from the others', async () => {
+  const lab = await labForTest();
+  const [first, second, third] = lab.hosts;
+  const override = '[Service]\nReadWritePaths=/data\nExecStartPre=/bin/touch /data/started\n';
+  for (const host of lab.hosts)
+    await host.run(
+      'mkdir -m 777 /data; install -D -m 644 <(cat) /etc/systemd/system/kimberlite.service.d/override.conf',
+      override,
+    );
+  const settings = `failureTimeoutMs: ${failureTimeoutMs}\ndeploys: allow\npublicTenants: [1]\n`;
+  await setUpByTheManual(lab, { checkout: oldRelease, flags: ['--data-dir=/data'], settings });
+  mkdirSync(join(lab.directory, 'node_modules'));
+  symlinkSync(join(oldRelease, 'test/node_modules/esbuild'), join(lab.directory, 'node_modules/esbuild'));
+  writeFileSync(join(lab.directory, 'app.mjs'), app.replace('process.env.GREETING', '"old"'));
+  const bin = join(oldRelease, 'packages/cli/bin/kimberlite.js');
+  const deployed = await lab.cli(['deploy', 'app.mjs', '--cluster', 'cluster'], { bin });
+  expect.soft(deployed.code, deployed.err).toBe(0);
+
+  await third.destroy();
+  await expectRefusal(lab, 'the settings of db-2 are unknown', '--hosts=db-0,db-1,db-2');
+  const fourth = await lab.add('db-3');
+  appendFileSync(
+    join(home, '.ssh/config'),
+    `Host first\n  HostName ${first.address}\n  HostKeyAlias db-0\n  User alice\n`,
+  );
+  await second.run('echo changed >>/etc/kimberlite/auth-keys.pem');
+  await expectRefusal(lab, 'auth-keys.pem on db-1 differs', '--hosts=first,db-1,db-3');
+  await second.run("sed -i '$d' /etc/kimberlite/auth-keys.pem; rm /data/started");
+
+  await up(lab, '--hosts=first,db-1,db-3');
+  await expectVersions(lab, '0.5.0', 5);
+  await second.run('test -e /data/started');
+  const { endpoints, tls } = accessOf(lab);
+  const url = endpoints.find((each) => each.includes(fourth.name)).replace('wss', 'https');
+  await expect.poll(() => httpsGet(`${url}/greeting`, tls.ca())).toBe('old');
 });
 
 /** Like a native package, it is complete only after its install script. */
