@@ -1,5 +1,5 @@
 import { fail } from '@kimberlite/tooling';
-import { adoptBuild, buildFrom, installBuild, installedBuilds, versionOfBuild } from '../hosts/builds.ts';
+import { adoptBuild, buildFrom, installBuild, installedBuilds } from '../hosts/builds.ts';
 import { readFile } from '../hosts/files.ts';
 import { locateNode, type NodeCandidate } from '../hosts/find-node.ts';
 import type { Host } from '../hosts/host.ts';
@@ -23,9 +23,6 @@ export function nodeOf(host: Host): Promise<NodeCandidate> {
 const nodeBuild = ({ directory }: Pinned): string => readPins(directory)?.current ?? ownBuild().id;
 
 const archiverBuild = (cluster: Pinned): string => readPins(cluster.directory)?.archiver ?? nodeBuild(cluster);
-
-/** The version that the nodes are to run. Give them only the keys that it knows. */
-export const versionOf = (cluster: Pinned): string => versionOfBuild(nodeBuild(cluster));
 
 /** What a host's node is to run. The stage `software` installs it. */
 export async function softwareOf(cluster: Pinned, { host }: Pick<Target, 'host'>): Promise<Software> {

@@ -22,8 +22,6 @@ import {
   writePins,
 } from './upgrade.ts';
 
-export { archiverSoftwareOf, softwareOf, unitTextOf, versionOf } from './host-software.ts';
-
 type Unpinned = Omit<Cluster, 'build'>;
 
 const { unit } = layout.node;

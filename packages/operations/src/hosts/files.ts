@@ -69,10 +69,6 @@ export async function fileStates(host: Host, paths: readonly string[]): Promise<
   );
 }
 
-export async function removeFile(host: Host, path: string): Promise<void> {
-  await runChecked(host, `remove ${path}`, script('if [ -e "$1" ]; then rm -- "$1"; sync -- "${1%/*}/"; fi', path));
-}
-
 /** Creates a directory, or corrects its owner and mode. */
 export async function ensureDirectory(host: Host, path: string, { owner, group, mode }: Ownership): Promise<void> {
   await runChecked(host, `create ${path}`, [

@@ -8,7 +8,6 @@ export {
   isWritten,
   type Ownership,
   readFile,
-  removeFile,
   writeFile,
 } from './files.ts';
 export {

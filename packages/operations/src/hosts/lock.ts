@@ -14,8 +14,6 @@ export interface LockOptions {
   readonly members?: readonly Host[];
   /** How long a host keeps the lock of a silent holder. @default 45_000 */
   readonly leaseMs?: number;
-  /** The lock's directory on the hosts. */
-  readonly directory?: string;
 }
 
 export interface ClusterLock {
@@ -54,7 +52,6 @@ shift 3
 const drainTimeoutMs = 20 * 60_000;
 
 interface Claim {
-  readonly directory: string;
   /** A unique word, and a description for people. */
   readonly holder: string;
   readonly leaseMs: number;
@@ -67,11 +64,11 @@ class Lease {
   private readonly session: Session;
   private heldUntil = 0;
 
-  constructor(host: Host, { directory, holder, leaseMs }: Claim) {
+  constructor(host: Host, { holder, leaseMs }: Claim) {
     let settle: (line: string) => void;
     this.answer = new Promise((resolve) => (settle = resolve));
     const openedAt = Date.now();
-    this.session = host.open(script(hold, directory, holder, String(leaseMs / 1000)), (line) => {
+    this.session = host.open(script(hold, layout.lock, holder, String(leaseMs / 1000)), (line) => {
       // Count from when the heartbeat was sent, and stop early, so that the holder gives up before the host does.
       this.heldUntil = (line === 'held' ? openedAt : Number(line)) + (leaseMs * 2) / 3;
       clearTimeout(silence);
@@ -99,7 +96,7 @@ class Lease {
 
 /** Rejects with `ClusterLocked` if another command holds the lock, and with `HostUnreachable` without a majority. */
 export async function lockHosts(hosts: readonly Host[], options: LockOptions): Promise<ClusterLock> {
-  const { purpose, members = hosts, leaseMs = 45_000, directory = layout.lock } = options;
+  const { purpose, members = hosts, leaseMs = 45_000 } = options;
   const holder = `${randomUUID()} \`${purpose}\` on ${hostname()} (process ${process.pid}, since ${new Date().toISOString()})`;
   const unreachable = await unreachableOf(hosts);
   const isMajority = (test: (name: string) => boolean): boolean =>
@@ -123,7 +120,7 @@ export async function lockHosts(hosts: readonly Host[], options: LockOptions): P
   const guard = (host: Host): Host => {
     const fence = (command: readonly string[]): string[] => {
       assertHeld();
-      return script(fenced, directory, holder, leases.has(host.name) ? 'locked' : 'unlocked', ...command);
+      return script(fenced, layout.lock, holder, leases.has(host.name) ? 'locked' : 'unlocked', ...command);
     };
     return {
       name: host.name,
@@ -141,12 +138,12 @@ export async function lockHosts(hosts: readonly Host[], options: LockOptions): P
     // In a fixed order, so that one of two simultaneous commands wins.
     const reached = hosts.filter(({ name }) => !unreachable.has(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const host of new Map(reached.map((each) => [each.name, each])).values()) {
-      const lease = new Lease(host, { directory, holder, leaseMs });
+      const lease = new Lease(host, { holder, leaseMs });
       leases.set(host.name, lease);
       const answer = await lease.answer;
       if (answer !== 'held') throw refusal(host, answer, holder);
     }
-    const drain = ['flock', `${directory}/work`, 'true'];
+    const drain = ['flock', `${layout.lock}/work`, 'true'];
     await Promise.all(
       reached.map((host) => runChecked(host, 'wait for an interrupted command', drain, { timeoutMs: drainTimeoutMs })),
     );
