@@ -22,7 +22,10 @@ function failure(certificate: PublicCertificateStatus | undefined, nowMs: number
   const { problem, expiresAtMs, nextAttemptInMs = 0 } = certificate ?? {};
   const state =
     (expiresAtMs ?? 0) > nowMs ? 'still with its previous certificate' : 'without a certificate for its domain';
-  const when = problem && nextAttemptInMs > 0 ? `in ${Math.ceil(nextAttemptInMs / minuteMs)} min` : 'by themselves';
+  const when =
+    (problem || !expiresAtMs) && nextAttemptInMs > 0
+      ? `in ${Math.ceil(nextAttemptInMs / minuteMs)} min`
+      : 'by themselves';
   return fail(
     'NoPublicCertificate',
     `The cluster runs, but ${state}: ${problem ?? 'see `kimberlite status`'}.`,
@@ -40,7 +43,8 @@ export async function awaitCertificate(ports: CertificateWaitPorts, renews: bool
     certificate = await ports.certificate();
     if (certificate === undefined) continue;
     const { problem, fingerprint, isOrdering, isRequested, nextAttemptInMs } = certificate;
-    const isPaused = problem !== null && !isOrdering && nextAttemptInMs > minuteMs;
+    // Failures under an earlier list of names can postpone even the first attempt.
+    const isPaused = (problem !== null || fingerprint === null) && !isOrdering && nextAttemptInMs > minuteMs;
     if (mayAsk && (isPaused || (renews && fingerprint !== null))) {
       const { ok, again, reason } = await ports.renew();
       mayAsk = again === true;

@@ -14,8 +14,6 @@ const { unit } = layout.node;
 /** A copy of `acme.ca`, so that the directory suffices on another workstation. */
 const caName = 'acme-ca.pem';
 const withoutDomains = /^0\.[1-5]\./;
-/** The exit code of `getent` for an unknown name. */
-const notFound = 2;
 
 /** The runs that still have to request a renewal. `requests` has it only in a run's first plan, whose last steps may be dropped. */
 const renewing = new WeakSet<DraftDirectory>();
@@ -105,16 +103,5 @@ export const https: Feature = {
     if (namesOf(config).length === 0 || !(renews || needsCertificate(observation))) return [];
     const title = `${renews ? 'renew' : 'obtain'} the certificate for ${namesOf(config).join(', ')} from ${termsOf(config)}`;
     return [{ stage: 'finish', title, apply: (run) => waitFor(run, renewing.delete(directory)) }];
-  },
-
-  /** Only a warning, because the CA may see other records than the hosts do. */
-  async check(observation) {
-    const [member] = observation.reached;
-    if (member === undefined || !needsCertificate(observation)) return;
-    for (const name of namesOf(member.config)) {
-      if ((await member.host.run(['getent', 'ahosts', '--', name])).code !== notFound) continue;
-      const fix = 'Point its A or AAAA records at all hosts first, because a CA allows few failed attempts an hour.';
-      observation.messages.warn(`warning: ${name} does not resolve on ${member.name}. ${fix}`);
-    }
   },
 };
