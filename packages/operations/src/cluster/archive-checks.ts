@@ -52,8 +52,10 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
       throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
     if (!usesRole && requests.dryRun !== true) await probeStore(location, access);
     // With a new key, they are not this directory's earlier clusters.
-    const [other] =
+    const clusters =
       cluster.isNew && directory.changed.includes(archiveFiles.key) ? await clustersBelow(backup.to, access) : [];
+    // Some stores list this cluster's empty folder after the probe.
+    const other = clusters.find((id) => id !== clusterId);
     if (other !== undefined)
       messages.warn(
         `warning: ${backup.to} has an archive of cluster ${other}, which stays. This cluster starts empty; \`kimberlite cluster restore\` with that one's directory brings its data back.`,
