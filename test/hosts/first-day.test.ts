@@ -10,8 +10,10 @@ test('empty hosts serve an application with HTTPS, a secret and a backup', { tim
   const lab = await labForTest();
   const [acme, bucket] = await Promise.all([lab.startAcme(), lab.startBucket()]);
   const greeting = () => httpsGet(`${site}greeting`, acme.root);
-  await lab.kimberlite(...firstUp(acme, bucket));
-  await deployApp(lab);
+  const up = await lab.cli(firstUp(acme, bucket));
+  expect(up.code, up.out + up.err).toBe(0);
+  expect(up.err).not.toContain('has an archive');
+  expect(await deployApp(lab)).toContain('is in force at https://app.example\n');
   expect(await greeting()).toBe('none');
 
   const load = await CheckedLoad.start(lab);

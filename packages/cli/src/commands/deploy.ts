@@ -170,5 +170,12 @@ async function deploy(context: Context, given: string | undefined, flags: Flags)
   for (const replica of switched.down)
     report(`warning: node ${replica} is down. It loads the release before it serves again.`);
   if (flags.json === true) return printJson(context, { ok: true, ...switched });
-  line(context.terminal.out, `Release ${switched.release} is in force at ${endpoints.urls[0]?.replace(/^ws/, 'http')}`);
+  const url = (await publicUrl(context, flags)) ?? endpoints.urls[0]?.replace(/^ws/, 'http');
+  line(context.terminal.out, `Release ${switched.release} is in force at ${url}`);
+}
+
+async function publicUrl(context: Context, { cluster }: Flags): Promise<string | undefined> {
+  if (cluster === undefined) return undefined;
+  const domain = (await import('@kimberlite/operations/cluster')).ownDomainOf(resolve(context.directory, cluster));
+  return domain && `https://${domain}`;
 }
