@@ -94,16 +94,19 @@ async function goLive(): Promise<Story> {
 }
 
 async function renewWithOneHostDown(story: Story): Promise<void> {
-  const { lab, load } = story;
+  const { lab, load, journey } = story;
   const former = await certificatesOf(story);
   const unrenewed = async () => (await certificatesOf(story)).filter((serial) => former.includes(serial));
   const host = lab.host(`db-${(await statusOf(lab)).primary}`);
   await load.unplanned("cut the primary's power", () => host.powerOff());
-  await planned(story, 'renew the certificates', 'cluster', 'up', '--renew-certificates');
-  expect(await unrenewed()).toEqual([]);
+  const renew = () => journey.during(lab.cli(['cluster', 'up', '--renew-certificates']));
+  expect
+    .soft(await load.planned('renew the certificates', renew))
+    .toMatchObject({ code: 1, err: expect.stringMatching(`The safe steps are done.*\\s+Cannot reach ${host.name}`) });
+  expect.soft(await unrenewed()).toEqual([]);
   await load.planned('boot the host', () => host.boot().then(() => caughtUp(lab, 3)));
   await planned(story, 'bring it up to date', 'cluster', 'up');
-  await expect.poll(unrenewed, { interval: 500 }).toEqual([]);
+  expect.soft(await unrenewed()).toEqual([]);
 }
 
 /** Adds empty hosts, and makes all that are on the cluster's. The domain names a host only once it serves. */

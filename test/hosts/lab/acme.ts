@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
+import { type AddressesOf, startCaResolver } from './ca-resolver.ts';
 import { accepts, home } from './host.ts';
 import { run } from './program.ts';
 
@@ -24,8 +25,11 @@ export interface Acme {
   readonly server: TestProcess;
 }
 
-/** Starts pebble. It validates each challenge on port 80 or 443 of an address that the lab's DNS gives. */
-export async function startPebble({ lifetimeSeconds = 90 * 86_400 }: AcmeOptions): Promise<Acme> {
+/** Starts pebble. It validates each challenge on port 80 or 443 of one of the name's addresses. */
+export async function startPebble(
+  { lifetimeSeconds = 90 * 86_400 }: AcmeOptions,
+  addressesOf: AddressesOf,
+): Promise<Acme> {
   const files = mkdtempSync('/run/lab/acme-');
   const [caFile, privateKey, config, rootFile] = ['ca.pem', 'key.pem', 'pebble.json', 'root.pem'].map((name) =>
     join(files, name),
@@ -43,9 +47,11 @@ export async function startPebble({ lifetimeSeconds = 90 * 86_400 }: AcmeOptions
     certificateValidityPeriod: lifetimeSeconds,
   };
   writeFileSync(config, JSON.stringify({ pebble }));
-  const server = new TestProcess('pebble', ['-config', config, '-dnsserver', '10.77.0.1:53'], {
-    env: { PEBBLE_VA_NOSLEEP: '1', PEBBLE_AUTHZREUSE: '0' },
+  const resolver = await startCaResolver(addressesOf);
+  const server = new TestProcess('pebble', ['-config', config, '-dnsserver', `127.0.0.1:${resolver.address().port}`], {
+    env: { PEBBLE_VA_NOSLEEP: '1', PEBBLE_AUTHZREUSE: '0', PEBBLE_WFE_NONCEREJECT: '0' },
   });
+  void server.ended.then(() => resolver.close());
   for (const port of [14000, 15000]) await until('pebble listens', () => accepts('10.77.0.1', port));
   const root = await new Promise<string>((resolve, reject) => {
     get('https://acme.test:15000/roots/0', { ca: readFileSync(caFile) }, (body) => resolve(text(body))).on(

@@ -84,7 +84,9 @@ export class Lab {
   }
 
   async startAcme(options: AcmeOptions = {}): Promise<Acme> {
-    const acme = await startPebble(options);
+    const acme = await startPebble(options, (name) =>
+      (name === domain ? this.domainHosts : [name]).flatMap((host) => this.byName.get(host)?.address ?? []),
+    );
     this.stops.push(() => acme.server.kill());
     return acme;
   }
