@@ -98,7 +98,7 @@ function describeKept(range: Range): string {
 }
 
 /** The backup appears by a rename, and the spool is deleted only after that, so a crash at any point repeats the work. */
-async function keepOne(destination: Destination, path: string, signal: AbortSignal): Promise<void> {
+async function keepOne(destination: Destination, path: string, signal: AbortSignal, isRoutine: boolean): Promise<void> {
   const { store, spoolPath, access, warn } = destination;
   const kept = join(dirname(spoolPath), `kimberlite-${basename(path)}`);
   const unfinished = join(path, 'unfinished-copy');
@@ -106,7 +106,7 @@ async function keepOne(destination: Destination, path: string, signal: AbortSign
     const spool = await openArchive(path, access.keys);
     const compared = await compare(destination, spool, signal);
     if (compared.unsent.length === 0) {
-      warn(`${store.location} already holds the ops of the displaced spool, so the spool is deleted.`);
+      if (!isRoutine) warn(`${store.location} already holds the ops of the displaced spool, so the spool is deleted.`);
       return removeArchive(spoolPath, path);
     }
     rmSync(unfinished, { recursive: true, force: true });
@@ -130,12 +130,16 @@ async function keepOne(destination: Destination, path: string, signal: AbortSign
 
 /**
  * Turns each spool that was set aside into a backup beside the spool, unless the store holds its ops. A failure is a
- * warning, and leaves that spool for the next call.
+ * warning, and leaves that spool for the next call. With `isRoutine`, deleting a needless spool draws no warning.
  */
-export async function keepUnsent(destination: Destination, signal: AbortSignal): Promise<void> {
+export async function keepUnsent(
+  destination: Destination,
+  signal: AbortSignal,
+  { isRoutine = false } = {},
+): Promise<void> {
   const { store, spoolPath, warn } = destination;
   for (const path of setAsideIn(spoolPath)) {
-    await keepOne(destination, path, signal).catch((error) => {
+    await keepOne(destination, path, signal, isRoutine).catch((error) => {
       const reason = signal.aborted ? 'interrupted' : reportOf(error).message.split('\n')[0]?.replace(/\.$/, '');
       warn(
         `${path} may hold ops that ${store.location} lacks, and is not a backup yet: ${reason}. The next \`kimberlite backup\` ` +
@@ -161,7 +165,8 @@ export async function keepUnsentOncePassed(destination: Destination, signal: Abo
     waitMs = paths.length === 0 ? retryMsMin : Math.min(2 * waitMs, retryMsMax);
     // `keepUnsent` reports a spool that cannot be read.
     const passed = paths.map((path) => hasPassed(destination, path, signal).catch((error) => !isStoreProblem(error)));
-    if ((await Promise.all(passed)).every(Boolean) && !signal.aborted) await keepUnsent(destination, signal);
+    if ((await Promise.all(passed)).every(Boolean) && !signal.aborted)
+      await keepUnsent(destination, signal, { isRoutine: true });
   }
 }
 
