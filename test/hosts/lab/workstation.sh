@@ -3,7 +3,9 @@
 # The kernel removes every process, mount and link when this script ends, even by SIGKILL.
 set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
-export PATH="$PATH:/usr/sbin:/sbin"
+tools="${XDG_CACHE_HOME:-$HOME/.cache}/kimberlite-ci-tools"
+export PATH="$PATH:/usr/sbin:/sbin:$tools/bin"
+umask 022
 
 unavailable() {
   echo "the test hosts need $1; see test/hosts/README.md" >&2
@@ -31,7 +33,7 @@ for name in $(compgen -e); do
       ;;
   esac
 done
-env -i "${kept[@]}" LAB_IMAGE="$image" LAB_CGROUP="$cgroup" LAB_TOOLS="${XDG_CACHE_HOME:-$HOME/.cache}/kimberlite-ci-tools" \
+env -i "${kept[@]}" LAB_IMAGE="$image" LAB_CGROUP="$cgroup" LAB_TOOLS="$tools" \
   setpriv --pdeathsig KILL unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
   "$here/workstation-init.sh" "$@" 3>&-
 exit
