@@ -23,7 +23,7 @@ const bundle = (entry, output, banner = '') =>
   });
 
 await Promise.all([
-  bundle('dist/app/main.js', 'dashboard-page.js', licences(['preact', 'uplot'])),
+  bundle('dist/app/shell/main.js', 'dashboard-page.js', licences(['preact', 'uplot'])),
   bundle('src/styles/dashboard.css', 'dashboard-page.css'),
   bundle('dist/replay/script.js', 'replay-page.js'),
   bundle('src/styles/base.css', 'replay-page.css'),

@@ -1,19 +1,19 @@
 import { unreachable } from '@kimberlite/base';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { ClusterPage } from './cluster/cluster-page.tsx';
-import { DataPage } from './data/data-page.tsx';
-import { formatTime } from './format.ts';
-import { LogsPage } from './logs/logs-page.tsx';
-import { ReleasesPage } from './releases/releases-page.tsx';
-import { placeOf, tenantOf, useFragment } from './route.ts';
-import type { Survey } from './session/cluster-survey.ts';
-import { Login } from './session/login.tsx';
-import { loadToken, type Scope, scopeOf, seesCluster, storeToken } from './session/token.ts';
-import { type Observed, useSurvey } from './session/use-survey.ts';
-import { TenantsPage } from './tenants/tenants-page.tsx';
-import { Card } from './widgets.tsx';
-import { WorkPage } from './work/work-page.tsx';
+import { ClusterPage } from '../cluster/cluster-page.tsx';
+import { DataPage } from '../data/data-page.tsx';
+import { formatTime } from '../format.ts';
+import { LogsPage } from '../logs/logs-page.tsx';
+import { ReleasesPage } from '../releases/releases-page.tsx';
+import { placeOf, tenantOf, useFragment } from '../route.ts';
+import type { Survey } from '../session/cluster-survey.ts';
+import { Login } from '../session/login.tsx';
+import { loadToken, type Scope, scopeOf, seesCluster, storeToken } from '../session/token.ts';
+import { type Observed, useSurvey } from '../session/use-survey.ts';
+import { TenantsPage } from '../tenants/tenants-page.tsx';
+import { Card } from '../widgets.tsx';
+import { WorkPage } from '../work/work-page.tsx';
 
 type Access =
   | { readonly type: 'open'; readonly token: string | null }
