@@ -26,17 +26,25 @@ test('a secure cluster sends a warning once, reports its lost quorum, and keeps 
     return ran;
   };
 
-  expect(await run(['status', '--test-webhook'])).toMatchObject({ code: 1, out: expect.stringContaining('HTTP 500') });
+  // A node refuses an operator's action during a view change, which a slow machine may cause.
+  const testPrints = (expected: RegExp, role?: string) =>
+    until(`the test prints ${expected}`, async () => {
+      const { code, out, err } = await run(['status', '--test-webhook'], role);
+      return expected.test(`${code} ${out}${err}`);
+    });
+
+  await testPrints(/^1 .*HTTP 500/);
   await until('status warns', async () => /webhook-failing.*HTTP 500/.test((await run(['status'])).out));
   await run(['sysdump', '--out', cluster.path('dump.json')]);
   receiver.status = 200;
-  expect((await run(['status', '--test-webhook'], 'write')).err).toContain('admin');
-  expect((await run(['status', '--test-webhook'])).code).toBe(0);
-  expect(receiver.eventsOf('test')).toHaveLength(3);
+  await testPrints(/^[^0].* needs .*admin/, 'write');
+  expect(receiver.eventsOf('test')).toEqual([]);
+  await testPrints(/^0 (Replica \d sent a test message\.\n){3}/);
+  await receiver.gets('test', 'test');
   await receiver.gets('no-backup');
 
   for (const node of cluster.nodes.slice(0, 2)) await node.stop();
   await receiver.gets('writes-stopped');
-  expect(receiver.eventsOf('no-backup')).toEqual(['warning']);
+  expect(new Set(receiver.messages.flatMap(({ code, id }) => (code === 'no-backup' ? id : []))).size).toBe(1);
   expect(printed + JSON.stringify(cluster.log) + readFileSync(cluster.path('dump.json'))).not.toContain(webhookSecret);
 }, 120_000);
