@@ -9,4 +9,4 @@ import { software } from './software.ts';
 import { webhook } from './webhook.ts';
 
 /** Within a stage, steps run in this order. `restoring` is last, so that a repeated restore continues until all is done. */
-export const features: readonly Feature[] = [checks, software, packages, secrets, https, webhook, archivers, restoring];
+export const features: readonly Feature[] = [checks, software, packages, secrets, webhook, archivers, https, restoring];
