@@ -14,7 +14,6 @@ test('`up` names what every host lacks at once', async () => {
   );
   await third.run('mv /run/systemd/system /run/systemd/hidden; rm /usr/bin/tar');
   const { code, err } = await lab.cli(up);
-  console.log(err);
   expect(code).toBe(1);
   for (const finding of [
     /root on db-0.*NOPASSWD/s,
@@ -42,8 +41,8 @@ test('`up` measures the hosts and their links, and leaves nothing behind', async
   await first.run('ip rule add dport 7012 prohibit');
   await second.run('mkdir /var/lib/kimberlite; mount -t tmpfs -o size=50m,ro none /var/lib/kimberlite');
   await third.run('cat > /worse.cjs', worse);
-  await third.run(`node=$(command -v node); touch /real; mount --bind --make-private "$node" /real
-    printf '#!/bin/sh\\nexec /real -r /worse.cjs "$@"\\n' > /wrapper; chmod 755 /wrapper; mount --bind /wrapper "$node"`);
+  await third.run(`node=$(command -v node); touch /opt/node/bin/real; mount --bind --make-private "$node" /opt/node/bin/real
+    printf '#!/bin/sh\\nexec /opt/node/bin/real -r /worse.cjs "$@"\\n' > /wrapper; chmod 755 /wrapper; mount --bind /wrapper "$node"`);
   const { code, err } = await lab.cli([
     ...up,
     '--domain',
@@ -51,7 +50,6 @@ test('`up` measures the hosts and their links, and leaves nothing behind', async
     '--acme-directory',
     'https://workstation:1/dir',
   ]);
-  console.log(err);
   expect(code).toBe(1);
   const [warnings, errors] = err.split('error: ');
   for (const finding of [/db-2: a sync takes/, /db-2: the host has 1.0 GiB/, /no record reaches db-2/])

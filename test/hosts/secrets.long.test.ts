@@ -114,7 +114,6 @@ test('secrets change without a failed request', async () => {
   await lab.kimberlite('cluster', 'up');
   expect(readFileSync(file('secrets.env'), 'utf8')).toBe(current);
 
-  console.log(printed);
   const dump = readFileSync(join(lab.directory, 'dump.json'), 'utf8');
   expect(printed + dump + (await lab.journals(10_000))).not.toContain(mark);
   expect(await first.run(`grep -rl ${mark} /var/lib/kimberlite /etc/kimberlite || true`)).toBe('');
