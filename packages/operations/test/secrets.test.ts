@@ -80,3 +80,24 @@ test.each([
   expect(cut.has('BETTER_AUTH_ACCEPTED_SECRET')).toBe(false);
   checkSignInChange(second, cut, false);
 });
+
+test.each([
+  ['an editor', { text: 'A=theirs' }, true],
+  ['another copy of the directory', { record: { revision: 'unknown' } }, true],
+  ['the cluster before a restore', { isNew: true }, true],
+  ['an earlier `env set`', {}, false],
+])('whether the directory keeps a replaced value that came from %s', async (_, source, isKept) => {
+  const { text = formatSecrets(of({ A: 'theirs' })), record = null, isNew = false } = source;
+  const directory = new DraftDirectory(directoryForTest());
+  directory.write({ name: 'secrets.env', text: formatSecrets(of({ A: 'ours' })) });
+  const member = { ...memberWith(text), facts: { config: {}, record } };
+  const warnings: string[] = [];
+  await secrets.files(
+    { directory, isNew, members: [member], messages: { warn: (line) => warnings.push(line) } },
+    member,
+  );
+  const names = directory.changed;
+  directory.save();
+  expect(names.some((name) => directory.read(name).includes('theirs'))).toBe(isKept);
+  expect(warnings).toEqual(isKept ? [expect.not.stringContaining('theirs')] : []);
+});

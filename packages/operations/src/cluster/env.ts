@@ -9,7 +9,7 @@ import type { Cluster, MemberState } from './model.ts';
 import type { Ports } from './ports.ts';
 import { rowOf } from './quorum.ts';
 import { changedNames, edited, readSecrets, secretsFileOf, secretsName, withNewSalt } from './secret-store.ts';
-import { desiredSecrets, reloadsSecrets, secretsOn, warnOfEdits } from './secrets.ts';
+import { desiredSecrets, keepUnknownSecrets, reloadsSecrets, secretsOn } from './secrets.ts';
 import { type Session, withSession } from './session.ts';
 import { checkSignInChange, rotationSteps, signInNames } from './sign-in-secret.ts';
 import { specName } from './spec.ts';
@@ -98,7 +98,6 @@ async function giveTo(session: Session, member: MemberState, wanted: Secrets): P
   const [current, digest] = [await secretsOn(member), secretsDigest(wanted)];
   const inForce = rowOf(session.observation.status, member.replica)?.secretsDigest ?? digest;
   if (secretsDigest(current) === digest && inForce === digest && member.node.pending === null) return false;
-  warnOfEdits(session.observation, member, current);
   const files = [desiredSecrets(member, current, wanted)];
   const narrowed = { ...member, node: { ...member.node, files, changed: files } };
   if (!member.node.isActive) return session.installNode(narrowed).then(() => false);
@@ -120,6 +119,7 @@ async function rollOut(session: Session, values: SecretValues): Promise<EnvResul
     if (!isSaved) save(directory, wanted);
     isSaved = true;
   };
+  for (const member of nodesInOrder(session)) keepUnknownSecrets(session.observation, member, await secretsOn(member));
   await session.record();
   try {
     for (const member of nodesInOrder(session)) {

@@ -1,9 +1,10 @@
 import { isReadAtStart, parseSecrets, type Secrets, secretsDigest } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { fileNames } from '../directory/credential-files.ts';
-import { layout, readFile } from '../hosts/index.ts';
+import { digestOf, layout, readFile } from '../hosts/index.ts';
 import type { Cluster, DesiredFile, Effect, Feature, Member, Step } from './model.ts';
 import { rowOf } from './quorum.ts';
+import { changedElsewhere } from './record.ts';
 import { changedNames, readSecrets, secretsFileOf, secretsName, withNewSalt } from './secret-store.ts';
 import { withSignInSecret } from './sign-in-secret.ts';
 import { isOlder } from './upgrade.ts';
@@ -23,14 +24,22 @@ export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets
   return { path, content: secretsFileOf(wanted).text, group: user, mode: 0o640, unit, effect };
 }
 
-/** `env` changes the salt with the values, so other values under the same salt come from an editor. */
-export function warnOfEdits({ directory, messages }: Cluster, { name }: Member, current: Secrets): void {
+/** Drafts a copy of a host's secrets if the directory may never have had them, because the host is about to lose them. */
+export function keepUnknownSecrets(cluster: Cluster, { name }: Member, current: Secrets): void {
+  const { directory, messages, isNew } = cluster;
   const { values, salt } = readSecrets(directory);
   const names = changedNames(current.values, values).filter((each) => current.values.has(each));
-  if (names.length > 0 && [salt, ''].includes(current.salt))
-    messages.warn(
-      `warning: ${path} on ${name} has its own ${names.join(', ')}, which ${directory.file(secretsName)} replaces.`,
-    );
+  // `env` changes the salt with the values, so other values under the same salt come from an editor.
+  const isEdited = [salt, ''].includes(current.salt);
+  // A restore accepts an outdated copy of the directory, as --overwrite does.
+  if (names.length === 0 || !(isEdited || isNew || changedElsewhere(cluster).length > 0)) return;
+  const file = secretsFileOf(current);
+  // The salt keeps the name, which is shown, from confirming a guessed value.
+  const copy = `retired/secrets-${digestOf(salt + file.text).slice(0, 12)}.env`;
+  directory.write({ ...file, name: copy });
+  messages.warn(
+    `warning: ${path} on ${name} has its own ${names.join(', ')}, which ${directory.file(secretsName)} replaces. A copy goes to ${directory.file(copy)}.`,
+  );
 }
 
 /** For a cluster that was set up by hand, or a directory that has lost its file. */
@@ -70,7 +79,7 @@ export const secrets: Feature = {
 
   async files(cluster, member) {
     const current = await secretsOn(member);
-    warnOfEdits(cluster, member, current);
+    keepUnknownSecrets(cluster, member, current);
     return [desiredSecrets(member, current, readSecrets(cluster.directory))];
   },
 
