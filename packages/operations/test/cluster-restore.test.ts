@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FoundArchive, Restored } from '@kimberlite/backup';
 import { expect, onTestFinished, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/files.ts';
 import { DraftDirectory } from '../src/cluster/draft.ts';
 import type { Cluster } from '../src/cluster/model.ts';
 import { readEntries } from '../src/cluster/node-entries.ts';
@@ -16,6 +17,7 @@ import { successorFiles } from '../src/cluster/restore-files.ts';
 import { targetText } from '../src/cluster/restore-host.ts';
 import { refuseUnplacedRestore, restoring, switchDirectory, writeMarker } from '../src/cluster/restore-marker.ts';
 import { chooseArchive } from '../src/cluster/restore-source.ts';
+import { clusterRestore } from '../src/cluster/restore.ts';
 import { clusterFiles } from '../src/init/cluster-files.ts';
 
 const timeAt = (hour: number): string => new Date(Date.UTC(2020, 0, 1, hour)).toISOString();
@@ -90,4 +92,14 @@ test('the directory switches to the new cluster after an interruption, and `up` 
   expect(readdirSync(directory.file('retired'), { recursive: true }).join()).toContain('node-4.yaml');
   const emptied = { directory, isNew: true, members: [{ facts: { hasData: false } }] } as unknown as Cluster;
   expect(() => restoring.prepare?.(emptied)).toThrow('interrupted');
+});
+
+test.each([
+  [[], 'secrets.env is missing'],
+  [[{ name: 'secrets.env', text: 'A="open', isSecret: true }], 'secrets.env cannot be used'],
+])('a restore checks the secrets before it contacts a host', async (files, message) => {
+  const directory = new DraftDirectory(directoryForTest());
+  directory.write({ name: 'cluster.yaml', text: 'hosts: [db-0, db-1, db-2]', isSecret: false }, ...files);
+  directory.save();
+  await expect(clusterRestore({ directory: directory.path, env: { PATH: '/nonexistent' } })).rejects.toThrow(message);
 });

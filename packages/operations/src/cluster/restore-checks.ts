@@ -2,10 +2,12 @@ import { describeGap, type FoundArchive } from '@kimberlite/backup';
 import { fail } from '@kimberlite/tooling';
 import { type Host, layout } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
+import type { DraftDirectory } from './draft.ts';
 import type { HostFacts } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import type { Ports } from './ports.ts';
 import type { Until } from './restore-source.ts';
+import { readSecrets, secretsName } from './secret-store.ts';
 
 /** A host of the restored cluster, and what it holds now. */
 export interface RestoreTarget {
@@ -29,6 +31,16 @@ export async function examine(ports: Ports, host: Host, config: ConfigValues): P
   }
   const occupied = [...(hasFormerData ? [former] : []), ...(facts.hasData ? [dataDir] : [])];
   return { host, config, facts, occupied, isRunning: (await control.serviceFacts(layout.node.unit)).isActive };
+}
+
+/** The archive holds no secrets, so the application would come back without them. */
+export function requireSecrets(directory: DraftDirectory): void {
+  if (directory.has(secretsName)) return void readSecrets(directory);
+  throw fail(
+    'ConfigInvalid',
+    `${directory.file(secretsName)} is missing.`,
+    `Put it back, or copy ${layout.node.secrets} from an old host. To restore without secrets, create an empty file.`,
+  );
 }
 
 /** Even `--set-aside` leaves the hosts of unrelated clusters alone. */

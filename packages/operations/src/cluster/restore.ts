@@ -57,6 +57,7 @@ export async function clusterRestore(options: ClusterRestoreOptions): Promise<Cl
     throw new UsageFailure(
       `${directory.file(specName)} does not exist. Pass the lost cluster's directory as --cluster.`,
     );
+  checks.requireSecrets(directory);
   const earlier = switchDirectory(directory);
   const file = new SpecFile(directory, hosts && [{ flag: '--hosts', path: ['hosts'], value: hosts, replaces: true }]);
   const ports = sshPorts(directory, env);
