@@ -19,15 +19,17 @@ const installer = 'kimberlite-npm';
 /** Allows for compiling an add-on. */
 const installTimeoutMs = 15 * 60_000;
 
+// Root keeps "$work". Otherwise a script could replace "new" with a link, whose target root would make readable for all.
 const install = installing(`
 (
   cd "$work/new"
   user=$3 PATH="$4:$PATH"
   shift 4
-  mkdir ../home
+  mkdir -m 700 ../home
   [ ! -f ~root/.npmrc ] || cp ~root/.npmrc ../home
   echo '{ "private": true }' > package.json
-  chown -R "$user" "$work"
+  chown -R "$user" "$work/new" "$work/home"
+  chmod 755 "$work"
   runuser -u "$user" -- env HOME="$work/home" PATH="$PATH" \\
     npm install --install-links --no-audit --no-fund --no-update-notifier --loglevel=error -- "$@"
 )
