@@ -17,7 +17,7 @@ const tokenTtlMs = 730 * dayMs;
 const roleAdvice = "To use the hosts' own roles instead, add --backup-credentials host-role.";
 
 /** A directory that has lost the key gets it back from a host, because another key could not read the archive. */
-export async function prepareKey({ directory, members, isNew, messages }: Cluster): Promise<void> {
+export async function recoverKey({ directory, members, isNew, messages }: Cluster): Promise<void> {
   const name = archiveFiles.key;
   for (const member of isNew ? [] : members) {
     if (directory.has(name) || member.facts === null || (await installerOf(member.host)) !== 'up') continue;
@@ -26,6 +26,12 @@ export async function prepareKey({ directory, members, isNew, messages }: Cluste
     messages.warn(`warning: ${directory.file(name)} is missing, so it is copied from ${member.name}.`);
     directory.write({ name, text, isSecret: true });
   }
+}
+
+export async function prepareKey(cluster: Cluster): Promise<void> {
+  const { directory } = cluster;
+  const name = archiveFiles.key;
+  await recoverKey(cluster);
   if (!directory.has(name)) directory.write({ name, text: (await generateKeyFile()).text, isSecret: true });
   await parseKeyFile(directory.file(name), Buffer.from(directory.read(name)));
 }

@@ -4,7 +4,7 @@ import { kimberlite, layout, runChecked, script } from '../hosts/index.ts';
 import { buildDropIn } from '../hosts/units.ts';
 import { archiveFiles, archiveLocation, readStoreVariables } from './archive-access.ts';
 import { awaitArchiving, checkBucket, isArchiving, knownArchives } from './archive-checks.ts';
-import { prepareKey, prepareStore, prepareToken } from './archiver-credentials.ts';
+import { prepareKey, prepareStore, prepareToken, recoverKey } from './archiver-credentials.ts';
 import {
   archiverPaths,
   archiverSettings,
@@ -100,7 +100,8 @@ const changesStore = (member: MemberState): boolean =>
 /** An archiver on each member's host. One of them works, and the others stand by. */
 export const archivers: Feature = {
   async prepare(cluster) {
-    if (cluster.spec.backup === undefined) return;
+    // Removing the archivers deletes the hosts' copies of the key.
+    if (cluster.spec.backup === undefined) return recoverKey(cluster);
     await prepareStore(cluster);
     await prepareKey(cluster);
     await prepareToken(cluster);

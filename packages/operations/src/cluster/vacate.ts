@@ -4,6 +4,7 @@ import { canonicalHost } from '../directory/canonical-host.ts';
 import { type Host, layout, runChecked, script } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import type { Messages } from '../messages.ts';
+import { installerOf } from './archiver-files.ts';
 
 // Takes a node off its host. Each function can be repeated, and none deletes data.
 
@@ -65,8 +66,19 @@ done`;
 
 /** Leaves only the data and the builds on a host whose node is no longer a member. */
 export async function clearHost(host: Host, dataDir: string, messages: Messages): Promise<void> {
-  await stopUnits(host, archiver.unit, node.unit);
+  // An archiver that was set up by hand may make the only backup, and hold the only copy of its key.
+  const keepsArchiver = (await installerOf(host)) === 'operator';
+  if (keepsArchiver)
+    messages.warn(
+      `warning: ${host.name} keeps the archiver that was set up by hand. Move it and its key before you wipe the host.`,
+    );
+  const services = keepsArchiver ? [node] : [archiver, node];
+  await stopUnits(host, ...services.map(({ unit }) => unit));
   await setDataAside(host, dataDir, messages);
-  await runChecked(host, 'delete the secrets', script(dropFiles, node.configDirectory, archiver.configDirectory));
+  await runChecked(
+    host,
+    'delete the secrets',
+    script(dropFiles, ...services.map(({ configDirectory }) => configDirectory)),
+  );
   await forgetNode(host);
 }

@@ -1,0 +1,66 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { archivers } from '../src/cluster/archivers.ts';
+import { DraftDirectory } from '../src/cluster/draft.ts';
+import { packages } from '../src/cluster/packages.ts';
+import { clearHost } from '../src/cluster/vacate.ts';
+import { type Host, layout } from '../src/hosts/index.ts';
+import { generatedNote } from '../src/hosts/units.ts';
+import { localSsh, scratch } from './local-ssh.ts';
+
+const messages = { info: () => {}, warn: () => {} };
+
+/** A host whose Kimberlite paths lie below `root`, and whose privileged programs only note their arguments. */
+function hostInScratch() {
+  const [root, bin] = [scratch(), scratch()];
+  for (const name of ['systemctl', 'chown', 'runuser', 'getent', 'sync'])
+    writeFileSync(join(bin, name), `#!/bin/sh\necho ${name} "$@" >> "${root}/calls"\n`, { mode: 0o755 });
+  const local = localSsh(`export PATH="${bin}:$PATH"; exec sh -c "$command"`).host('db-0');
+  const moved = (word: string): string =>
+    word.replace(/^(?=\/(etc|opt|var\/lib)\/kimberlite)/, root).replaceAll('~root', root);
+  const host: Host = { ...local, run: (command, options) => local.run(command.map(moved), options) };
+  return { host, root, calls: () => readFileSync(join(root, 'calls'), 'utf8') };
+}
+
+function hostWithArchiver(environment: string) {
+  const { host, root, calls } = hostInScratch();
+  const key = join(root, layout.archiver.configDirectory, 'backup.key');
+  mkdirSync(root + layout.archiver.configDirectory, { recursive: true });
+  writeFileSync(root + layout.archiver.environment, environment);
+  writeFileSync(key, 'the only copy');
+  return { host, key, calls };
+}
+
+describe.runIf(process.platform === 'linux')('on a host', () => {
+  test.each([
+    ["keeps an operator's", 'ARCHIVE=/backups', true],
+    ['clears its own', generatedNote, false],
+  ])('the removal of a member %s archiver and key', async (_, environment, isKept) => {
+    const { host, key, calls } = hostWithArchiver(environment);
+    await clearHost(host, '/var/lib/kimberlite/node-0', messages);
+    expect([existsSync(key), !calls().includes(layout.archiver.unit)]).toEqual([isKept, isKept]);
+  });
+
+  test('a directory that lacks the backup key fetches it before the archivers are removed', async () => {
+    const { host } = hostWithArchiver(generatedNote);
+    const directory = new DraftDirectory(scratch());
+    await archivers.prepare({ directory, spec: {}, members: [{ host, facts: {} }], messages });
+    expect(directory.read('backup.key')).toBe('the only copy');
+  });
+
+  test("the packages' installer does not own the parent of the directory that root then publishes", async () => {
+    const { host, calls } = hostInScratch();
+    const withNode: Host = {
+      ...host,
+      run: async (command, options) =>
+        command.at(-1) === layout.node.unit
+          ? { code: 0, stdout: '/nonexistent/node\t/nonexistent/node\tv24.0.0\n', stderr: '' }
+          : host.run(command, options),
+    };
+    const members = [{ host: withNode, facts: {} }];
+    const [step] = await packages.plan({ spec: { packages: ['sharp'] }, members, newcomers: [], reached: [] });
+    await step.apply();
+    expect(calls()).toMatch(/^chown -R kimberlite-npm \S+\/new \S+\/home$/m);
+  });
+});
