@@ -1,0 +1,34 @@
+import { isIPv4 } from 'node:net';
+import { runChecked } from '../hosts/index.ts';
+import type { ConfigValues } from '../init/node-config.ts';
+import type { Feature, Member } from './model.ts';
+
+const tryAddress = `
+require('node:net').createServer().on('error', ({ code }) => console.log(code)).listen(0, process.argv[1], process.exit)`;
+
+/** The observed members whose hosts lack their own address. */
+const translated = new WeakSet<Member>();
+
+const keysAt = (config: ConfigValues, address: string): readonly string[] =>
+  ['client', 'peer', 'admin'].filter((key) => String(config[key]).startsWith(`${address}:`));
+
+async function isBehindNat({ host, address, facts, base }: Member): Promise<boolean> {
+  if (facts === null || !isIPv4(address) || keysAt(base, address).length === 0) return false;
+  // An installed node keeps its address, so that a VPN that is down does not open its ports to other networks.
+  if (facts.config !== null && keysAt(facts.config, address).length > 0) return false;
+  const code = await runChecked(host, `try the address ${address}`, [facts.nodePath, '-e', tryAddress, address]);
+  return code.trim() === 'EADDRNOTAVAIL';
+}
+
+/** In many clouds, no interface has a host's public address. Its node then listens on all of them, as one given by name does. */
+export const nat: Feature = {
+  async prepare({ members }) {
+    await Promise.all(members.map(async (member) => (await isBehindNat(member)) && translated.add(member)));
+  },
+
+  settings(_, member) {
+    const { base, address } = member;
+    const keys = translated.has(member) ? keysAt(base, address) : [];
+    return Object.fromEntries(keys.map((key) => [key, String(base[key]).replace(address, '0.0.0.0')]));
+  },
+};
