@@ -1,11 +1,16 @@
 import { CliFailure } from '@kimberlite/tooling';
 import { configName } from '../directory/cluster-directory.ts';
 import { pairName } from '../directory/credential-files.ts';
-import { layout } from '../hosts/index.ts';
+import { type Host, layout } from '../hosts/index.ts';
+import { addressOf } from './addresses.ts';
+import type { DraftDirectory } from './draft.ts';
 import { type KnownHost, knownHostAt, lookoutDays, readKnownHosts, setKnownHost } from './known-hosts.ts';
 import type { NodeEntry, Step } from './model.ts';
 import { dataDirOf } from './node-files.ts';
+import type { Ports } from './ports.ts';
+import { recordName } from './record.ts';
 import type { Session } from './session.ts';
+import type { HostSpec } from './spec.ts';
 import { clearHost, ownAddressIn } from './vacate.ts';
 
 /** Most hosts that were down at their removal never return, and each run looks for them. */
@@ -25,14 +30,29 @@ export const filesOfReplica = (replica: number): readonly string[] => [
 ];
 
 /** Null if the host runs commands. */
-async function problemOf({ observer }: Session, { ssh }: KnownHost, options = {}): Promise<string | null> {
+async function problemOf(ports: Ports, { ssh }: KnownHost, options = {}): Promise<string | null> {
   try {
-    await observer.ports.host(ssh).run(['true'], options);
+    await ports.host(ssh).run(['true'], options);
     return null;
   } catch (error) {
     if (error instanceof CliFailure) return error.message;
     throw error;
   }
+}
+
+/** If most members are no longer listed, another command's list may share no host with this one's. So their hosts are locked too. */
+export async function formerHostsToLock(
+  ports: Ports,
+  directory: DraftDirectory,
+  entries: readonly NodeEntry[],
+  listed: readonly HostSpec[],
+): Promise<readonly Host[]> {
+  const departed = entries.filter(({ address }) => !listed.some((host) => addressOf(host) === address));
+  // Before a takeover, the listed hosts may be the members under other names.
+  if (departed.length * 2 < entries.length || !directory.has(recordName)) return [];
+  const former = departed.map(({ address }) => knownHostAt(directory, address));
+  const problems = await Promise.all(former.map((host) => problemOf(ports, host)));
+  return former.filter((_, i) => problems[i] === null).map(({ ssh }) => ports.host(ssh));
 }
 
 async function clear({ observer, observation, messages }: Session, { ssh, address }: KnownHost): Promise<void> {
@@ -54,7 +74,7 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
 export async function retire(session: Session, { replica, address }: NodeEntry): Promise<void> {
   const { directory, ports } = session.observer;
   const known = knownHostAt(directory, address);
-  const problem = await problemOf(session, known);
+  const problem = await problemOf(ports, known);
   if (problem === null) await clear(session, known);
   else {
     setKnownHost(directory, address, { ssh: known.ssh, removedAtMs: ports.nowMs() });
@@ -74,7 +94,9 @@ export async function returnedHostSteps(session: Session): Promise<readonly Step
   const removed = readKnownHosts(directory).filter(
     ({ address, removedAtMs }) => removedAtMs !== undefined && !departed.some((entry) => entry.address === address),
   );
-  const problems = await Promise.all(removed.map((host) => problemOf(session, host, { timeoutMs: lookMsMax })));
+  const problems = await Promise.all(
+    removed.map((host) => problemOf(session.observer.ports, host, { timeoutMs: lookMsMax })),
+  );
   return removed
     .filter((_, i) => problems[i] === null)
     .map((host) => ({

@@ -10,6 +10,7 @@ import { readEntries } from './node-entries.ts';
 import { observe, type Observer } from './observe.ts';
 import type { Ports } from './ports.ts';
 import { saveRevision } from './record.ts';
+import { formerHostsToLock } from './removed-hosts.ts';
 import { refuseUnplacedRestore } from './restore-marker.ts';
 import { SpecFile, type SpecFlag } from './spec-file.ts';
 import { sshPorts } from './ssh-ports.ts';
@@ -58,7 +59,8 @@ export async function withSession<T>(options: SessionOptions, work: (session: Se
     const members = file.spec.hosts
       .filter((host) => entries.some(({ address }) => address === addressOf(host)))
       .map(({ ssh }) => ports.host(ssh));
-    const lock = await ports.lock(hosts, { purpose, members: members.length > 0 ? members : hosts });
+    const former = await formerHostsToLock(ports, directory, entries, file.spec.hosts);
+    const lock = await ports.lock([...hosts, ...former], { purpose, members: members.length > 0 ? members : hosts });
     try {
       const messages = warningOnce(options.messages);
       const observer = {
