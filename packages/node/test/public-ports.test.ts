@@ -1,8 +1,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { createServerCodec } from '../../wire/src/client/server-codec.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { checkConfig } from '../src/config/config.ts';
 import { redirectTarget } from '../src/https/public-ports.ts';
+import { publicEndpointOf } from '../src/network/client/source.ts';
 
 const domains = ['app.test', 'www.app.test'];
 
@@ -20,6 +22,13 @@ it('redirects only to its own domains', () => {
   const isOwn = (host: string, path: string) =>
     domains.includes(new URL(redirectTarget(host, path, domains, 443)).host);
   fc.assert(fc.property(fc.oneof(fc.string(), fc.domain()), fc.oneof(fc.string(), fc.webPath()), isOwn), { seed: 1 });
+});
+
+it('repeats the name that a client has dialled, unless status rows would then overflow a frame', () => {
+  expect(publicEndpointOf('App.test:443')).toBe('wss://app.test');
+  const endpoint = publicEndpointOf(`${'a'.repeat(16_000)}.localhost`) ?? null;
+  const row = { members: [0, 1, 2, 3, 4].map((replica) => ({ replica, endpoint, adminUrl: null })) };
+  expect(() => createServerCodec().encodeServerFrames(Array(256).fill({ type: 'status', row }))).not.toThrow();
 });
 
 const node = { clusterId: '1'.repeat(32), replica: '0', dataDir: '/data', replicas: ['127.0.0.1:7011'], domains };

@@ -33,7 +33,7 @@ import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
 import { inputAccountOf, type InputScheduler, largeStepBytes, type Step } from '../network/client/input-scheduler.ts';
 import { createLocalPort, isLocal, isLocalRelay } from '../network/client/local-socket.ts';
 import { ProxyProtocol } from '../network/client/proxy-protocol.ts';
-import { formatSource, forwardedSource, relaySource, type Source } from '../network/client/source.ts';
+import { formatSource, forwardedSource, publicEndpointOf, relaySource, type Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
 import { listenOn } from '../network/listen.ts';
 import { HttpIntake } from '../network/client/http-intake.ts';
@@ -251,7 +251,7 @@ export class ClientNetwork implements Clients {
     const node = this.options.fleet.senderOf(request);
     if (node?.relayKey !== undefined) return relaySource(node.relayKey, node.cluster);
     // `route` has checked the host.
-    const publicEndpoint = isPublic(request.socket) ? new URL(`wss://${request.headers.host}`).origin : undefined;
+    const publicEndpoint = isPublic(request.socket) ? publicEndpointOf(request.headers.host) : undefined;
     return { address: this.options.visitors.addressOf(request), publicEndpoint };
   }
 

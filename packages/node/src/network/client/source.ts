@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP, isIPv4 } from 'node:net';
+import { addressLengthMax } from '@kimberlite/wire';
 import { remoteAddressOf } from './proxy-protocol.ts';
 
 /** Where a client connection comes from, as the node that accepted it has found. */
@@ -24,6 +25,15 @@ export const relaySource = (relayKey: string, cluster?: string): Source => ({
   relayKey,
   ...(cluster !== undefined && { cluster }),
 });
+
+/**
+ * Takes a Host header that `OriginCheck` has allowed, which may be any name under `.localhost`. A long one is ignored, because a status
+ * row repeats it for each member and must fit its share of a frame.
+ */
+export function publicEndpointOf(host: string | undefined): string | undefined {
+  const { origin } = new URL(`wss://${host}`);
+  return origin.length <= addressLengthMax ? origin : undefined;
+}
 
 export function formatSource({ address, relayKey, cluster, publicEndpoint }: Source): string {
   if (relayKey !== undefined) return relayMark + relayKey + (cluster === undefined ? '' : ` ${cluster}`);
