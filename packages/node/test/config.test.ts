@@ -36,6 +36,7 @@ function problemsOf(changes: Record<string, unknown>): string {
 it('refuses a site that would publish private files, and warns of a missing one', () => {
   expect(problemsOf({ site: '/app', dataDir: '/app/data' })).toContain('contains `dataDir`');
   expect(problemsOf({ site: '/app', functions: '/app/server/app.ts' })).toContain('contains `functions`');
+  expect(problemsOf({ site: '/app', webhookFile: '/app/hook.txt' })).toContain('contains `webhookFile`');
   expect(problemsOf({ site: '/app/web', functions: '/app/web.ts' })).not.toContain('contains');
   expect(problemsOf({ site: '/no/such/site' })).toContain('is not a directory');
 });

@@ -167,7 +167,7 @@ function checkSite(config: NodeConfig): readonly ConfigProblem[] {
   if (site === undefined) return [];
   const fix = 'Name the directory that holds only the built site, such as web/dist.';
   const exposed = (
-    ['dataDir', 'tlsKey', 'tlsPeerKey', 'authSigningKey', 'secretsFile', 'functions', 'machine'] as const
+    ['dataDir', 'tlsKey', 'tlsPeerKey', 'authSigningKey', 'secretsFile', 'webhookFile', 'functions', 'machine'] as const
   ).find((key) => {
     const path = config[key] === undefined ? '..' : relative(site, config[key]);
     return !isAbsolute(path) && !path.split(sep).some((segment) => segment.startsWith('.'));
