@@ -1,4 +1,6 @@
 import type { LogsBatch } from '@kimberlite/wire';
+import type { NodeConfig } from '../config/config.ts';
+import { keepsDataFrom } from '../config/security-config.ts';
 import type { HandlerOutput, OutputCursor, OutputEntry } from '../logging/handler-output.ts';
 import type { AdminGuard } from './admin-access.ts';
 import { type AdminRoute, replyJson } from './admin-route.ts';
@@ -21,6 +23,7 @@ export function logsRoute(
   output: HandlerOutput,
   guard: Pick<AdminGuard, 'isStillAdmitted'>,
   socketsMax: number,
+  config: NodeConfig,
 ): AdminRoute {
   // Health checks need sockets of the admin port too.
   const readersMax = Math.min(readersAtMost, Math.floor(socketsMax / 2));
@@ -28,6 +31,10 @@ export function logsRoute(
   const serve: AdminRoute['serve'] = (request, response, query) => {
     const { socket } = request;
     if (socket.destroyed) return;
+    if (keepsDataFrom(config, socket.remoteAddress)) {
+      const reason = 'it serves data only on loopback; read the logs on its machine, or require tokens';
+      return replyJson(response, 403, { ok: false, reason });
+    }
     if (readers >= readersMax)
       return replyJson(response, 503, { ok: false, reason: `${readersMax} pages already follow its logs; close one` });
     const matches = filterOf(query);

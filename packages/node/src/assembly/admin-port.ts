@@ -72,7 +72,7 @@ export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: 
       ...overviewRoutes(parts, node.guard),
       tenantsRoute(parts),
       releasesRoute(node),
-      logsRoute(node.functions.output, node.guard, node.descriptors.sockets.admin),
+      logsRoute(node.functions.output, node.guard, node.descriptors.sockets.admin, node.config),
       webhookTestRoute(node),
       ...diagnosticRoutes(parts),
       ...backupRoutes(parts, node.guard),

@@ -1,8 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { actionHeader } from '../admin/admin-actions.ts';
 import type { NodeConfig } from '../config/config.ts';
-import { authModeOf } from '../config/security-config.ts';
-import { isLoopback } from '../config/address.ts';
+import { keepsDataFrom } from '../config/security-config.ts';
 import type { Refusal } from './protocol.ts';
 import { refuse } from './source.ts';
 
@@ -10,8 +9,7 @@ import { refuse } from './source.ts';
 export function accessProblem(config: NodeConfig, headers: IncomingHttpHeaders, remoteAddress = ''): Refusal | null {
   // A browser names the page in every POST. Not even the dashboard needs the data of all tenants.
   if (headers.origin !== undefined) return refuse('PermissionDenied', 'web pages cannot take backups');
-  // An admin port that was opened for probes and metrics must not give away data that the client port keeps local.
-  if (authModeOf(config) !== 'require' && isLoopback(config.client.host) && !isLoopback(remoteAddress)) {
+  if (keepsDataFrom(config, remoteAddress)) {
     const reason = 'it serves data only on loopback; run the backup on its machine, or require tokens';
     return refuse('PermissionDenied', reason);
   }

@@ -86,3 +86,7 @@ export function exposures(config: NodeConfig): ReadonlyMap<string, ConfigProblem
   }
   return warnings;
 }
+
+/** An admin port that was opened for probes and metrics must not give away data that the client port keeps local. */
+export const keepsDataFrom = (config: NodeConfig, remoteAddress = ''): boolean =>
+  authModeOf(config) !== 'require' && isLoopback(config.client.host) && !isLoopback(remoteAddress);
