@@ -78,7 +78,8 @@ test('up takes back bad changes, and distributes new credentials', { timeout }, 
   const configs = await onAll(lab, 'cat /etc/kimberlite/node.yaml');
   setSettings(lab, { authKeys: 'missing.pem' });
   expect((await lab.cli(up)).err).toContain('would not accept its new files');
-  setSettings(lab, { admin: '0.0.0.0:22' });
+  // The port is free, but the node's user may not open it.
+  setSettings(lab, { admin: '0.0.0.0:999' });
   expect((await load.planned('a bad port', () => lab.cli(up))).err).toContain('former files again, and runs with them');
   expect(await onAll(lab, 'cat /etc/kimberlite/node.yaml')).toEqual(configs);
   expect((await lab.cli([...up, '--cluster', 'old'])).err).toContain('is out of date');

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fail } from '@kimberlite/tooling';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { created, describeKills, needsRestart, reloads, renew, setUp, three } from './cluster-up-fixture.ts';
 import { configIn, emptyHost } from './fake-hosts.ts';
@@ -31,6 +32,16 @@ describe('a change', () => {
     edit(needsRestart);
     expect(await Promise.all([up(), up()])).toEqual(['changed', 'ClusterLocked']);
     expect(world.actions).toEqual(['restart db-0', 'restart db-2', 'restart db-1']);
+  });
+
+  it('restarts a node whose files an interrupted run has only written', async () => {
+    const { up, world, edit, inForce } = await created();
+    const ports = world.ports();
+    const service = () => Promise.reject(fail('Killed', 'killed'));
+    edit(needsRestart);
+    expect(await up({ ports: { ...ports, control: (host) => ({ ...ports.control(host), service }) } })).toBe('Killed');
+    await up();
+    expect(inForce('clientsMax')).toEqual(['100', '100', '100']);
   });
 
   it('stops when another host fails meanwhile', async () => {
