@@ -1,9 +1,12 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../../test/support/ports.ts';
 import { createServerCodec } from '../../wire/src/client/server-codec.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { checkConfig } from '../src/config/config.ts';
-import { redirectTarget } from '../src/https/public-ports.ts';
+import { PublicPorts, redirectTarget } from '../src/https/public-ports.ts';
 import { publicEndpointOf } from '../src/network/client/source.ts';
 
 const domains = ['app.test', 'www.app.test'];
@@ -29,6 +32,27 @@ it('repeats the name that a client has dialled, unless status rows would then ov
   const endpoint = publicEndpointOf(`${'a'.repeat(16_000)}.localhost`) ?? null;
   const row = { members: [0, 1, 2, 3, 4].map((replica) => ({ replica, endpoint, adminUrl: null })) };
   expect(() => createServerCodec().encodeServerFrames(Array(256).fill({ type: 'status', row }))).not.toThrow();
+});
+
+it('refuses browsers until the node is ready, so that they try another address', async () => {
+  const [https, http] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
+  let isReady = false;
+  const ports = new PublicPorts({
+    addresses: { https, http },
+    budget: { guard: () => {} },
+    accept: (socket) => socket.destroy(),
+    isReady: () => isReady,
+  });
+  onTestFinished(() => ports.close());
+  const dial = () =>
+    once(connect(https).resume(), 'close').then(
+      () => 'open',
+      ({ code }) => code,
+    );
+  await ports.listen();
+  expect(await dial()).toBe('ECONNREFUSED');
+  isReady = true;
+  await expect.poll(dial).toBe('open');
 });
 
 const node = { clusterId: '1'.repeat(32), replica: '0', dataDir: '/data', replicas: ['127.0.0.1:7011'], domains };

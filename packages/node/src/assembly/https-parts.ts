@@ -52,5 +52,8 @@ export function createPublicPorts(node: NodeAssembly, budget: SocketBudget): Pub
       node.clients.accept(socket);
     },
     answerTo: (token) => node.publicCertificate?.answerTo(token),
+    // If no node can load the release, the primary says so.
+    isReady: () => (node.releases?.problem ?? null) === null || node.host.status()?.role === 'primary',
+    logger: node.logger,
   });
 }

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
+import type { Logger } from '@kimberlite/host';
 import type { Address } from '../config/address.ts';
 import { HttpIntake, type HttpIntakeOptions } from '../network/client/http-intake.ts';
 import { listenOn } from '../network/listen.ts';
@@ -14,11 +15,15 @@ export interface PublicPortsOptions extends HttpIntakeOptions {
   /** Takes over a connection to the HTTPS port, before its TLS handshake. */
   readonly accept: (socket: Socket) => void;
   readonly answerTo: (token: string) => string | undefined;
+  /** Whether a node that has just started should get browsers' requests. */
+  readonly isReady: () => boolean;
+  readonly logger: Logger;
 }
 
 const challengePath = '/.well-known/acme-challenge/';
 /** A connection to the HTTP port carries one small exchange. */
 const httpConnectionMs = 5000;
+const reopenMs = { notReady: 25, failed: 5000 } as const;
 
 /** Always leads to one of `domains`. A caller that named no port has come through the standard ones, even if they are mapped. */
 export function redirectTarget(host: string, path: string, domains: readonly string[], httpsPort: number): string {
@@ -35,6 +40,7 @@ export class PublicPorts {
   private readonly options: PublicPortsOptions;
   private readonly https: TcpServer;
   private readonly http: Server;
+  private isClosed = false;
 
   constructor(options: PublicPortsOptions) {
     this.options = options;
@@ -49,15 +55,34 @@ export class PublicPorts {
     });
   }
 
-  /** Rejects with a `ListenError`. */
+  /**
+   * Rejects with a `ListenError`. A browser tries another node only if this one refuses its connection, so the HTTPS port
+   * closes again until the node is ready.
+   */
   async listen(): Promise<void> {
     for (const key of ['https', 'http'] as const) await listenOn(this[key], this.options.addresses[key], key);
+    if (this.options.isReady()) return;
+    this.https.close();
+    this.reopenAfter(reopenMs.notReady);
   }
 
   /** Refuses new connections at once, so that browsers try another address. Resolves when the client port has ended the others. */
   close(): Promise<void> {
+    this.isClosed = true;
     this.http.close().closeAllConnections();
     return new Promise((resolve) => void this.https.close(() => resolve()));
+  }
+
+  private reopenAfter(delayMs: number): void {
+    const { isReady, addresses, logger } = this.options;
+    setTimeout(() => {
+      if (this.isClosed) return;
+      if (!isReady()) return this.reopenAfter(reopenMs.notReady);
+      listenOn(this.https, addresses.https, 'https').catch((error: Error) => {
+        logger.write('error', 'cannot open the HTTPS port; retrying', { error: error.message });
+        this.reopenAfter(reopenMs.failed);
+      });
+    }, delayMs).unref();
   }
 
   private answer({ url = '/', headers }: IncomingMessage, response: ServerResponse): void {
