@@ -51,4 +51,10 @@ test('a reload takes new secrets, and no call sees a value that breaks the modul
   const codesBeside = (row) => clusterWarnings([accepted, { ...row, replica: 1 }]).map(({ code }) => code);
   expect(codesBeside(refused)).toContain('secrets-differ');
   expect(codesBeside(accepted)).not.toContain('secrets-differ');
+
+  await reloadWith('"hunter3-hunter3"');
+  writeFileSync(functions, `throw new Error('bad options: ' + process.env.OPTIONS);`);
+  const broken = await reloadWith('"hunter3-hunter3"');
+  expect(broken.warnings).toMatchObject([{ message: expect.stringContaining('bad options: [secret]') }]);
+  expect(JSON.stringify([broken, log])).not.toContain('hunter3');
 });

@@ -168,6 +168,7 @@ export class NodeAssembly {
       (ms) => this.pauses.announce(ms),
       () => this.host.segments,
       this.usage?.meter,
+      secrets?.mask,
     );
     this.releases = allowsDeploys ? createReleases(this, functions) : undefined;
     this.fleet = new Fleet({

@@ -15,6 +15,7 @@ export const createReleases = (node: NodeAssembly, configured: FunctionSource): 
     useSites: (directories) => node.site.use(directories),
     isPrimary: () => node.host.status()?.role === 'primary',
     stepDown: () => void node.actions.transfer(),
+    maskSecrets: node.functions.maskSecrets,
     logger: node.logger,
     closed: node.closing.signal,
   });

@@ -75,6 +75,8 @@ export class NodeFunctions {
   readonly metrics: FunctionMetrics;
   readonly failures: FailureLog;
   readonly output = new HandlerOutput();
+  /** For the errors of a module that does not load, which reach the log, `status` and the webhook. */
+  readonly maskSecrets: (problem: string) => string;
   private readonly logger: Logger;
   private readonly refusals: Refusals;
   private owners: ReadonlyMap<string, Owner> = new Map();
@@ -100,7 +102,9 @@ export class NodeFunctions {
     mayBlock?: (ms: number) => void,
     reads?: () => SegmentReads,
     meter?: UsageMeter,
+    maskSecrets = (problem: string): string => problem,
   ) {
+    this.maskSecrets = maskSecrets;
     this.source = source;
     this.refusals = refusals;
     this.mayBlock = mayBlock;
@@ -265,8 +269,9 @@ export class NodeFunctions {
       return { hash, problem: null, files };
     } catch (error) {
       lifetime?.end();
-      const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
-      if (secrets) return { hash: previous, problem: secrets.refuse(problem), files };
+      const thrown = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
+      if (secrets) return { hash: previous, problem: secrets.refuse(thrown), files };
+      const problem = this.maskSecrets(thrown);
       const message = `still using the previous functions: ${problem}`;
       this.warning = { code, message };
       this.logger.write('warn', `reload failed: ${message}`, { code });

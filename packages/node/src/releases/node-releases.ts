@@ -26,6 +26,7 @@ export interface NodeReleasesOptions {
   readonly useSites: (directories: readonly SiteDirectory[]) => void;
   readonly isPrimary: () => boolean;
   readonly stepDown: () => void;
+  readonly maskSecrets?: (problem: string) => string;
   readonly logger: Logger;
   readonly closed: AbortSignal;
 }
@@ -263,7 +264,8 @@ export class NodeReleases {
 
   /** Logs an error, and returns its text with the paths that the files have in the project. */
   private warn(message: string, error: unknown): string {
-    const problem = truncateUtf8(this.files.withProjectPaths(describeThrown(error).message), problemBytesMax);
+    const thrown = truncateUtf8(this.files.withProjectPaths(describeThrown(error).message), problemBytesMax);
+    const problem = this.options.maskSecrets?.(thrown) ?? thrown;
     this.options.logger.write('warn', message, { code, problem });
     return problem;
   }

@@ -88,6 +88,9 @@ export class NodeSecrets {
     };
   }
 
+  /** Removes the values in force from a short text. */
+  readonly mask = (text: string): string => redactSecrets(text, this.inForce.values.values());
+
   warnings(): readonly StatusWarning[] {
     if (this.problem !== null) return [{ code, message: this.problem }];
     if (this.needRestart.length === 0) return [];
