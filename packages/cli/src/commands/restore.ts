@@ -1,4 +1,4 @@
-import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
+import { isUrl, type RestoreOptions, restoreNodes } from '@kimberlite/backup';
 import { checkSecurityFiles, flagOf } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
@@ -64,7 +64,8 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
     until: targetOf(flags),
     hold,
     unchecked,
-    access: located[0]?.access,
+    // Only a location in the cluster's bucket has that bucket's endpoint and credentials.
+    access: (located.find(({ location }) => isUrl(location)) ?? located[0])?.access,
     reporter: terminalReporter(context.terminal),
   };
   if (paths.length > 1 && options.until !== undefined) {
