@@ -29,9 +29,9 @@ test('fetching pauses until the unsent log is uploaded', async () => {
   const [stop, fetch] = [new AbortController(), vi.fn(endless)];
   const fetching = whileDiskAllows(disk, () => unsentBytes, stop.signal, fetch);
   const stopped = () => fetch.mock.calls.map(([signal]) => signal.aborted);
-  await expect.poll(stopped, { timeout: 10_000 }).toEqual([true]);
+  await expect.poll(stopped).toEqual([true]);
   unsentBytes = 0;
-  await expect.poll(stopped, { timeout: 10_000 }).toEqual([true, false]);
+  await expect.poll(stopped).toEqual([true, false]);
   stop.abort();
   await expect(fetching).rejects.toThrow('aborted');
 });

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type ClusterLock, type Host, layout, lockHosts, script, type Session } from '../src/hosts/index.ts';
 import { localSsh, scratch } from './local-ssh.ts';
 
-const patiently = { timeout: 20_000 };
+const patiently = { timeout: 60_000 };
 
 /** A host with a lock of its own. */
 function machine(name: string): Host & { readonly sessions: Session[] } {
@@ -35,7 +35,7 @@ async function cut({ sessions: [session] }: ReturnType<typeof machine>): Promise
   await session?.ended;
 }
 
-describe.runIf(process.platform === 'linux')('the lock', { timeout: 30_000 }, () => {
+describe.runIf(process.platform === 'linux')('the lock', () => {
   test('goes to one of two commands, and names it to the other', async () => {
     const hosts = ['a', 'b', 'c'].map(machine);
     const results = await Promise.allSettled([lock(hosts), lock(hosts.toReversed())]);

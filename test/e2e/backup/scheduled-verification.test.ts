@@ -9,9 +9,14 @@ trackConcurrentTests();
 
 function damage(directory: string, names: RegExp): void {
   for (const name of readdirSync(directory).filter((each) => names.test(each))) {
-    const bytes = readFileSync(`${directory}/${name}`);
-    bytes[bytes.length - 20] ^= 1;
-    writeFileSync(`${directory}/${name}`, bytes, { flag: 'r+' });
+    try {
+      const bytes = readFileSync(`${directory}/${name}`);
+      bytes[bytes.length - 20] ^= 1;
+      writeFileSync(`${directory}/${name}`, bytes, { flag: 'r+' });
+    } catch (error) {
+      // The running archiver deletes the pieces of the log that it has merged.
+      if (error.code !== 'ENOENT') throw error;
+    }
   }
 }
 

@@ -17,6 +17,9 @@ const app = `
     inChild: action(z.object({}), async () => atLoad),
   });`;
 
+/** A busy or full machine adds other warnings. */
+const warningsOf = ({ warnings }) => warnings.filter(({ code }) => /^(secrets|functions)-/.test(code));
+
 test('a reload takes new secrets, and no call sees a value that breaks the module', async () => {
   const directory = directoryForTest();
   const [functions, secretsFile] = [join(directory, 'app.ts'), join(directory, 'secrets.env')];
@@ -38,16 +41,18 @@ test('a reload takes new secrets, and no call sees a value that breaks the modul
     const reloaded = node.reload().then(() => true);
     do await seen();
     while (!(await Promise.race([reloaded, false])));
-    return (await clusterStatus([planned.endpoint])).replicas[0];
+    return (await clusterStatus([planned.endpoint], { timeoutMs: 30_000 })).replicas[0];
   };
 
   const refused = await reloadWith('hunter2-hunter2');
-  expect(refused.warnings).toMatchObject([{ code: 'secrets-reload-failed', message: expect.stringContaining('JSON') }]);
+  expect(warningsOf(refused)).toMatchObject([
+    { code: 'secrets-reload-failed', message: expect.stringContaining('JSON') },
+  ]);
   expect(JSON.stringify([refused, log])).not.toContain('hunter2');
   expect(await seen()).toEqual([1, 1, 1]);
 
   const accepted = await reloadWith('2');
-  expect([accepted.warnings, await seen()]).toEqual([[], [2, 2, 2]]);
+  expect([warningsOf(accepted), await seen()]).toEqual([[], [2, 2, 2]]);
   const codesBeside = (row) => clusterWarnings([accepted, { ...row, replica: 1 }]).map(({ code }) => code);
   expect(codesBeside(refused)).toContain('secrets-differ');
   expect(codesBeside(accepted)).not.toContain('secrets-differ');

@@ -64,7 +64,7 @@ test.runIf(process.platform === 'linux')('nodes obtain, share, serve and renew a
 
   const db = await cluster.connect();
   await db.createTenant({ tenantId: 1, name: 'app' });
-  expect(await visit(1)).toMatchObject({ status: 200, body: `https://${host}` });
+  await expect.poll(() => visit(1)).toMatchObject({ status: 200, body: `https://${host}` });
   expect(await db.tenant(1).functions().origin({})).toMatchObject({ result: headers.origin });
   const redirect = await get({ port: httpPort, path: '/a?b', headers: { host: 'other.test' } });
   expect(redirect).toMatchObject({ status: 308, headers: { location: 'https://app.test/a?b' } });
@@ -93,12 +93,14 @@ test.runIf(process.platform === 'linux')('nodes obtain, share, serve and renew a
   await renew();
   await warns('connection refused');
   expect(await read('/metrics')).toContain('code="public-certificate-failing"');
+  expect(ca.issued()).toBe(1);
   dialled = 1;
   await renew();
   await until('it is renewed', async () => ![first, null].includes(await shown(0)));
   await start(2, ca.directory);
   await until('node 2 has it', async () => (await shown(2)) === (await shown(0)));
-  expect(ca.issued()).toBe(2);
+  // If the node's own retry has ended just before the second request, that request orders once more.
+  expect([2, 3]).toContain(ca.issued());
 
   const file = cluster.path('data-0/acme.json');
   const [{ accountKey, certificate }] = JSON.parse(readFileSync(file, 'utf8'));
