@@ -266,6 +266,7 @@ class Restore {
     const state = until === undefined ? 'the latest state' : `the state at ${targetText(until)}`;
     const steps = [
       ...(isRunning ? ['stop the running cluster'] : []),
+      `install Kimberlite ${ownBuild().id}, with no rollback to another version`,
       `restore ${state} from ${archive.location}, which ends at ${endOf(archive)}`,
       ...targets.flatMap(({ host, occupied }) => occupied.map((path) => `${host.name}: set ${path} aside`)),
       `start a new cluster on ${targets.map(({ host }) => host.name).join(', ')}, with a new archive`,
