@@ -6,9 +6,11 @@ import { issueCertificate } from '@kimberlite/auth/certificates';
 import { expect, test } from 'vitest';
 import { startCli } from '../support/cli.ts';
 import { until } from '../support/wait.ts';
-import { failureTimeoutMs, statusOf } from './access.ts';
+import { failureTimeoutMs, httpsGet, statusOf } from './access.ts';
+import { deployApp } from './app.ts';
 import { type Lab, labForTest } from './lab/lab.ts';
 import { CheckedLoad } from './load.ts';
+import { firstUp, site } from './production.ts';
 
 const up = ['cluster', 'up'];
 const create = [...up, '--hosts', 'db-0,db-1,db-2', '--set', `failureTimeoutMs=${failureTimeoutMs}`];
@@ -27,7 +29,7 @@ function setSettings(lab: Lab, settings: Record<string, unknown>): void {
 async function killAtEachStep(lab: Lab, args: readonly string[], awaitMoment: (step: string) => Promise<unknown>) {
   const seen = new Set<string>();
   for (;;) {
-    const run = startCli(args, { cwd: lab.directory });
+    const run = startCli(args, { cwd: lab.directory, env: lab.env });
     const begun = () =>
       [...run.out.matchAll(/^\[\d+\] ([^(\n]*)/gm)]
         .map(([, title]) => title.trim())
@@ -66,6 +68,20 @@ test('up survives a kill at each step, and a second run beside it', { timeout },
   expect(both.map(({ err }) => err).join('')).toContain('Another command is changing the cluster');
   expect(await load.planned('nothing to do', () => lab.kimberlite(...up))).toContain('Nothing to do');
   await load.finish();
+});
+
+test('a creation with a domain and a backup survives a kill at each step', { timeout }, async () => {
+  const lab = await labForTest();
+  const [acme, bucket] = await Promise.all([lab.startAcme(), lab.startBucket()]);
+  const steps = await killAtEachStep(lab, firstUp(acme, bucket), () => sleep(100));
+  console.log(`killed at:\n${steps.join('\n')}`);
+  expect(steps.join('\n')).toContain('start kimberlite-archiver');
+  await deployApp(lab);
+  expect(await httpsGet(`${site}greeting`, acme.root)).toBe('none');
+  const load = await CheckedLoad.start(lab);
+  expect(await load.planned('nothing to do', () => lab.kimberlite(...up))).toContain('Nothing to do');
+  await load.finish();
+  await load.checkArchive('--cluster', 'cluster');
 });
 
 test('up takes back bad changes, and distributes new credentials', { timeout }, async () => {
