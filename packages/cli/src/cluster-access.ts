@@ -38,13 +38,20 @@ export async function logIn(
   return (await (await operations()).DirectoryLogin.open(context, directory, options, rights)).endpoints;
 }
 
+type Login = (context: LoginContext, flags: LoginOptions & { readonly cluster: string }) => Promise<Endpoints>;
+
+const adminEndpoints: Login = async (context, flags) =>
+  logIn(context, await openDirectory(context, flags.cluster), flags);
+
+/** The token also has the right to deploy. */
+export const deployEndpoints: Login = async (context, flags) =>
+  logIn(context, await openDirectory(context, flags.cluster), flags, 'deploy');
+
 /** Runs before every command. With `--cluster`, it adds `login` to the flags, which `endpointsOf` then returns. */
 export async function logInBefore(context: LoginContext, command: Command): Promise<void> {
   const option = command.options.find((each) => each instanceof LoginOption);
   const flags = command.opts<LoginOptions & { readonly cluster?: string }>();
   if (option === undefined || flags.cluster === undefined) return;
-  command.setOptionValue(
-    'login',
-    await logIn(context, await openDirectory(context, flags.cluster), flags, option.rights),
-  );
+  const login = option.rights === 'deploy' ? deployEndpoints : adminEndpoints;
+  command.setOptionValue('login', await login(context, { ...flags, cluster: flags.cluster }));
 }
