@@ -205,7 +205,13 @@ const pages = [
   ['/unknown', ofCluster(read)],
 ];
 const memberActions = ['replace', 'add', 'promote', 'remove', 'hand-over'];
-const actions = ['/transfer', ...memberActions.map((kind) => `/members/1/${kind}?dryRun&to=2`), '/unknown', '/metrics'];
+const nodeActions = ['/transfer', '/certificate/renew'];
+const actions = [
+  ...nodeActions,
+  ...memberActions.map((kind) => `/members/1/${kind}?dryRun&to=2`),
+  '/unknown',
+  '/metrics',
+];
 
 let cluster;
 const tokens = {};
@@ -275,7 +281,7 @@ describe('the matrix has a row for', () => {
   it('every route', () => {
     const code = source('admin-http.ts') + source('admin-actions.ts');
     const paths = [...code.matchAll(/'(\/[\w/-]*)'/g)].map(([, path]) => path);
-    same([...paths, '/unknown'], [...pages.map(([path]) => path), '/transfer']);
+    same([...paths, '/unknown'], [...pages.map(([path]) => path), ...nodeActions]);
     same(/members\\\/\(\\d\)\\\/\((.*?)\)/.exec(code)[1].split('|'), memberActions);
   });
 });
@@ -316,6 +322,11 @@ it('/credentials, on the admin port and on the client port', async () => {
   await expectAllowed(ofCluster(admin), overHttp('GET', '/credentials'));
   await expectAllowed(ofCluster(admin), overClientPort('/credentials'));
 });
+
+// A GET of the logs never ends.
+it.each(['/releases', '/logs'])('HEAD %s', (path) => expectAllowed(['deployer'], overHttp('HEAD', path)));
+
+it('POST /webhook/test', () => expectAllowed(ofCluster(admin), overHttp('POST', '/webhook/test')));
 
 it('the trial of a release', () => expectAllowed(['deployer'], overClientPort(`/releases/${'0'.repeat(32)}/0`)));
 
