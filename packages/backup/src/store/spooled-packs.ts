@@ -62,7 +62,7 @@ export async function reconcilePacks(
 
 /** Whether the spool can hold this base's packs and a new base. Warns if it cannot. */
 export async function hasSpaceToShare(spool: Spool, { bytes, packs }: BaseSegments): Promise<boolean> {
-  let lackingBytes = bytes * growthMax - usableBytes(spool.destination);
+  let lackingBytes = bytes * growthMax - usableBytes({ ...spool.destination, spoolPath: spool.path });
   for (const pack of packs) lackingBytes += pack.bytes - ((await spool.local.size(packFileName(pack))) ?? 0);
   if (lackingBytes <= 0) return true;
   const fix = `Free ${Math.ceil(lackingBytes / 2 ** 20)} MiB there, or choose another --spool-dir.`;
