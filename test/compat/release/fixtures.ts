@@ -55,8 +55,16 @@ export class Fixtures {
   /** The lines of a fixture that `current` lacks. Additions are allowed. */
   missing(name: string, current: readonly string[]): string[] {
     const present = new Set(current);
-    return this.lines(name).filter((line) => !present.has(line));
+    return this.lines(name).filter((line) => !present.has(line) && !current.some((each) => requiresLess(each, line)));
   }
+}
+
+/** A command whose mandatory flag has become optional still accepts the released command line. */
+function requiresLess(current: string, released: string): boolean {
+  const [[command, ...flags], [releasedCommand, ...releasedFlags]] = [current.split(' --'), released.split(' --')];
+  return (
+    current.startsWith('command ') && command === releasedCommand && flags.every((flag) => releasedFlags.includes(flag))
+  );
 }
 
 /** The parts of a text by name. Each starts with a line `=== NAME`. */
