@@ -92,7 +92,7 @@ export class CheckedLoad {
     await this.checkRows();
   }
 
-  /** Checks that the cluster has every acknowledged row. It connects anew, so it works after a restore. */
+  /** Checks that the cluster has every acknowledged row. It opens a new connection, so it works after a restore. */
   async checkRows(): Promise<void> {
     expect(this.acknowledged).not.toEqual([]);
     const lost = new Set(this.acknowledged);
