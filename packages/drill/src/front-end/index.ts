@@ -1,5 +1,7 @@
 // Choosing, checking and running the scenarios of `kimberlite drill`.
 export type { DrillEnvironment } from './environment.ts';
 export { chooseScenarios, type DrillFlags, type DrillName, runnableScenarios, scenarioHelp } from './flags.ts';
+export type { CheckedSection } from '../page/render-page.ts';
+export { ReportFile } from './report-file.ts';
 export { planDrills, runDrills } from './run-all.ts';
 export { ignoresEndpoints, notTested, ownClusterAdvice } from './tested.ts';

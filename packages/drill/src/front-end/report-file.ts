@@ -1,6 +1,6 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { type PageSection, renderPage } from '../index.ts';
+import { dirname } from 'node:path';
+import { type Page, renderPage } from '../index.ts';
 import { fail } from '@kimberlite/tooling';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, rateOf } from './flags.ts';
@@ -11,18 +11,18 @@ const reasonOf = (error: unknown): string => (error instanceof Error ? error.mes
 /** The file of `--report`. */
 export class ReportFile {
   readonly path: string;
-  private readonly settings: readonly (readonly [string, string])[];
+  private readonly settings: Page['settings'];
 
-  /** Throws if the file cannot be written. An existing file keeps its contents until the first `write`. */
-  constructor(environment: DrillEnvironment, given: string, scenario: string, flags: DrillFlags) {
-    this.path = resolve(environment.directory, given);
-    this.settings = settingsOf(environment, scenario, flags);
+  /**
+   * Throws if the file cannot be written. An existing file keeps its contents until the first `write`. `path` and `out`,
+   * the directory of `--out`, are absolute.
+   */
+  constructor(path: string, settings: Page['settings'], out?: string) {
+    this.path = path;
+    this.settings = [['Started', `${new Date().toISOString().slice(0, 19).replace('T', ' ')} UTC`], ...settings];
     try {
       // The drill would create the directory of --out only later.
-      const directory = dirname(this.path);
-      if (flags.out !== undefined && resolve(environment.directory, flags.out) === directory) {
-        mkdirSync(directory, { recursive: true });
-      }
+      if (out === dirname(path)) mkdirSync(out, { recursive: true });
       const isNew = !existsSync(this.path);
       closeSync(openSync(this.path, 'a'));
       if (isNew) rmSync(this.path);
@@ -33,7 +33,7 @@ export class ReportFile {
   }
 
   /** Returns null, or why the file could not be written. It does not throw, so that the verdicts are still printed. */
-  write(sections: readonly PageSection[]): string | null {
+  write(sections: Page['sections']): string | null {
     const page = renderPage({ settings: this.settings, sections });
     try {
       writeFileSync(this.path, page);
@@ -44,10 +44,9 @@ export class ReportFile {
   }
 }
 
-function settingsOf(environment: DrillEnvironment, scenario: string, flags: DrillFlags): (readonly [string, string])[] {
+export function settingsOf(environment: DrillEnvironment, scenario: string, flags: DrillFlags): Page['settings'] {
   const rate = rateOf(scenario, flags);
   const entries = [
-    ['Started', `${new Date().toISOString().slice(0, 19).replace('T', ' ')} UTC`],
     ['CLI version', environment.version],
     [
       'Cluster',

@@ -4,7 +4,7 @@ import { describeReport, DrillError, type DrillReport, type PageSection } from '
 import { fail, type Reporter, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { DrillEnvironment } from './environment.ts';
 import { aboutOf, type DrillFlags, type DrillName } from './flags.ts';
-import { ReportFile } from './report-file.ts';
+import { ReportFile, settingsOf } from './report-file.ts';
 import { type DrillRun, runOne } from './run-one.ts';
 import { describeTested, ignoresEndpoints, nodesFor, type Tested } from './tested.ts';
 
@@ -33,7 +33,9 @@ export interface DrillResults {
 export function planDrills(names: readonly DrillName[], flags: DrillFlags, environment: DrillEnvironment): DrillPlan {
   const out = flags.out === undefined ? undefined : emptyDirectory(resolve(environment.directory, flags.out));
   const from = flags.from === undefined ? undefined : olderCli(resolve(environment.directory, flags.from));
-  const file = flags.report === undefined ? null : new ReportFile(environment, flags.report, names[0] ?? '', flags);
+  const settings = settingsOf(environment, names[0] ?? '', flags);
+  const file =
+    flags.report === undefined ? null : new ReportFile(resolve(environment.directory, flags.report), settings, out);
   return { names, flags, environment, out, from, file };
 }
 

@@ -51,3 +51,9 @@ export function table(name: string, columns: readonly Column[], rows: readonly (
 <thead><tr>${columns.map(({ title }, index) => html`<th scope="col" class="${kind(index)}">${title}</th>`)}</tr></thead>
 <tbody>${rows.map((row) => html`<tr>${row.map(cell)}</tr>\n`)}</tbody></table>`;
 }
+
+export const flagged = (isBad: boolean, content: Content): Content =>
+  isBad ? html`<span class="bad">${content}</span>` : content;
+
+export const pairs = (kind: string, entries: readonly (readonly [string, Content])[]): Html =>
+  html`<dl class="${kind}">${entries.map(([label, value]) => html`<div><dt>${label}</dt><dd>${value}</dd></div>`)}</dl>`;

@@ -1,6 +1,6 @@
 import { type CheckedReport, describeStates } from '../report.ts';
 import { charts, type NumberedFault } from './charts.ts';
-import { type Content, type Html, html, milliseconds, seconds, table, whole } from './html.ts';
+import { type Content, flagged, type Html, html, milliseconds, pairs, seconds, table, whole } from './html.ts';
 import { style } from './style.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -10,10 +10,27 @@ export type PageSection = { readonly about: string } & (
   | { readonly type: 'no-verdict'; readonly scenario: string; readonly reason: string }
 );
 
+/** The result of a drill that runs no load, such as `restore`. */
+export interface CheckedSection {
+  readonly type: 'checked';
+  readonly scenario: string;
+  readonly about: string;
+  readonly verdict: 'pass' | 'fail';
+  readonly problems: readonly string[];
+  readonly figures: readonly { readonly label: string; readonly value: string; readonly isBad?: boolean }[];
+  readonly checks: readonly {
+    readonly name: string;
+    readonly result: 'pass' | 'fail' | 'skipped';
+    readonly detail: string;
+  }[];
+}
+
+type Section = PageSection | CheckedSection;
+
 export interface Page {
   /** How the drill was run, as labels and values. */
   readonly settings: readonly (readonly [label: string, value: string])[];
-  readonly sections: readonly PageSection[];
+  readonly sections: readonly Section[];
 }
 
 /** Of more faults than this, the page shows those with the longest gaps. */
@@ -24,14 +41,11 @@ const policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:";
 
 type Result = 'pass' | 'fail' | 'no verdict';
 
-const nameOf = (section: PageSection): string => (section.type === 'ran' ? section.report.scenario : section.scenario);
-const resultOf = (section: PageSection): Result => (section.type === 'ran' ? section.report.verdict : 'no verdict');
+const nameOf = (section: Section): string => (section.type === 'ran' ? section.report.scenario : section.scenario);
+const resultOf = (section: Section): Result =>
+  section.type === 'no-verdict' ? 'no verdict' : (section.type === 'ran' ? section.report : section).verdict;
 const badge = (result: Result): Html =>
   html`<span class="verdict${result === 'pass' ? ' pass' : ''}">${result.toUpperCase()}</span>`;
-const flagged = (isBad: boolean, content: Content): Content =>
-  isBad ? html`<span class="bad">${content}</span>` : content;
-const pairs = (kind: string, entries: readonly (readonly [string, Content])[]): Html =>
-  html`<dl class="${kind}">${entries.map(([label, value]) => html`<div><dt>${label}</dt><dd>${value}</dd></div>`)}</dl>`;
 const problemList = (problems: readonly string[]): Content =>
   problems.length === 0
     ? null
@@ -134,15 +148,30 @@ ${faultTable(report, faults, timeline?.from ?? 0)}
 ${timeline && html`<h3>Errors by outcome</h3>${errorTable(timeline)}`}${workloadTable(report)}`;
 }
 
-function sectionOf(section: PageSection, index: number): Html {
+function checkList(section: CheckedSection): Content {
+  const entries = section.figures.map(({ label, value, isBad = false }) => [label, flagged(isBad, value)] as const);
+  const rows = section.checks.map(({ name, result, detail }) => [name, flagged(result === 'fail', result), detail]);
+  return [
+    problemList(section.problems),
+    entries.length === 0 ? null : pairs('figures', entries),
+    rows.length === 0 ? null : table('Checks', [{ title: 'Check' }, { title: 'Result' }, { title: 'Detail' }], rows),
+  ];
+}
+
+function bodyOf(section: Section): Content {
+  if (section.type === 'no-verdict') return problemList([section.reason]);
+  return section.type === 'ran' ? details(section.report, section.timeline) : checkList(section);
+}
+
+function sectionOf(section: Section, index: number): Html {
   return html`<section id="drill-${index}" aria-labelledby="title-${index}">
 <h2 id="title-${index}">${nameOf(section)} ${badge(resultOf(section))}</h2>
 <p class="quiet">${section.about.replace(/^./, (first) => first.toUpperCase())}.</p>
-${section.type === 'ran' ? details(section.report, section.timeline) : problemList([section.reason])}
+${bodyOf(section)}
 </section>\n`;
 }
 
-function summary(sections: readonly PageSection[]): Html {
+function summary(sections: readonly Section[]): Html {
   const reports = sections.flatMap((section) => (section.type === 'ran' ? [section.report] : []));
   const longestMs = Math.max(0, ...reports.map(({ writeGapMs }) => writeGapMs.max));
   const counts = ['Faults', 'Acknowledged', 'Failed calls', 'Median gap', 'Worst gap'];
@@ -155,7 +184,7 @@ function summary(sections: readonly PageSection[]): Html {
     const totals = [faults.length, acknowledged, notApplied + unknown].map(whole);
     return [...first, ...totals, ...(faults.length === 0 ? ['–', '–'] : gaps)];
   });
-  const passed = reports.filter(({ verdict }) => verdict === 'pass').length;
+  const passed = sections.filter((section) => resultOf(section) === 'pass').length;
   return html`<section aria-labelledby="summary"><h2 id="summary">${passed} of ${sections.length} scenarios passed</h2>
 ${table('Summary', columns, rows)}</section>\n`;
 }
