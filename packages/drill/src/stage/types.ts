@@ -1,0 +1,108 @@
+import type { Database } from '@kimberlite/client';
+import type { ClusterAccess } from '../cluster-access.ts';
+
+/** Who holds a token for the application's tenant. */
+export interface Holder {
+  readonly subject: string;
+  /** @default 'call' */
+  readonly role?: 'call' | 'read' | 'write' | 'admin';
+  readonly claims?: Readonly<Record<string, unknown>>;
+}
+
+/** The module that a running cluster serves. It serves all tenants, so a drill uses it as it is, and deploys nothing. */
+export interface ServedModule {
+  /** The id of the release, or the hash of a configured module. */
+  readonly release: string;
+  /** Lines for the operator, which name what could reach outside the cluster, and with which secrets. */
+  readonly reach: readonly string[];
+  /** Whether it has an action or a route. Other functions cannot use the network. */
+  readonly canReachOutside: boolean;
+  /** The cluster's signing key. Undefined if the operator has only a token. */
+  readonly signingKey: string | undefined;
+  /** The audience that the cluster's tokens must name. */
+  readonly audience: string | undefined;
+  /** Whether the cluster refuses callers without a token in a new tenant. */
+  readonly refusesVisitors: boolean;
+  /** Whether the nodes verify the signatures of tokens. */
+  readonly verifiesTokens: boolean;
+  /** Gives a tenant the module's tables and cron jobs. Rejects if another release has come into force since. */
+  install(client: Database, tenantId: number): Promise<void>;
+}
+
+/** The application of a drill, as the command has found it. */
+export interface DrillProject {
+  /** Where `kimberlite deploy` runs for a scratch cluster. */
+  readonly directory: string;
+  /** Its arguments, such as the module and `--include`. */
+  readonly deployArguments: readonly string[];
+  /** Set for a running cluster. */
+  readonly served?: ServedModule;
+  /** Signs a token. Without a key it uses a new one, which a cluster without authentication believes. */
+  sign(key: string | undefined, grant: Holder & { readonly tenantId: number; readonly audience?: string }): string;
+}
+
+/** A tenant in which an application is ready for users. */
+export interface ApplicationStage {
+  readonly tenantId: number;
+  readonly release: string;
+  /** Only a scratch cluster takes the workload's variables, and forces repeats. */
+  readonly isScratch: boolean;
+  /** One for each current node. With `http` in place of `ws`, each also serves the routes and the site. */
+  readonly endpoints: readonly string[];
+  /** An admin's token, and the CA. */
+  readonly access: ClusterAccess;
+  /** Every HTTP request must have these headers, or it would reach the tenant of real users. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Set if the tenant is closed to visitors. A user who has not signed in then sends this token. */
+  readonly visitorToken: (() => string) | undefined;
+  /** Rejects with advice if the drill has no signing key. */
+  token(holder: Holder): Promise<string>;
+  /** Waits for the timers and started actions that are due. Call it after the users have stopped. */
+  settle(): Promise<void>;
+  /** What became of the timers and started actions. It is complete after `settle`, and still answers after `close`. */
+  work(): WorkRecord;
+  /** Deletes the tenant of a running cluster, because its timers and actions would go on. Never rejects. */
+  close(): Promise<void>;
+}
+
+/** The runs of one action, or the timers whose names differ only in an id. */
+export interface WorkTotals {
+  readonly kind: 'action' | 'timer';
+  readonly name: string;
+  /** On a running cluster, an action that ends between two polls is not counted. */
+  readonly finished: number;
+  readonly failed: number;
+  /** Overdue, or still retrying, when the drill stopped waiting. */
+  readonly stuck: number;
+  /** Gone before finishing, although the release cancels nothing. */
+  readonly lost: number;
+  /** Gone before finishing, in a release that may have cancelled them. */
+  readonly cancelled: number;
+  /** Not due until after the drill. */
+  readonly later: number;
+  /** The attempts that the drill forced. */
+  readonly repeats: number;
+}
+
+/** An attempt that the drill ended as a failover would, so that the action ran again. */
+export interface ForcedRepeat {
+  /** On the clock of `performance.now()`. */
+  readonly at: number;
+  readonly name: string;
+  readonly runId: string;
+  /** The beginning of its JSON. */
+  readonly input: string;
+  readonly attempt: number;
+  /** The mutation that the attempt was about to call. Null if it had succeeded, and only the record of that was lost. */
+  readonly before: string | null;
+}
+
+export interface WorkRecord {
+  readonly totals: readonly WorkTotals[];
+  /** The first few thousand. */
+  readonly repeats: readonly ForcedRepeat[];
+  /** Each names failed, stuck or lost work, and fails the drill. */
+  readonly problems: readonly string[];
+  /** Possible causes, which fail nothing, such as a request that a repeat sent again without its idempotency key. */
+  readonly leads: readonly string[];
+}
