@@ -10,6 +10,7 @@ export interface HashStatus {
   readonly op: number;
   readonly stateHash: string;
   readonly stateHashOp: number;
+  readonly recentHashes?: readonly { readonly op: number; readonly hash: string }[];
 }
 
 /**
@@ -28,3 +29,30 @@ export function compareHashes(rows: readonly (HashStatus | undefined)[]): Hashes
 }
 
 export const isDiverged = ({ hashes }: HashesAtOp): boolean => new Set(hashes).size > 1;
+
+/**
+ * Finds hashes of one op while clients write. Two busy replicas are seldom asked at the same op, but all hash every 64th op, and
+ * show the newest of those in their status.
+ */
+export class SeenHashes {
+  /** By op, and then by replica. */
+  private readonly seen = new Map<number, Map<number, string>>();
+  private readonly opMin: number;
+
+  /** Ignores the states before `opMin`. */
+  constructor(opMin: number) {
+    this.opMin = opMin;
+  }
+
+  /** Adds a survey. Returns the hashes at the newest op for which each of its replicas has ever shown one. */
+  add(rows: readonly (HashStatus & { readonly replica: number })[]): HashesAtOp | undefined {
+    for (const { replica, stateHash, stateHashOp, recentHashes = [] } of rows) {
+      for (const { op, hash } of [...recentHashes, { op: stateHashOp, hash: stateHash }])
+        if (op >= this.opMin && hash !== '') this.seen.set(op, (this.seen.get(op) ?? new Map()).set(replica, hash));
+    }
+    return [...this.seen]
+      .map(([op, byReplica]) => ({ op, hashes: rows.flatMap(({ replica }) => byReplica.get(replica) ?? []) }))
+      .filter(({ hashes }) => hashes.length === rows.length)
+      .sort((a, b) => b.op - a.op)[0];
+  }
+}

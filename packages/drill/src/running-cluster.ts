@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { clusterStatus, type ErrorCode, KimberliteError, type ReplicaStatus } from '@kimberlite/client';
 import { type ClusterAccess, dialledUrl } from './cluster-access.ts';
-import { compareHashes, type HashesAtOp } from './hashes.ts';
+import { compareHashes, type HashesAtOp, SeenHashes } from './hashes.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
@@ -27,7 +27,7 @@ interface RunningNode {
 
 /** A supervisor may wait a while before it restarts a node that keeps exiting. */
 const restartMsMax = 120_000;
-/** While other clients keep writing, the replicas may never report hashes for the same op. */
+/** Nodes of the first releases show only their current hash, so they may never show one op while other clients write. */
 const othersWriteMs = 5_000;
 
 /**
@@ -166,16 +166,19 @@ export function awaitPrimary(cluster: Surveyed, options: WaitOptions): Promise<n
   return waitFor('a primary in normal status', find, options);
 }
 
-/** Waits until every node is normal and has caught up. Returns no hashes if other clients keep writing. */
+/** Waits until every node is normal and has caught up, and returns their hashes at an op that includes all earlier writes. */
 export async function awaitSettled(cluster: Surveyed, options: WaitOptions): Promise<HashesAtOp> {
   const before = await cluster.statuses();
   const committed = Math.max(...before.map((row) => row?.commit ?? 0));
+  const seen = new SeenHashes(committed);
   let caughtUpAt: number | null = null;
   const look = async (): Promise<HashesAtOp | undefined> => {
     const rows = await cluster.statuses();
     const found = compareHashes(rows);
     if (found !== undefined) return found;
-    if (!rows.every((row) => row?.status === 'normal' && row.commit >= committed)) return undefined;
+    if (!rows.every((row): row is NodeStatus => row?.status === 'normal' && row.commit >= committed)) return undefined;
+    const common = seen.add(rows);
+    if (common !== undefined || rows.every(({ recentHashes }) => recentHashes !== undefined)) return common;
     caughtUpAt ??= performance.now();
     return performance.now() - caughtUpAt < othersWriteMs ? undefined : { op: committed, hashes: [] };
   };
