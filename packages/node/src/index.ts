@@ -49,7 +49,8 @@ export {
 } from './secrets/secrets-file.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
-export { nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';
+export { type ModuleOutline, moduleOutlinePath } from './assembly/module-outline.ts';
+export { isCrons, nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';
 export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
 export { decodeTextFile } from './platform/text-file.ts';

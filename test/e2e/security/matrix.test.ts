@@ -323,6 +323,8 @@ it('/credentials, on the admin port and on the client port', async () => {
   await expectAllowed(ofCluster(admin), overClientPort('/credentials'));
 });
 
+it('/module, on the client port', () => expectAllowed(ofCluster(admin), overClientPort('/module')));
+
 // A GET of the logs never ends.
 it.each(['/releases', '/logs'])('HEAD %s', (path) => expectAllowed(['deployer'], overHttp('HEAD', path)));
 

@@ -10,6 +10,7 @@ import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import { webhookTestPath } from '../webhook/node-webhook.ts';
 import { versionInForce } from './gateway-parts.ts';
+import { moduleOutlinePath, outlineModule } from './module-outline.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 import { answerDeploy, serveWithRelease } from './release-parts.ts';
 
@@ -81,6 +82,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     allowsActions: () => allowsClientPortActions(node.settings.current),
     act: async (route, meant) => {
       if (route === credentialsPath) return loadedCredentials(node);
+      if (route === moduleOutlinePath) return outlineModule(node);
       if (route === webhookTestPath) return node.webhook.test();
       return isDeployRoute(route)
         ? answerDeploy(node, route)

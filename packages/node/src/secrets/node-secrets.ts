@@ -88,6 +88,10 @@ export class NodeSecrets {
     };
   }
 
+  get names(): string[] {
+    return [...this.inForce.values.keys()];
+  }
+
   /** Removes the values in force from a short text. */
   readonly mask = (text: string): string => redactSecrets(text, this.inForce.values.values());
 
