@@ -36,3 +36,4 @@ export {
 } from './scenario.ts';
 export { waitFor } from './wait.ts';
 export { type Evidence, type FinalRow, type FinalState, judge, type Verdict } from './verdict.ts';
+export type { DrillProject, ServedModule } from './stage/types.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve as resolvePath } from 'node:path';
 import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
@@ -31,6 +31,10 @@ export interface ProcessClusterOptions {
   readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
   /** Returns additional environment variables for a node that starts with this build. */
   readonly environment?: (replica: number, bin: string) => Readonly<Record<string, string>>;
+  /** Replaces this process's environment for the nodes. They then also run in `directory`, where they find no `.env`. */
+  readonly isolated?: NodeJS.ProcessEnv;
+  /** Gives the nodes of a secure cluster the signing key, so that an application can sign users in. */
+  readonly signsTokens?: boolean;
   /** Formats the data directory that a configuration file names. Default: the `format` command of `bin`. */
   readonly format?: (configFile: string) => Promise<unknown>;
   /** Requires TLS and tokens. Clients connect with `access`. */
@@ -120,6 +124,23 @@ export class ProcessCluster implements StruckCluster {
     return ['--endpoints', this.endpoints.join(), ...(this.credentials?.flags ?? [])];
   }
 
+  /** Like `flags`, with the right to deploy. */
+  async deployFlags(): Promise<string[]> {
+    if (this.credentials === null) return this.flags;
+    const file = join(this.credentials.directory, 'deploy.token');
+    writeFileSync(file, await this.token('--role', 'admin', '--deploy', '--subject', 'drill'));
+    return [...this.flags, '--token-file', file];
+  }
+
+  get directory(): string {
+    return this.options.directory;
+  }
+
+  /** Undefined unless the cluster is secure. */
+  get signingKeyFile(): string | undefined {
+    return this.credentials === null ? undefined : join(this.credentials.directory, 'signing-key.pem');
+  }
+
   /** Signs a token with these flags of `token create`. The cluster must be secure. */
   async token(...grant: string[]): Promise<string> {
     if (this.credentials === null) throw new Error('this cluster has no signing key; start it as a secure one');
@@ -149,6 +170,7 @@ export class ProcessCluster implements StruckCluster {
       replicas: await Promise.all(this.ports.map(dialled)),
       ...(proxy === undefined ? {} : { advertisedClient: endpoint }),
       ...this.credentials?.settings,
+      ...(this.options.signsTokens && { authSigningKey: this.signingKeyFile }),
       ...settings,
       ...this.options.nodeSettings?.(replica),
     };
@@ -171,9 +193,11 @@ export class ProcessCluster implements StruckCluster {
     if (this.closed) throw new Error('the cluster is closed');
     if (member.process !== null) throw new Error(`node ${replica} is already running`);
     const log = openSync(member.logFile, 'a');
-    const child = spawn(process.execPath, [threadsFlag(this.options.nodes), bin, 'start', '--config', member.config], {
+    const { nodes, isolated, directory } = this.options;
+    const child = spawn(process.execPath, [threadsFlag(nodes), resolvePath(bin), 'start', '--config', member.config], {
       stdio: ['ignore', log, log, 'ipc'],
-      env: { ...nodeEnvironment(), ...this.options.environment?.(replica, bin) },
+      cwd: isolated && directory,
+      env: { ...(isolated ?? nodeEnvironment()), ...this.options.environment?.(replica, bin) },
     });
     closeSync(log);
     member.process = child;

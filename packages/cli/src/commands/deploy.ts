@@ -19,6 +19,7 @@ import {
 import { buildRelease, type Project } from '../deploy/build-release.ts';
 import type { Loaded } from '../deploy/ask-nodes.ts';
 import { DeployPlan } from '../deploy/deploy-plan.ts';
+import { projectDefaults as defaults } from '../deploy/project-defaults.ts';
 import { printPlan } from '../print-deploy-plan.ts';
 import { switchRelease, tryRelease } from '../deploy/switch-release.ts';
 import { pathLines, withdrawFiles } from '../deploy/withdraw-files.ts';
@@ -36,8 +37,6 @@ interface Flags extends ClusterOptions {
   readonly dryRun?: boolean;
   readonly force?: boolean;
 }
-
-const defaults = { module: 'server/app.ts', web: 'web', site: 'web/dist' } as const;
 
 const parseTenants = (text: string): readonly number[] | 'all' =>
   text === 'all'

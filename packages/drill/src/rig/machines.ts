@@ -5,9 +5,11 @@ import { type Hit, type MachineFaults, preloadSource } from './preload.ts';
 /** Controls the clock and the disk of each node that is started with `environment`, and of no other process. */
 export class Machines {
   private readonly directory: string;
+  private readonly inherited: NodeJS.ProcessEnv;
 
   /** `directory` is the cluster's: it holds the data directories `node-N`. */
-  constructor(directory: string) {
+  constructor(directory: string, inherited = process.env) {
+    this.inherited = inherited;
     this.directory = directory;
     mkdirSync(resolve(directory, 'faults'), { recursive: true });
   }
@@ -16,7 +18,7 @@ export class Machines {
     const [faults, hits, preload] = [this.file(replica, 'json'), this.file(replica, 'hits'), this.file(replica, 'cjs')];
     if (!existsSync(faults)) this.set(replica, {});
     writeFileSync(preload, preloadSource({ faults, hits, dataDir: resolve(this.directory, `node-${replica}`) }));
-    return { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(preload)}`.trim() };
+    return { NODE_OPTIONS: `${this.inherited['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(preload)}`.trim() };
   };
 
   /** Replaces the node's faults. A running node notices within milliseconds. */

@@ -38,6 +38,9 @@ export interface Setup extends Pick<Sizes, 'dataBytes'> {
   readonly hasVolumes?: boolean;
   /** The JavaScript of the nodes' module of functions. */
   readonly functions?: string | ((bin: string) => Promise<string>);
+  /** Returns the nodes' `isolated` environment, and may write files for it into the cluster's directory. */
+  readonly isolate?: (directory: string) => NodeJS.ProcessEnv;
+  readonly signsTokens?: boolean;
   readonly settings?: ProcessClusterOptions['settings'];
   readonly nodeSettings?: ProcessClusterOptions['nodeSettings'];
 }
@@ -102,7 +105,8 @@ export class Rig {
       throw new Error('an upgrade needs two different builds; pass the path of an older kimberlite.js');
     }
     const network = new Network();
-    const machines = new Machines(directory);
+    const isolated = setup.isolate?.(directory);
+    const machines = new Machines(directory, isolated);
     const routes = { peers: { peer: network.routePeer }, clients: { client: network.routeClient } };
     const functions = resolve(directory, 'functions.mjs');
     const source = typeof setup.functions === 'function' ? await setup.functions(bin) : setup.functions;
@@ -119,6 +123,8 @@ export class Rig {
         directory,
         bin: from ?? bin,
         ...(setup.secure && { secure: true }),
+        ...(isolated && { isolated }),
+        ...(setup.signsTokens && { signsTokens: true }),
         ...(setup.proxies && { routes: routes[setup.proxies] }),
         environment: (replica, started) => ({
           ...(setup.preload && machines.environment(replica)),

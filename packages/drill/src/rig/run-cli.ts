@@ -9,16 +9,21 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
  * Runs a command of the `kimberlite.js` at `bin`, and returns its stdout. Rejects with its output if it fails. `signal`
  * kills the command, which cannot clean up.
  */
-export function runCli(bin: string, args: readonly string[], signal?: AbortSignal): Promise<string> {
+export function runCli(bin: string, args: readonly string[], signal?: AbortSignal, cwd?: string): Promise<string> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     // The `signal` option of execFile always sends SIGTERM.
     const kill = (): void => void child.kill('SIGKILL');
-    const child = execFile(process.execPath, [bin, ...args], { env: nodeEnvironment() }, (error, stdout, stderr) => {
-      signal?.removeEventListener('abort', kill);
-      if (error === null) resolve(stdout);
-      else reject(new Error(`\`kimberlite ${args[0]}\` failed: ${`${stderr}${stdout}`.trim() || error.message}`));
-    });
+    const child = execFile(
+      process.execPath,
+      [bin, ...args],
+      { env: nodeEnvironment(), cwd },
+      (error, stdout, stderr) => {
+        signal?.removeEventListener('abort', kill);
+        if (error === null) resolve(stdout);
+        else reject(new Error(`\`kimberlite ${args[0]}\` failed: ${`${stderr}${stdout}`.trim() || error.message}`));
+      },
+    );
     signal?.addEventListener('abort', kill);
   });
 }

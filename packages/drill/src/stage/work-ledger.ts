@@ -1,0 +1,167 @@
+import { forcedRepeats, leadsOf, type Runs } from './repeats.ts';
+import type { WorkRecord, WorkTotals } from './types.ts';
+
+// All times are the cluster's, in microseconds.
+
+export interface ActionRow {
+  readonly runId: string;
+  readonly action: string;
+  readonly state: 'pending' | 'running' | 'failed';
+  readonly startedAt: number;
+  readonly dueAt: number | null;
+  readonly lastError: string | null;
+}
+
+export interface TimerRow {
+  readonly timer: string;
+  readonly state: 'pending' | 'done' | 'failed';
+  readonly dueAt: number | null;
+  readonly runs: number;
+  readonly failures: number;
+  readonly lastRunAt: number | null;
+  readonly lastError: string | null;
+  readonly lastErrorPart: string | null;
+}
+
+type Kind = WorkTotals['kind'];
+type Fate = 'finished' | 'failed' | 'stuck' | 'lost' | 'cancelled' | 'later';
+
+/** A timer or a started action, as it was last seen. */
+interface Work {
+  readonly kind: Kind;
+  readonly name: string;
+  readonly id: string;
+  /** `gone` if its row disappeared while it was pending or running. */
+  state: 'pending' | 'running' | 'done' | 'failed' | 'gone';
+  /** A retry does not postpone it. */
+  readonly dueAt: number;
+  readonly error: string | null;
+  /** The successful runs of a timer that repeats. */
+  readonly successes: number;
+}
+
+/** What only a scratch cluster shows. */
+export interface Insight {
+  readonly runs: Runs;
+  /** Cancelling leaves no trace, so missing work counts as lost only in a release that cannot have cancelled it. */
+  readonly mayCancel: Readonly<Record<Kind, boolean>>;
+}
+
+/** A finished timer's row expires after an hour, which a jump of the clock can pass between two polls. */
+const doneKeptUs = 3_600_000_000;
+/** Further names of timers are counted together. */
+const namesMax = 100;
+
+const actionKey = ({ runId, startedAt }: { readonly runId: string; readonly startedAt?: number }): string =>
+  `action ${startedAt} ${runId}`;
+const groupOf = (timer: string): string =>
+  timer.startsWith('kimberlite.cron:') ? timer : timer.replace(/(?<=[:/ ]).*|[\da-f]{8}.*|\d.*/s, '*');
+const isOpen = ({ state }: Work): boolean => state === 'pending' || state === 'running';
+
+function timerWork({ timer, state, dueAt, runs, failures, lastRunAt, lastError, lastErrorPart }: TimerRow): Work {
+  // Its own precondition is how such a timer is meant to end.
+  const isDeclined = lastError === 'PreconditionFailed' && lastErrorPart?.startsWith('if[') === true;
+  const error = isDeclined ? null : lastError;
+  const hasGivenUpRun = state === 'pending' && error !== null && (lastRunAt ?? 0) < (dueAt ?? 0);
+  return {
+    kind: 'timer',
+    name: groupOf(timer),
+    id: timer,
+    state: hasGivenUpRun ? 'failed' : state === 'failed' && isDeclined ? 'done' : state,
+    dueAt: dueAt ?? 0,
+    error,
+    successes: state === 'pending' ? Math.max(0, runs - failures) : 0,
+  };
+}
+
+function describe({ kind, name, id, state, error }: Work, fate: Fate, count: number): string {
+  const what = kind === 'action' ? `${count} run(s) of the action "${name}"` : `${count} timer(s) named "${name}"`;
+  if (fate === 'failed') return `${what} failed, such as ${id}: ${error}`;
+  if (fate === 'lost') return `${what} disappeared before finishing, such as ${id}, although the release cancels none`;
+  const why = error === null ? `is still ${state}` : `is being retried after: ${error}`;
+  return `${what} did not finish, such as ${id}, which ${why}`;
+}
+
+/** Follows a tenant's timers and started actions through successive readings of `$timers` and `$actions`. */
+export class WorkLedger {
+  private readonly all = new Map<string, Work>();
+
+  observe(actions: readonly ActionRow[], timers: readonly TimerRow[], nowUs: number): void {
+    for (const work of this.all.values()) {
+      if (isOpen(work)) work.state = work.kind === 'timer' && nowUs >= work.dueAt + doneKeptUs ? 'done' : 'gone';
+    }
+    for (const row of actions) {
+      const { action: name, runId: id, state, lastError: error } = row;
+      const dueAt = Math.min(
+        this.all.get(actionKey(row))?.dueAt ?? Infinity,
+        error === null ? (row.dueAt ?? 0) : row.startedAt,
+      );
+      this.all.set(actionKey(row), { kind: 'action', name, id, state, dueAt, error, successes: 0 });
+    }
+    for (const row of timers) {
+      const key = `timer ${row.timer}`;
+      // The next run of a repeating timer clears its error.
+      const keepsFailure = this.all.get(key)?.state === 'failed' && row.state === 'pending' && row.failures > 0;
+      if (!keepsFailure) this.all.set(key, timerWork(row));
+    }
+  }
+
+  /** How many are due by this time, and have not ended. */
+  unfinished(dueByUs: number, { withRepeating = true } = {}): number {
+    return [...this.all.values()].filter(
+      (work) => isOpen(work) && work.dueAt <= dueByUs && (withRepeating || work.successes === 0),
+    ).length;
+  }
+
+  /** Unfinished work counts as stuck if it was due by `dueByUs`. */
+  record(dueByUs: number, insight: Insight | null): WorkRecord {
+    const runs = insight?.runs ?? [];
+    const totals = new Map<string, Pick<WorkTotals, 'kind' | 'name'> & Record<Fate | 'repeats', number>>();
+    const totalsOf = (kind: Kind, given: string) => {
+      const name = kind === 'timer' && totals.size >= namesMax && !totals.has(kind + given) ? '*' : given;
+      const found = totals.get(kind + name) ?? {
+        kind,
+        name,
+        finished: 0,
+        failed: 0,
+        stuck: 0,
+        lost: 0,
+        cancelled: 0,
+        later: 0,
+        repeats: 0,
+      };
+      totals.set(kind + name, found);
+      return found;
+    };
+    const all = new Map(this.all);
+    for (const event of runs.flat()) {
+      const { type, name, runId: id } = event;
+      if (type === 'interrupted') totalsOf('action', name).repeats++;
+      if (type === 'finished' && (all.get(actionKey(event))?.state ?? 'gone') === 'gone')
+        all.set(actionKey(event), { kind: 'action', name, id, state: 'done', dueAt: 0, error: null, successes: 0 });
+    }
+    const problems = new Map<string, string>();
+    for (const work of all.values()) {
+      const [fate, counts] = [fateOf(work, dueByUs, insight), totalsOf(work.kind, work.name)];
+      counts[fate]++;
+      counts.finished += work.successes;
+      if (fate === 'failed' || fate === 'stuck' || fate === 'lost')
+        problems.set(fate + counts.kind + counts.name, describe({ ...work, name: counts.name }, fate, counts[fate]));
+    }
+    return {
+      totals: [...totals].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, counts]) => counts),
+      repeats: forcedRepeats(runs),
+      problems: [...problems.values()],
+      leads: leadsOf(runs),
+    };
+  }
+}
+
+function fateOf({ kind, state, dueAt }: Work, dueByUs: number, insight: Insight | null): Fate {
+  if (state === 'done') return 'finished';
+  if (state === 'failed') return state;
+  if (state !== 'gone') return dueAt <= dueByUs ? 'stuck' : 'later';
+  // A success also removes an action's row.
+  if (insight === null) return kind === 'action' ? 'finished' : 'cancelled';
+  return insight.mayCancel[kind] ? 'cancelled' : 'lost';
+}
