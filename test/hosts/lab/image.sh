@@ -2,7 +2,7 @@
 # Prints the directory of the minimal Debian that every test host starts from, and builds it the first time.
 set -euo pipefail
 suite=bookworm
-packages=systemd,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,libstdc++6,libatomic1
+packages=systemd,dbus,openssh-server,sudo,iproute2,nftables,procps,ca-certificates,libstdc++6,libatomic1
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/kimberlite-test-hosts"
 image="$cache/$suite-$(cksum <<<"$packages" | cut -d ' ' -f 1)"
 
