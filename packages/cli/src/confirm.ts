@@ -1,8 +1,11 @@
 import type { Context } from './context.ts';
 
+export const canAsk = ({ terminal }: Context): boolean => terminal.interactive && process.stdin.isTTY === true;
+
 /** Asks on a terminal. A script has no operator to ask, and goes on. */
-export async function confirm({ terminal, stdin }: Context, question: string): Promise<boolean> {
-  if (!terminal.interactive || process.stdin.isTTY !== true) return true;
+export async function confirm(context: Context, question: string): Promise<boolean> {
+  const { terminal, stdin } = context;
+  if (!canAsk(context)) return true;
   terminal.err(`${question} [y/N] `);
   const input = stdin()[Symbol.asyncIterator]();
   const typed = await input.next();

@@ -7,22 +7,27 @@ import {
   observeMsMax,
   remoteRateDefault,
   roundsDefault,
-  workloads,
 } from '@kimberlite/drill';
 import {
+  applicationScenario,
+  checkApplication,
   chooseScenarios,
   type DrillFlags,
   type DrillName,
+  hasApplication,
   ignoresEndpoints,
   notTested,
   ownClusterAdvice,
   planDrills,
+  rateBesideApplication,
   runDrills,
   runnableScenarios,
   scenarioHelp,
 } from '@kimberlite/drill/front-end';
 import { askPrimary } from '@kimberlite/operations';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
+import { canAsk, confirm } from '../confirm.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -36,6 +41,7 @@ import {
 } from '../context.ts';
 import { nodeCount } from '../dev/node-count.ts';
 import { onSignals } from '../dev/stop-signals.ts';
+import { addProjectOptions, drillProject } from '../drill-project.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { version } from '../version.ts';
@@ -44,6 +50,8 @@ import { version } from '../version.ts';
 const rateMin = 50;
 /** Keeps the budget that a drill sets within its limit. */
 const sizeMibMax = 262_144;
+/** Each user has connections of its own, all in one process. */
+const usersMax = 1_000;
 
 export function addDrill(program: Command, context: Context): void {
   const command = withCredentials(withJson(program.command('drill')))
@@ -52,12 +60,16 @@ export function addDrill(program: Command, context: Context): void {
       'Start a scratch cluster on free ports, apply load and inject faults. The drill checks that no acknowledged write is lost\n' +
         'or duplicated, that calls are linearizable and that replicas have equal states. It reports how long writes stalled.\n' +
         'The exit code is 1 if a check fails.\n\n' +
+        'With --workload FILE, the users of that module also call your application, and the drill checks its invariants.\n\n' +
         'With --endpoints, the drill uses a running cluster, in its own tenant, which it deletes after a pass. A supervisor\n' +
         'such as `kimberlite dev` or systemd must restart killed nodes. KIMBERLITE_ENDPOINTS alone never selects a cluster.',
     )
     // Unlike the description, this text is not rewrapped.
     .addHelpText('after', `\n${scenarioHelp()}`)
-    .argument('[scenario]', 'run this scenario')
+    .argument(
+      '[scenario]',
+      `run this scenario (default: ${applicationScenario} for an application on a scratch cluster)`,
+    )
     .option(
       '--all',
       'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from, and power-cut root',
@@ -68,14 +80,18 @@ export function addDrill(program: Command, context: Context): void {
       'fail if no write is acknowledged for longer than this',
       wholeNumber('--max-gap-ms', 1, observeMsMax),
     )
+    .option('--yes', 'start on a running cluster without asking')
     .action(async (scenario: string | undefined, flags: DrillFlags) => {
       const note = (text: string): void => line(context.terminal.err, text);
+      checkApplication(flags, context.directory);
       const names = await runnableScenarios(chooseScenarios(scenario, flags), flags, note);
       process.exitCode = await act(context, names, flags);
     });
   addLoadOptions(command);
+  addProjectOptions(command);
   addClusterOptions(command);
   examples(command, [
+    ['test your application through failovers', 'kimberlite drill --workload drill/workload.ts --report drill.html'],
     ['kill the primary three times', 'kimberlite drill kill-primary'],
     [
       'plot it, and fail if writes stall for a second',
@@ -105,14 +121,24 @@ function addLoadOptions(command: Command): void {
       `wait for this many writes and this many reads before and after each fault (default: ${acknowledgedMinDefault}, or the rate if lower)`,
       wholeNumber('--acknowledged', 1, 1_000_000),
     )
-    .addOption(
-      new Option('--workload <name>', 'select the workload; mixed also checks transactions, watches, expiry and locks')
-        .choices(workloads)
-        .default('plain'),
+    .option(
+      '--workload <name|file>',
+      "run your application's workload module, or plain, or mixed, which also checks transactions, watches, expiry and locks",
+      'plain',
+    )
+    .option(
+      '--users <n>',
+      "run this many of the module's users at once (default: the module's number)",
+      wholeNumber('--users', 1, usersMax),
+    )
+    .option(
+      '--seed <n>',
+      "repeat the users' random choices, though not their timing (default: random)",
+      wholeNumber('--seed', 0, 2 ** 32 - 1),
     )
     .option(
       '--rate <n>',
-      `limit the plain workload to this many calls a second (default: ${remoteRateDefault} for transfer and observe with --endpoints, else no limit)`,
+      `limit the plain workload to this many calls a second (default: ${rateBesideApplication} beside an application, ${remoteRateDefault} for transfer and observe with --endpoints, else no limit)`,
       wholeNumber('--rate', rateMin, 1_000_000),
     );
 }
@@ -162,8 +188,11 @@ async function act(
   const { terminal, directory, env } = context;
   const { out, err, colors } = terminal;
   const endpoints = flags.endpoints === undefined ? undefined : endpointsOf(context, flags);
-  const environment = { directory, env, bin, version, endpoints, handOver };
+  const project = hasApplication(flags) ? await drillProject(context, flags, endpoints) : undefined;
+  const environment = { directory, env, bin, version, endpoints, handOver, project };
   const plan = planDrills(names, flags, environment);
+  for (const text of project?.served?.reach ?? []) line(err, text);
+  if (project?.served?.canReachOutside === true) await requireConsent(context, flags);
   const { release, ...signals } = listenForStop(context, names, flags);
   if (flags.all === true && flags.from === undefined) line(err, 'rolling-upgrade is skipped, because it needs --from');
   const ignoredEndpoints = ignoresEndpoints(environment, flags);
@@ -184,6 +213,13 @@ async function act(
     line(out, `${reports.length - failed.length} of ${reports.length} scenarios passed ${where}${rest}`);
   }
   return failed.length === 0 && isWritten ? 0 : 1;
+}
+
+/** Unlike other commands, a drill needs a script's consent too, because real users may notice it. */
+async function requireConsent(context: Context, { yes }: DrillFlags): Promise<void> {
+  if (yes === true) return;
+  if (!canAsk(context)) throw new UsageFailure('There is no terminal to ask on. Add --yes to start this drill.');
+  if (!(await confirm(context, 'Start the drill?'))) throw fail('Interrupted', 'The drill was not started.');
 }
 
 /** A signal aborts the drill. When the operator causes the faults, the first one, or Enter, ends it with a verdict. */

@@ -1,5 +1,5 @@
 import type { ClusterAccess } from '../cluster-access.ts';
-import type { HandOver } from '../index.ts';
+import type { DrillProject, HandOver } from '../index.ts';
 
 /** What a drill needs from the command that runs it. */
 export interface DrillEnvironment {
@@ -12,4 +12,6 @@ export interface DrillEnvironment {
   /** The running cluster that `--endpoints` selects, or undefined for a new cluster. */
   readonly endpoints: (ClusterAccess & { readonly urls: readonly string[] }) | undefined;
   readonly handOver: HandOver;
+  /** Set if `--workload` names a module. */
+  readonly project?: DrillProject | undefined;
 }

@@ -6,18 +6,18 @@ import {
   remoteRateDefault,
   type ScenarioName,
   scenarios,
-  type WorkloadName,
 } from '../index.ts';
 import { fail, UsageFailure } from '@kimberlite/tooling';
+import { whyNoApplication } from '../stage/scratch-setup.ts';
+import { type ApplicationFlags, applicationScenario, hasApplication, rateBesideApplication } from './application.ts';
 
-export interface DrillFlags {
+export interface DrillFlags extends ApplicationFlags {
   readonly endpoints?: string;
   readonly tokenFile?: string;
   readonly ca?: string;
   readonly nodes?: 3 | 5;
   readonly rounds?: number;
   readonly acknowledged?: number;
-  readonly workload: WorkloadName;
   readonly rate?: number;
   readonly dataMib?: number;
   readonly cacheMib?: number;
@@ -31,6 +31,7 @@ export interface DrillFlags {
   readonly command?: string;
   readonly repairCommand?: string;
   readonly all?: boolean;
+  readonly yes?: boolean;
   readonly json?: boolean;
 }
 
@@ -72,8 +73,11 @@ function refuseIf(isWrong: boolean, message: string): void {
 const anyOf = (...values: readonly unknown[]): boolean => values.some((value) => value !== undefined);
 
 /** The scenarios to run. Throws a `UsageFailure` for flags that do not fit them. */
-export function chooseScenarios(scenario: string | undefined, flags: DrillFlags): readonly DrillName[] {
+export function chooseScenarios(given: string | undefined, flags: DrillFlags): readonly DrillName[] {
   checkCluster(flags);
+  // A running cluster gets only a fault that the operator has named.
+  const hasDefault = hasApplication(flags) && flags.endpoints === undefined && flags.all !== true;
+  const scenario = given ?? (hasDefault ? applicationScenario : undefined);
   const names = flags.all === true ? allScenarios(scenario, flags) : [oneScenario(scenario, flags)];
   refuseIf(
     flags.from !== undefined && flags.all !== true && scenario !== 'rolling-upgrade',
@@ -100,10 +104,17 @@ export function chooseScenarios(scenario: string | undefined, flags: DrillFlags)
 
 /** The scenarios that this host can run. `--all` skips another with a note; one that was asked for by name is an error. */
 export async function runnableScenarios(
-  names: readonly DrillName[],
+  chosen: readonly DrillName[],
   flags: DrillFlags,
   note: (text: string) => void,
 ): Promise<readonly DrillName[]> {
+  const names = chosen.filter((name) => {
+    const reason = hasApplication(flags) ? whyNoApplication(name) : null;
+    if (reason === null) return true;
+    refuseIf(flags.all !== true, `${name} cannot run an application, because ${reason}. Choose another scenario.`);
+    note(`${name} is skipped, because ${reason}`);
+    return false;
+  });
   const obstacle = names.includes('power-cut') ? await obstacleToVolumes(flags.fileSystem) : null;
   if (obstacle === null) return names;
   if (flags.all !== true) throw fail('DrillFailed', `power-cut cannot run, because ${obstacle}.`);
@@ -112,8 +123,11 @@ export async function runnableScenarios(
 }
 
 /** Undefined if the load is unlimited. */
-export const rateOf = (scenario: string, { rate, endpoints }: DrillFlags): number | undefined =>
-  rate ?? (isRemote(scenario) && endpoints !== undefined ? remoteRateDefault : undefined);
+export function rateOf(scenario: string, flags: DrillFlags): number | undefined {
+  if (flags.rate !== undefined) return flags.rate;
+  if (hasApplication(flags)) return rateBesideApplication;
+  return isRemote(scenario) && flags.endpoints !== undefined ? remoteRateDefault : undefined;
+}
 
 function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca, dataMib, cacheMib }: DrillFlags): void {
   if (endpoints === undefined) {
@@ -156,7 +170,7 @@ function oneScenario(scenario: string | undefined, { nodes, endpoints }: DrillFl
 }
 
 function checkObserve(flags: DrillFlags): void {
-  const { endpoints, command, repairCommand, rounds, duration, workload, rate = remoteRateDefault } = flags;
+  const { endpoints, command, repairCommand, rounds, duration, workload } = flags;
   refuseIf(endpoints === undefined, 'observe watches a running cluster. Select it with --endpoints.');
   refuseIf(
     [command, repairCommand].some((text) => text?.trim() === ''),
@@ -167,7 +181,7 @@ function checkObserve(flags: DrillFlags): void {
     '--repair-command and --rounds need --command. Without it, observe records every fault that you cause.',
   );
   refuseIf(workload === 'mixed', 'observe runs only the plain workload, whose memory it can limit. Omit --workload.');
-  const calls = (rounds ?? 1) * (duration ?? 0) * rate;
+  const calls = (rounds ?? 1) * (duration ?? 0) * (rateOf('observe', flags) ?? 0);
   refuseIf(
     calls > observedCallsMax,
     `This drill would make ${calls} calls, but observe can check at most ${observedCallsMax}. Lower --duration, --rate or --rounds.`,

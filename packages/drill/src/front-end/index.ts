@@ -1,4 +1,5 @@
 // Choosing, checking and running the scenarios of `kimberlite drill`.
+export { applicationScenario, checkApplication, hasApplication, rateBesideApplication } from './application.ts';
 export type { DrillEnvironment } from './environment.ts';
 export { chooseScenarios, type DrillFlags, type DrillName, runnableScenarios, scenarioHelp } from './flags.ts';
 export type { CheckedSection } from '../page/render-page.ts';

@@ -2,6 +2,7 @@ import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } fro
 import { dirname } from 'node:path';
 import { type Page, renderPage } from '../index.ts';
 import { fail } from '@kimberlite/tooling';
+import { hasApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, rateOf } from './flags.ts';
 import { ignoresEndpoints, notTested } from './tested.ts';
@@ -46,6 +47,9 @@ export class ReportFile {
 
 export function settingsOf(environment: DrillEnvironment, scenario: string, flags: DrillFlags): Page['settings'] {
   const rate = rateOf(scenario, flags);
+  const limit = hasApplication(flags)
+    ? `beside ${rate} calls per second of the drill's own`
+    : `limited to ${rate} calls per second`;
   const entries = [
     ['CLI version', environment.version],
     [
@@ -53,7 +57,7 @@ export function settingsOf(environment: DrillEnvironment, scenario: string, flag
       flags.endpoints ?? `scratch, started by the drill${flags.secure === true ? ' with TLS and tokens' : ''}`,
     ],
     ['Not tested', ignoresEndpoints(environment, flags) ? notTested : undefined],
-    ['Workload', rate === undefined ? flags.workload : `${flags.workload}, limited to ${rate} calls per second`],
+    ['Workload', rate === undefined ? flags.workload : `${flags.workload}, ${limit}`],
     ['Stored data (MiB)', flags.dataMib?.toString()],
     ['Cache (MiB)', flags.cacheMib?.toString()],
     ['Upgrade from', flags.from],

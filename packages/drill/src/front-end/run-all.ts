@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describeReport, DrillError, type DrillReport, type PageSection } from '../index.ts';
 import { fail, type Reporter, reportOf, UsageFailure } from '@kimberlite/tooling';
+import { planApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { aboutOf, type DrillFlags, type DrillName } from './flags.ts';
 import { ReportFile, settingsOf } from './report-file.ts';
@@ -9,7 +10,7 @@ import { type DrillRun, runOne } from './run-one.ts';
 import { describeTested, ignoresEndpoints, nodesFor, type Tested } from './tested.ts';
 
 /** Scenarios whose paths have been checked, so that a mistake is found before any node starts. */
-export interface DrillPlan {
+export interface DrillPlan extends Pick<DrillRun, 'application'> {
   readonly names: readonly DrillName[];
   readonly flags: DrillFlags;
   readonly environment: DrillEnvironment;
@@ -36,12 +37,13 @@ export function planDrills(names: readonly DrillName[], flags: DrillFlags, envir
   const settings = settingsOf(environment, names[0] ?? '', flags);
   const file =
     flags.report === undefined ? null : new ReportFile(resolve(environment.directory, flags.report), settings, out);
-  return { names, flags, environment, out, from, file };
+  const application = environment.project && planApplication(flags, environment.project);
+  return { names, flags, environment, out, from, file, application };
 }
 
 /** Runs the scenarios in turn and writes the page. */
 export async function runDrills(plan: DrillPlan, controls: DrillControls): Promise<DrillResults> {
-  const { names, flags, environment, out, from, file } = plan;
+  const { names, flags, environment, out, from, file, application } = plan;
   const { bin, endpoints, handOver } = environment;
   const { reporter, signal, finish } = controls;
   const testedBy = (name: DrillName): Tested =>
@@ -54,7 +56,18 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
   try {
     for (const name of names) {
       const directory = out !== undefined && flags.all === true ? join(out, name) : out;
-      const run = { flags, bin, endpoints, handOver, from, out: directory, onProgress: reporter.note, signal, finish };
+      const run = {
+        flags,
+        bin,
+        endpoints,
+        handOver,
+        from,
+        application,
+        out: directory,
+        onProgress: reporter.note,
+        signal,
+        finish,
+      };
       const { section, failure } = await attempt(controls, name, run, testedBy(name));
       sections.push(section);
       reports.push({ ...documentOf(section), tested: testedBy(name) });

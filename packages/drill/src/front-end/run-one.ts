@@ -9,6 +9,7 @@ import {
   type RunningDrillResult,
   transferScenario,
 } from '../index.ts';
+import { ownWorkload, type PlannedApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';
@@ -18,6 +19,7 @@ export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | '
   /** The absolute paths of `--out` and `--from`. */
   readonly out: string | undefined;
   readonly from: string | undefined;
+  readonly application: PlannedApplication | undefined;
   readonly signal: AbortSignal;
   /** Ends `observe` with a verdict. */
   readonly finish: AbortSignal;
@@ -39,9 +41,9 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
   const { flags, bin, endpoints, signal, onProgress } = run;
   const rate = rateOf(name, flags);
   const options = {
-    ...given({ rate, rounds: flags.rounds, maxGapMs: flags.maxGapMs }),
+    ...given({ rate, rounds: flags.rounds, maxGapMs: flags.maxGapMs, application: run.application }),
     acknowledgedMin: flags.acknowledged ?? acknowledgedAtRate(rate),
-    workload: flags.workload,
+    workload: ownWorkload(flags),
     record: flags.report !== undefined,
     signal,
     onProgress,
