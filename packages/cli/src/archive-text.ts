@@ -1,5 +1,8 @@
 import type { StatusDocument } from '@kimberlite/tooling';
 
+const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
+export const secondsText = (ms: number): string => `${ms === 0 ? 0 : (ms / 1000).toFixed(ms < 1000 ? 3 : 1)} s`;
+
 /** A line for each archive. A node that was down has missed reports, so the one that knows most archivers is believed. */
 export function describeArchives({ replicas }: StatusDocument): readonly string[] {
   const bestLast = replicas
@@ -12,7 +15,17 @@ export function describeArchives({ replicas }: StatusDocument): readonly string[
     const others = standbys.length === 0 ? '' : `, with ${standbys.join(', ')} standing by`;
     const who = `${archiver ?? 'No host'} archives to ${location}${others}.`;
     if (verification === null) return who;
-    const time = new Date(verification.atMs).toISOString().replace(/\.\d+/, '');
-    return `${who} Verified at ${time}: ${verification.ok ? 'intact' : 'DAMAGED'}.`;
+    return `${who} Verified at ${timeText(verification.atMs)}: ${verification.ok ? 'intact' : 'DAMAGED'}.`;
   });
+}
+
+/** Empty for a cluster without a backup, which has its own warning. */
+export function describeRestoreDrill({ restoreDrill, replicas }: StatusDocument): readonly string[] {
+  if (restoreDrill === undefined) {
+    const hasBackup = replicas.some((row) => row.reachable && row.hasBackup === true);
+    return hasBackup ? ['No restore drill has passed yet. Run `kimberlite drill restore`.'] : [];
+  }
+  const { passedAtMs, recoveryMs, lossMs } = restoreDrill;
+  const figures = `recovery took ${secondsText(recoveryMs)}, and would have lost ${secondsText(lossMs)} of writes`;
+  return [`A restore drill last passed at ${timeText(passedAtMs)}: ${figures}.`];
 }

@@ -68,3 +68,4 @@ export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';
 export { listedDefault, needsStringDefaults } from './client/listed-default.ts';
 export * from './legacy/released-names.ts';
+export { lastRestoreDrill } from './client/restore-drill.ts';

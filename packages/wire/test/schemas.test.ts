@@ -61,7 +61,7 @@ const pinned: Readonly<Record<number, string>> = {
   3: 'c91acbf2a2a958731f15a94950f06c9c',
   4: '0d89b63cefaa9a6dc0fd308889aba55d',
   5: '79e39d484fbbda5222cd0cf0b0493551',
-  6: '3c4edfde683e0a25942605b3168f83c6',
+  6: 'd7aa24e0b173105f0452376ab91274ad',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */

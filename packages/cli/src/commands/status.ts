@@ -2,7 +2,7 @@ import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/ba
 import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { type ClusterWarning, clusterWarnings, describeAgreement, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { describeArchives } from '../archive-text.ts';
+import { describeArchives, describeRestoreDrill } from '../archive-text.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
 import { line, type Terminal } from '../terminal.ts';
@@ -159,4 +159,5 @@ function* notesOf(document: StatusDocument): Iterable<string> {
   const placement = describePlacement(document);
   if (placement !== null) yield placement;
   yield* describeArchives(document).map(escapeControls);
+  yield* describeRestoreDrill(document);
 }

@@ -216,6 +216,7 @@ export class AccessGuard<State> {
       hasBackup: _hasBackup,
       secretsDigest: _secrets,
       archives: _archives,
+      restoreDrill: _drill,
       ...visible
     } = row;
     return { ...visible, ...blank, warnings: [] };

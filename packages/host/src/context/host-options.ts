@@ -112,6 +112,7 @@ export interface ShellStatus
     | 'hasBackup'
     | 'secretsDigest'
     | 'archives'
+    | 'restoreDrill'
   > {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;

@@ -16,6 +16,8 @@ export const reportNumbers = [
   'uploadEveryMs',
   'verifyWithinMs',
   'verifiedAgeMs',
+  'recoveryMs',
+  'lossMs',
 ] as const;
 type Numbers = Pick<Report, (typeof reportNumbers)[number]>;
 
@@ -68,7 +70,10 @@ export function noteArchiver(
   return 'noted';
 }
 
-export function describeBackups(records: BackupRecords, nowMs: number): Pick<StatusRow, 'hasBackup' | 'archives'> {
+export function describeBackups(
+  records: BackupRecords,
+  nowMs: number,
+): Pick<StatusRow, 'hasBackup' | 'archives' | 'restoreDrill'> {
   const archives = records.archives.map((archive) => {
     const { location, archiver = null, verification } = archive;
     const { atMs = null, damage = null } = verification ?? {};
@@ -82,5 +87,10 @@ export function describeBackups(records: BackupRecords, nowMs: number): Pick<Sta
       verification: atMs === null ? null : { atMs, ok: damage === null },
     };
   });
-  return { hasBackup: records.backupAtMs !== null, ...(archives.length > 0 && { archives }) };
+  const { backupAtMs, restoreDrill } = records;
+  return {
+    hasBackup: backupAtMs !== null,
+    ...(archives.length > 0 && { archives }),
+    ...(restoreDrill && { restoreDrill }),
+  };
 }

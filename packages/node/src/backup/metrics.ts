@@ -15,6 +15,9 @@ export function backupMetrics({ metrics, backups, host }: NodeParts): (report: R
     const times = backups.archives.flatMap(({ verification }) => verification?.atMs ?? []);
     return times.length === 0 ? null : seconds(Math.min(...times));
   });
+  metrics.watchGauge('restore_drill_last_success_timestamp_seconds', () =>
+    seconds(backups.restoreDrill?.passedAtMs ?? null),
+  );
   metrics.watchGauge('archive_retired', () => Number(backups.isRetired));
   metrics.watchGauge('archive_held_bytes', () => host.archiveHold.sizeBytes);
   metrics.watchGauge('archive_hold_limit_bytes', () => host.archiveHold.bytesMax);
@@ -23,9 +26,11 @@ export function backupMetrics({ metrics, backups, host }: NodeParts): (report: R
     help: explain('archive_gaps_total'),
     registers: [metrics.registry],
   });
-  return ({ backupAgeMs, archiveAgeMs, gaps: newGaps = 0 }) => {
+  return ({ backupAgeMs, archiveAgeMs, gaps: newGaps = 0, recoveryMs, lossMs }) => {
     if (backupAgeMs !== undefined) backups.noteBackup(Date.now() - backupAgeMs);
     if (archiveAgeMs !== undefined) archivedAtMs = Math.max(archivedAtMs ?? 0, Date.now() - archiveAgeMs);
+    if (recoveryMs !== undefined && lossMs !== undefined)
+      backups.noteRestoreDrill({ passedAtMs: Date.now(), recoveryMs, lossMs });
     gaps.inc(newGaps);
   };
 }

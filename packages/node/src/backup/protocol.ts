@@ -137,6 +137,9 @@ export interface Report extends Partial<ArchiveName> {
   readonly verifiedAgeMs?: number;
   /** What that verification found. */
   readonly damage?: string | undefined;
+  /** What a restore drill has measured that has just passed. */
+  readonly recoveryMs?: number;
+  readonly lossMs?: number;
 }
 
 /** A longer `problem` or `damage` is cut. */

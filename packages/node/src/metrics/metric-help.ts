@@ -102,6 +102,7 @@ const help: Readonly<Record<string, string>> = {
   backup_taken: '1 if a backup over the network or an archiver has ever reported a success to this node',
   archive_last_verification_timestamp_seconds:
     'when the last scheduled verification of the archive ended, whatever it found',
+  restore_drill_last_success_timestamp_seconds: 'when `kimberlite drill restore` last passed',
   archive_retired: '1 if the last known archive was retired',
   archive_held_bytes: 'trimmed log that this node keeps until its archivers have stored it',
   archive_hold_limit_bytes: 'the most that it would keep: `archiveHoldBytes`, or what the disk can spare',

@@ -44,6 +44,9 @@ export interface KnownArchiver extends Pick<KnownArchive, 'location' | 'reported
   readonly sinceMs: number;
 }
 
+const restoreDrill = z.object({ passedAtMs: count, recoveryMs: count, lossMs: count });
+type RestoreDrill = z.infer<typeof restoreDrill>;
+
 const saved = z.object({
   cluster: z.string(),
   backupAtMs: z.number().nullable(),
@@ -51,6 +54,7 @@ const saved = z.object({
   /** The last archive was retired, and no archiver has reported since. */
   isRetired: z.boolean(),
   erasedOp: count,
+  restoreDrill: restoreDrill.optional(),
 });
 
 type Reported<Known> = Omit<Known, 'reportedAtMs' | 'token' | 'sinceMs'> & {
@@ -103,6 +107,10 @@ export class BackupRecords implements LogHold {
     return this.state.backupAtMs;
   }
 
+  get restoreDrill(): RestoreDrill | undefined {
+    return this.state.restoreDrill;
+  }
+
   get isRetired(): boolean {
     return this.state.isRetired;
   }
@@ -126,6 +134,11 @@ export class BackupRecords implements LogHold {
 
   noteBackup(atMs: number): void {
     this.state.backupAtMs = Math.max(atMs, this.backupAtMs ?? 0);
+    this.file.save();
+  }
+
+  noteRestoreDrill(drill: RestoreDrill): void {
+    this.state.restoreDrill = drill;
     this.file.save();
   }
 

@@ -4,6 +4,7 @@ import {
   clusterHealth,
   describeMissingBackup,
   describeModuleDifference,
+  lastRestoreDrill,
   primaryRow,
   stateAgreement,
   type StateAgreement,
@@ -34,6 +35,8 @@ export interface StatusDocument {
   readonly functionsWarning?: string;
   /** Present if none of the nodes that answered knows of a backup. */
   readonly backupWarning?: string;
+  /** The last `drill restore` that passed, if any. */
+  readonly restoreDrill?: AnsweredRow['restoreDrill'];
   /** Problems in how the voters are spread over zones. Absent if there are none. */
   readonly zoneWarnings?: readonly StatusWarning[];
   readonly replicas: readonly ReplicaRow[];
@@ -51,6 +54,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const primary = primaryRow(answered)?.replica ?? null;
   const functionsWarning = describeModuleDifference(answered);
   const backupWarning = describeMissingBackup(answered);
+  const restoreDrill = lastRestoreDrill(answered);
   const voters = answered.find((row) => row.view === view)?.voters ?? [];
   const aboutZones = zoneWarnings(replicas.filter(({ replica }) => voters.includes(replica)));
   return {
@@ -66,6 +70,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
     states: stateAgreement(answered),
     ...(functionsWarning !== null && { functionsWarning }),
     ...(backupWarning !== null && { backupWarning }),
+    ...(restoreDrill && { restoreDrill }),
     ...(aboutZones.length > 0 && { zoneWarnings: aboutZones }),
     replicas,
   };

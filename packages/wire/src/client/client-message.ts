@@ -160,6 +160,8 @@ export interface StatusRow {
     /** The last scheduled verification, in milliseconds since 1970. */
     readonly verification: { readonly atMs: number; readonly ok: boolean } | null;
   }[];
+  /** The last `kimberlite drill restore` that passed, as reported to this node. Absent if none has, and where `hasBackup` is. */
+  readonly restoreDrill?: { readonly passedAtMs: number; readonly recoveryMs: number; readonly lossMs: number };
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

@@ -106,6 +106,7 @@ const statusRow = () =>
     hasBackup: optional(boolean),
     secretsDigest: optional(messageText),
     archives: optional(list(archive, archiversMax)),
+    restoreDrill: optional(object({ passedAtMs: natural, recoveryMs: natural, lossMs: natural })),
     health: optional(
       object({
         contacts: replicas,

@@ -11,7 +11,13 @@ export function toVersion(version: number, messages: readonly ServerMessage[]): 
 
 function toVersion5(message: ServerMessage): ServerMessage {
   if (message.type !== 'status') return message;
-  const { hasBackup: _hasBackup, secretsDigest: _secrets, archives: _archives, ...row } = message.row;
+  const {
+    hasBackup: _hasBackup,
+    secretsDigest: _secrets,
+    archives: _archives,
+    restoreDrill: _drill,
+    ...row
+  } = message.row;
   return { ...message, row };
 }
 

@@ -3,6 +3,7 @@ import {
   describeAgreement,
   describeDivergence,
   describeStateSync,
+  lastRestoreDrill,
   type StateAgreement,
   type StateComparison,
   type StatusRow,
@@ -111,6 +112,7 @@ export function NodesTable({ survey: { cluster, nodes }, states }: NodesTablePro
       Cluster <code id="cluster">{cluster ?? none}</code>
     </>
   );
+  const drill = lastRestoreDrill(rows);
   return (
     <Card title="Nodes" aside={aside}>
       <Table
@@ -128,6 +130,7 @@ export function NodesTable({ survey: { cluster, nodes }, states }: NodesTablePro
           {describeAgreement(states)}
         </p>
       )}
+      {drill && <p class="quiet">{`A restore drill last passed on ${new Date(drill.passedAtMs).toLocaleString()}.`}</p>}
       {rows.map(
         ({ replica, stateSync }) =>
           stateSync && <p class="wait">{`Replica ${replica} is ${describeStateSync(stateSync)}.`}</p>,
