@@ -26,3 +26,6 @@ export { moveRecord, openCluster } from './move/move-cluster.ts';
 export { checkRedirect, refuseDowngrade } from './move/preflight.ts';
 export { runMove } from './move/run-move.ts';
 export { checkHold, describeWork, prepareWork, type RestoredWork } from './restored-work.ts';
+export type { HashComparison, Loss } from './compare-with-live.ts';
+export { reportRestoreDrill } from './network/report-drill.ts';
+export { type ArchiveEnd, endOfArchive, type Rehearsal, rehearseRestore } from './rehearse-restore.ts';

@@ -8,7 +8,7 @@ import { stateMachineOf } from './directory/machine.ts';
 import { withBackup } from './open-backup.ts';
 import { Workspace } from './segments/workspace.ts';
 
-interface BackupReplayOptions extends ReplayOptions {
+export interface BackupReplayOptions extends ReplayOptions {
   /** Replaces the state machine that `machine` gives. */
   readonly stateMachine?: StateMachine<unknown>;
   /** Runs before the replay if the backup is an archive. */

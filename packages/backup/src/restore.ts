@@ -1,18 +1,21 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { assert } from '@kimberlite/base';
-import { type KernelState, leavingTenants } from '@kimberlite/kernel';
+import { type KernelState, leavingTenants, withoutMoves } from '@kimberlite/kernel';
 import { formatRestored, isUnfinishedRestore, type NodeConfig, StartError } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
-import type { Foundation } from '@kimberlite/vsr';
+import type { Foundation, Replay } from '@kimberlite/vsr';
 import { prepareCarry } from './carry-later-history.ts';
 import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
+import type { BackupReplayOptions } from './replay-backup.ts';
 import { checkHold, prepareWork, type RestoredWork } from './restored-work.ts';
 import { withWorkspace } from './segments/workspace.ts';
 
-export type RestoreOptions = Omit<ReplayOptions, 'expect' | 'workspace'> & {
+export type RestoreOptions = Omit<BackupReplayOptions, 'expect' | 'workspace' | 'stateMachine'> & {
   /** Keeps every tenant's timers and started actions from running until an operator releases them. */
   readonly hold?: boolean | undefined;
+  /** Receives the replay once the nodes have its state, and may advance it. */
+  readonly afterFormat?: (replay: Replay) => Promise<void>;
 };
 
 export interface Restored extends Omit<ChosenSource, 'replay'> {
@@ -50,10 +53,12 @@ async function restore(
     replay,
     Math.min(...configs.map((each) => each.protocolVersionMax ?? Infinity)),
   );
-  const due = options.machine ? null : prepareWork(state as KernelState, version, options.hold);
+  // The record of a move would send a rehearsal's clients to a real cluster.
+  const kept = (kernel: KernelState): KernelState => (options.isRehearsal === true ? withoutMoves(kernel) : kernel);
+  const due = options.machine ? null : prepareWork(kept(state as KernelState), version, options.hold);
   const foundation = replay.foundation(first.clusterId, 'new', due?.state ?? state, due?.version ?? version);
   for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
-  for (const tenantId of options.machine ? [] : leavingTenants(replay.state() as KernelState)) {
+  for (const tenantId of options.machine || options.isRehearsal ? [] : leavingTenants(replay.state() as KernelState)) {
     options.reporter.note(
       `Warning: tenant ${tenantId} is frozen, because it was moving to a cluster that may serve it by now. ` +
         `If that cluster does not, abort the move and run \`kimberlite tenant unfreeze ${tenantId}\`.`,
@@ -61,7 +66,9 @@ async function restore(
   }
   const { position, stateHash } = foundation;
   const time = new Date(replay.timestamp() / 1000).toISOString();
-  return { op: replay.op(), position, time, stateHash, ...(due && { work: due.work }), ...carried, ...chosen };
+  const op = replay.op();
+  await options.afterFormat?.(replay);
+  return { op, position, time, stateHash, ...(due && { work: due.work }), ...carried, ...chosen };
 }
 
 /** Initializes the data directory of one node of a new cluster with a replayed state. */

@@ -73,7 +73,7 @@ async function loadFirstIntact(
 async function warnOfEnd(
   { catalog, tornBytes, isRunning }: Archive,
   reporter: Reporter,
-  onGap: ReplayOptions['onGap'],
+  { onGap, isRehearsal }: Pick<ReplayOptions, 'onGap' | 'isRehearsal'>,
 ): Promise<void> {
   const open = gapRows(catalog).find(({ beforeOp }) => beforeOp === null);
   if (open !== undefined) {
@@ -81,6 +81,7 @@ async function warnOfEnd(
     onGap?.(describeGap(open));
   }
   if (await isRunning()) {
+    if (isRehearsal === true) return;
     reporter.note(
       'Warning: an archiver is extending this archive. Stop it or use --at, so that all copies get the same state.',
     );
@@ -117,17 +118,17 @@ export function expectTarget(archive: Archive, until: Until | undefined): Range 
 }
 
 type ArchiveOptions = Pick<Replaying, 'stateMachine' | 'workspace'> &
-  Pick<ReplayOptions, 'until' | 'unchecked' | 'onDamage' | 'onGap'>;
+  Pick<ReplayOptions, 'until' | 'unchecked' | 'onDamage' | 'onGap' | 'isRehearsal'>;
 
 /** Replays an archive up to `until`, or to its end. Fails unless the archive holds that point. */
 export async function replayArchive(
   archive: Archive,
-  { stateMachine, workspace, until, unchecked, onDamage, onGap }: ArchiveOptions,
+  { stateMachine, workspace, until, unchecked, onDamage, onGap, isRehearsal }: ArchiveOptions,
   reporter: Reporter,
 ): Promise<Replay> {
   const { path, files, catalog } = archive;
   const range = expectTarget(archive, until);
-  if (until === undefined) await warnOfEnd(archive, reporter, onGap);
+  if (until === undefined) await warnOfEnd(archive, reporter, { onGap, isRehearsal });
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);

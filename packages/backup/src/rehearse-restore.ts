@@ -1,0 +1,93 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import type { NodeConfig } from '@kimberlite/node';
+import { type Endpoints, fail } from '@kimberlite/tooling';
+import type { Archive } from './archive/archive.ts';
+import { filesOfBases, hasBase, lastLog, type Range } from './archive/catalog.ts';
+import { compareWithLive, type LiveComparison } from './compare-with-live.ts';
+import { fetchMissingOps, type MissingOps } from './network/missing-ops.ts';
+import { type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
+
+export interface RehearsalOptions extends Pick<RestoreOptions, 'access' | 'machine' | 'reporter'> {
+  /** The cluster that the archive is of. */
+  readonly endpoints: Endpoints;
+  readonly signal: AbortSignal;
+}
+
+export interface Rehearsal {
+  readonly restored: Restored;
+  /** Or the error that prevented it. */
+  readonly comparison: Result<LiveComparison, unknown>;
+  /** When the archive's end was read, by `performance.now()`. */
+  readonly readAt: number;
+  /** The time that a real restore would not have taken. */
+  readonly comparingMs: number;
+}
+
+/** What a restore to an archive's end would find. */
+export interface ArchiveEnd {
+  readonly cluster: string;
+  readonly op: number;
+  /** The size of the base from which it starts. */
+  readonly baseBytes: number;
+  /** `none` for a single backup. An archiver that was killed still counts as `running` in a bucket. */
+  readonly archiver: 'running' | 'stopped' | 'none';
+}
+
+function restoredRange({ catalog, path }: Archive): Range {
+  const range = catalog.ranges.findLast(hasBase);
+  if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
+  return range;
+}
+
+export async function endOfArchive(archive: Archive): Promise<ArchiveEnd> {
+  const { catalog, pulse } = archive;
+  const range = restoredRange(archive);
+  const bases = range.bases.slice(-1);
+  // For a bucket, `isRunning` depends on this machine's clock.
+  const isRunning = pulse === undefined ? await archive.isRunning() : pulse !== null;
+  return {
+    cluster: catalog.origin.cluster,
+    op: lastLog(range).end.op,
+    baseBytes: bases[0]?.segments?.bytes ?? [...filesOfBases(bases).values()].reduce((sum, bytes) => sum + bytes, 0),
+    archiver: isRunning ? 'running' : catalog.retainMs === null ? 'none' : 'stopped',
+  };
+}
+
+/** Restores an archive to its end with due work held, and compares the result with the running cluster. It only reads both. */
+export async function rehearseRestore(
+  location: string,
+  configs: readonly NodeConfig[],
+  { endpoints, signal, ...options }: RehearsalOptions,
+): Promise<Rehearsal> {
+  let read: { readonly at: number; readonly range: Range; readonly missing: Result<MissingOps, unknown> } | undefined;
+  let comparison: Rehearsal['comparison'] | undefined;
+  let comparingMs = 0;
+  const timed = async <T>(work: () => Promise<T>): Promise<Result<T, unknown>> => {
+    const startedAt = performance.now();
+    const result = await work().then(ok, err);
+    comparingMs += performance.now() - startedAt;
+    return result;
+  };
+  const restored = await restoreNodes([location], configs, {
+    isRehearsal: true,
+    // The timers of a custom state machine cannot reach outside.
+    hold: !options.machine,
+    // By the end of a long restore, the nodes may have trimmed these ops.
+    beforeArchive: async (archive) => {
+      const [at, range] = [performance.now(), restoredRange(archive)];
+      read = {
+        at,
+        range,
+        missing: await timed(() => fetchMissingOps(endpoints, archive.catalog, lastLog(range).end, signal)),
+      };
+    },
+    afterFormat: async (replay) => {
+      if (read === undefined) return;
+      const { range, missing } = read;
+      comparison = missing.ok ? await timed(() => compareWithLive(replay, range, missing.value)) : missing;
+    },
+    ...options,
+  });
+  assert(read !== undefined && comparison !== undefined, 'a rehearsal reads an archive');
+  return { restored, comparison, readAt: read.at, comparingMs };
+}
