@@ -22,7 +22,13 @@ function stepsOf(unit: string): string {
 }
 
 /** Follows a unit's comment in a copy of `files` on the host, and starts the unit. */
-async function installUnit(host: TestHost, checkout: string, name: string, files: string, replica = 0): Promise<void> {
+export async function installUnit(
+  host: TestHost,
+  checkout: string,
+  name: string,
+  files: string,
+  replica = 0,
+): Promise<void> {
   const unit = readFileSync(join(checkout, 'deploy/systemd', name), 'utf8');
   cpSync(files, host.path('/srv/files'), { recursive: true });
   const script = `cat >/etc/systemd/system/${name}
