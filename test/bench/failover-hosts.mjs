@@ -102,7 +102,7 @@ export async function kimberliteOnHosts({ lab, root, directory, nodes }) {
       };
       if ((await connectionsTo(hosts[member])).some((each) => !before.includes(each))) {
         void (async () => {
-          for await (const _ of rows.watch()) report('watch');
+          for await (const { change } of rows.watch()) if (change) report('watch');
         })();
         return stop;
       }
