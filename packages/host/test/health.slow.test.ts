@@ -170,6 +170,28 @@ test('only a primary with fresh replies from its quorum confirms its role, to cl
   expect(leading()).toEqual([]);
 });
 
+test('a replica that still has a majority reports a lost peer for a few seconds, to clients that can parse that', () => {
+  const hosts = new Hosts();
+  const reporting = (version = 6) =>
+    hosts.statuses(version).flatMap(({ row, hasLostPeer }) => (hasLostPeer ? [row.replica] : []));
+  hosts.run(1000);
+  hosts.drops = (from, to) => from === 2 || to === 2;
+  hosts.run(600);
+  expect(reporting()).toEqual([]);
+  hosts.run(700);
+  expect([reporting(), reporting(5)]).toEqual([[0, 1], []]);
+  hosts.run(5000);
+  expect(reporting()).toEqual([]);
+});
+
+test('a ping is answered without a status row', () => {
+  const hosts = new Hosts();
+  hosts.connect(6);
+  hosts.host(hosts.primary).receiveClient(1, createCodec().encodeClientFrame([{ type: 'status', isPing: true }]));
+  hosts.run(1);
+  expect(hosts.received.at(-1)).toMatchObject({ type: 'progress', watches: [] });
+});
+
 test('status requests share a row until their replies are sent', () => {
   const hosts = new Hosts();
   const host = hosts.host(hosts.primary);

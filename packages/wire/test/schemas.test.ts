@@ -61,11 +61,11 @@ const pinned: Readonly<Record<number, string>> = {
   3: 'c91acbf2a2a958731f15a94950f06c9c',
   4: '0d89b63cefaa9a6dc0fd308889aba55d',
   5: '79e39d484fbbda5222cd0cf0b0493551',
-  6: 'd7aa24e0b173105f0452376ab91274ad',
+  6: 'c3b3d385cd84f1b28ad4e45a5d1c1658',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
-const pinnedGreetings = 'ee8852270e4855b8bd0af41a2460edbe';
+const pinnedGreetings = 'cbbdf2bd95a4d2f61cc2072b1a5b9f13';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));

@@ -16,12 +16,15 @@ import { Connections } from './connections.ts';
 import type { HostContext } from '../context/host-context.ts';
 import type { HostOptions } from '../context/host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
+import { hasLostPeer } from '../monitors/lost-peer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks } from './message-checks.ts';
 import { Responses } from './responses.ts';
 import { type SingleCall, whyNotHere, withoutWaiting } from './single-calls.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
+
+const pong = { type: 'progress', through: 0, watches: [], altered: [] } as const;
 
 const requestOf = (
   client: ClientId,
@@ -299,7 +302,7 @@ export class ClientIntake<State> {
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':
-        return this.onStatus(connection);
+        return message.isPing === true ? this.responses.send(connection, pong) : this.onStatus(connection);
       default:
         unreachable(message);
     }
@@ -310,7 +313,9 @@ export class ClientIntake<State> {
     this.statusRow ??= this.intake.statusRow();
     const row = this.access.visibleStatus(connection, this.statusRow);
     const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));
-    const leads = isUnderstood && replica !== undefined && isLeading(replica, this.ports.clock.read().monotonicUs);
+    const nowUs = this.ports.clock.read().monotonicUs;
+    const leads = isUnderstood && replica !== undefined && isLeading(replica, nowUs);
+    const pings = isInForce('client-pings', this.connections.versionOf(connection));
     const version = Math.min(this.connections.versionOf(connection), row.versionInForce);
     const isBusy =
       leads && isInForce('backup-reads', version) && membersOf(replica.group).length > 1 && this.options.isBusy?.();
@@ -319,6 +324,7 @@ export class ClientIntake<State> {
       row: { ...row, members: this.membersFor(connection, row.members) },
       ...(leads && { isLeading: true }),
       ...(isBusy && { isBusy }),
+      ...(pings && replica !== undefined && hasLostPeer(replica, nowUs) && { hasLostPeer: true }),
     });
   }
 

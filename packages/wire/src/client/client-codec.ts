@@ -35,7 +35,7 @@ function clientWeight(message: ClientMessage): number {
   return fieldsBytesMax + ('body' in carrier ? carrier.body.length : 0);
 }
 
-/** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it has no fields. */
+/** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it needs no fields. */
 const isClientHandshake = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
 
 export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec =>

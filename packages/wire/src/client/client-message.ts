@@ -33,8 +33,11 @@ export type ClientMessage =
    * Since protocol version 4.
    */
   | { readonly type: 'live-next'; readonly set: number; readonly after: number; readonly credit: number }
-  /** Asks for the row that `kimberlite status` prints. */
-  | { readonly type: 'status' };
+  /**
+   * Asks for the row that `kimberlite status` prints. With `isPing`, from protocol version 6, the answer is an empty `progress`, which
+   * costs far less. A browser can neither send nor see a WebSocket's pings.
+   */
+  | { readonly type: 'status'; readonly isPing?: boolean };
 
 /** Subscribes to changes as they commit. Any replica can serve it. */
 export interface WatchRequest {
@@ -235,8 +238,15 @@ export type ServerMessage =
   /**
    * `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been elected.
    * `isBusy`, from protocol version 5: linearizable reads should go to its backups.
+   * `hasLostPeer`, from protocol version 6: a member has just stopped answering the sender.
    */
-  | { readonly type: 'status'; readonly row: StatusRow; readonly isLeading?: boolean; readonly isBusy?: boolean }
+  | {
+      readonly type: 'status';
+      readonly row: StatusRow;
+      readonly isLeading?: boolean;
+      readonly isBusy?: boolean;
+      readonly hasLostPeer?: boolean;
+    }
   /** An unsolicited notice, delivered at most once. */
   | { readonly type: 'notice'; readonly position: number; readonly notice: string; readonly message: string }
   /** The last message before the node closes the connection. */

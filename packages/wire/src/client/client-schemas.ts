@@ -1,5 +1,6 @@
 import { requestBodyBytesMax, tokenLengthMax } from '@kimberlite/base';
 import {
+  boolean,
   custom,
   type Describes,
   hex128,
@@ -79,7 +80,7 @@ const clientMessages = [
   object({ type: literal('watch-more'), watch: natural, credit: credit }),
   object({ type: literal('unwatch'), watch: natural }),
   object({ type: literal('cancel-query'), query: natural }),
-  object({ type: literal('status') }),
+  object({ type: literal('status'), isPing: optional(boolean) }),
 ] as const;
 
 const queryBatch = object({
@@ -93,7 +94,7 @@ const queryBatch = object({
 /** Handshake messages are the same in every version, so fields that a later version adds are dropped. */
 export const clientHandshakeSchema: Schema<ClientMessage> = union([
   object(hello.fields, 'drop'),
-  object({ type: literal('status') }, 'drop'),
+  object({ type: literal('status'), isPing: optional(boolean) }, 'drop'),
 ]);
 
 const framed = union([...clientMessages, queryBatch]);

@@ -215,7 +215,13 @@ const serverMessages = <Row>(row: Schema<Row>) =>
     welcome,
     object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
     object({ type: literal('reply'), reply }),
-    object({ type: literal('status'), row, isLeading: optional(boolean), isBusy: optional(boolean) }),
+    object({
+      type: literal('status'),
+      row,
+      isLeading: optional(boolean),
+      isBusy: optional(boolean),
+      hasLostPeer: optional(boolean),
+    }),
     object({
       type: literal('changes'),
       watch: natural,
