@@ -118,7 +118,7 @@ export function probeAt({ cluster, probes }: Stage, replica: number): Probe {
 export const sleepUntil = ({ signal }: Stage, at: number): Promise<void> =>
   sleep(Math.max(0, at - performance.now()), undefined, signal === undefined ? {} : { signal });
 
-const pauseMsDefault = 10_000;
+export const pauseMsDefault = 10_000;
 
 /** Pauses the primary with SIGSTOP. It resumes believing that it is still the primary. */
 export const pausePrimary: Inject = async (stage) => {

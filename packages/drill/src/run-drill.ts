@@ -104,6 +104,7 @@ export interface RunningDrillOptions extends MeasureOptions, Omit<RoundsOptions,
   readonly endpoints: readonly string[];
   /** The token and TLS settings of a secure cluster. */
   readonly access?: ClusterAccess;
+  readonly custody?: StruckCluster['custody'];
   /**
    * Number of faults to inject.
    * @default 3
@@ -162,6 +163,6 @@ export async function inOwnTenant(
     if (signal?.aborted === true || code === 'Unauthenticated' || code === 'PermissionDenied') throw error;
     throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
   } finally {
-    if (!isKept) await tenant.remove();
+    await (isKept ? tenant.keep() : tenant.remove());
   }
 }

@@ -1,3 +1,4 @@
+import type { TenantCustody } from '@kimberlite/tooling';
 import type { ClusterAccess } from './cluster-access.ts';
 import type { HashesAtOp } from './hashes.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -10,6 +11,8 @@ export interface StruckCluster {
   readonly members: readonly { readonly replica: number }[];
   readonly endpoints: readonly string[];
   readonly access?: ClusterAccess;
+  /** Present if the drill reaches the cluster's hosts. */
+  readonly custody?: TenantCustody | undefined;
   /** After SIGKILL it resolves when the process is gone. */
   signal(replica: number, signal: FaultSignal): Promise<void>;
   /** Restarts killed nodes, or waits for their supervisor to do so. */

@@ -17,7 +17,7 @@ export {
 } from './config/config.ts';
 export { type ConfigKey, configKeys, flagOf, keyDefinitions, variableOf } from './config/config-keys.ts';
 export { nearestName } from './config/nearest-name.ts';
-export { letsEncryptDirectory } from './config/public-config.ts';
+export { letsEncryptDirectory, publicAddresses } from './config/public-config.ts';
 export { parseConfigText } from './config/config-sources.ts';
 export type { ConfigKeyKind } from './config/value-types.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';

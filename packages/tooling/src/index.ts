@@ -2,6 +2,7 @@ export * from './cluster/ask.ts';
 export * from './cluster/catalogue.ts';
 export * from './cluster/client-credentials.ts';
 export * from './cluster/connect.ts';
+export * from './cluster/drill-hosts.ts';
 export * from './cluster/execute.ts';
 export * from './cluster/parse-endpoints.ts';
 export * from './cluster/status-document.ts';

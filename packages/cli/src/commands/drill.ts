@@ -9,9 +9,11 @@ import {
   roundsDefault,
 } from '@kimberlite/drill';
 import {
+  allowedScenarios,
   applicationScenario,
   checkApplication,
   chooseScenarios,
+  describeHostPlan,
   type DrillFlags,
   type DrillName,
   hasApplication,
@@ -25,7 +27,7 @@ import {
   scenarioHelp,
 } from '@kimberlite/drill/front-end';
 import { askPrimary } from '@kimberlite/operations';
-import { fail, UsageFailure } from '@kimberlite/tooling';
+import { type DrillHosts, fail, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { canAsk, confirm } from '../confirm.ts';
 import {
@@ -41,6 +43,7 @@ import {
 } from '../context.ts';
 import { nodeCount } from '../dev/node-count.ts';
 import { onSignals } from '../dev/stop-signals.ts';
+import { withChosenCluster, withHosts } from '../drill-hosts.ts';
 import { addProjectOptions, drillProject } from '../drill-project.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
@@ -61,6 +64,7 @@ export function addDrill(program: Command, context: Context): void {
         'or duplicated, that calls are linearizable and that replicas have equal states. It reports how long writes stalled.\n' +
         'The exit code is 1 if a check fails.\n\n' +
         'With --workload FILE, the users of that module also call your application, and the drill checks its invariants.\n\n' +
+        'With --cluster, it causes the faults on your own hosts, over ssh. It asks first, and each fault ends by itself.\n\n' +
         'With --endpoints, the drill uses a running cluster, in its own tenant, which it deletes after a pass. A supervisor\n' +
         'such as `kimberlite dev` or systemd must restart killed nodes. KIMBERLITE_ENDPOINTS alone never selects a cluster.',
     )
@@ -72,7 +76,7 @@ export function addDrill(program: Command, context: Context): void {
     )
     .option(
       '--all',
-      'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from, and power-cut root',
+      'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from, and power-cut root; with --cluster, run those for real hosts',
     )
     .option('--report <file>', 'write the results and plots to this HTML file')
     .option(
@@ -81,11 +85,18 @@ export function addDrill(program: Command, context: Context): void {
       wholeNumber('--max-gap-ms', 1, observeMsMax),
     )
     .option('--yes', 'start on a running cluster without asking')
-    .action(async (scenario: string | undefined, flags: DrillFlags) => {
+    .option(
+      '--allow-outage',
+      'with --cluster, also allow faults that leave no majority, and so stop the cluster for all users',
+    )
+    .action(async (scenario: string | undefined, given: DrillFlags) => {
+      const flags = await withChosenCluster(context, given);
       const note = (text: string): void => line(context.terminal.err, text);
       checkApplication(flags, context.directory);
       const names = await runnableScenarios(chooseScenarios(scenario, flags), flags, note);
-      process.exitCode = await act(context, names, flags);
+      process.exitCode = await withHosts(context, names, flags, (hosts) =>
+        act(context, hosts === undefined ? names : allowedScenarios(names, flags, hosts, note), flags, hosts),
+      );
     });
   addLoadOptions(command);
   addProjectOptions(command);
@@ -99,10 +110,11 @@ export function addDrill(program: Command, context: Context): void {
     ],
     ['also check transactions, watches, expiry and locks', 'kimberlite drill kill-primary --workload mixed'],
     ['kill two of five nodes at once, and keep all files', 'kimberlite drill kill-two --nodes 5 --out /tmp/drill'],
+    ['cut off the primary on your own hosts', 'kimberlite drill partition-primary --cluster cluster'],
     ['test the running dev cluster', 'kimberlite drill kill-primary --endpoints ws://127.0.0.1:7001'],
     [
       'test a deployment with a fault of your own',
-      "kimberlite drill observe --endpoints wss://db.example.com:7000 --command 'ssh db-1 sudo systemctl restart kimberlite'",
+      "kimberlite drill observe --endpoints wss://db.example.com:7000 --command 'ssh db-1 sudo systemctl kill -s KILL --kill-who=main kimberlite'",
     ],
     ['test with eight times as much data as cache', 'kimberlite drill cold-start --data-mib 512 --cache-mib 64'],
     ['run every scenario and print JSON', 'kimberlite drill --all --json'],
@@ -138,7 +150,7 @@ function addLoadOptions(command: Command): void {
     )
     .option(
       '--rate <n>',
-      `limit the plain workload to this many calls a second (default: ${rateBesideApplication} beside an application, ${remoteRateDefault} for transfer and observe with --endpoints, else no limit)`,
+      `limit the plain workload to this many calls a second (default: ${rateBesideApplication} beside an application, ${remoteRateDefault} with --cluster and for transfer and observe with --endpoints, else no limit)`,
       wholeNumber('--rate', rateMin, 1_000_000),
     );
 }
@@ -182,19 +194,21 @@ const handOver: HandOver = async (urls, { token, tls }) => {
 async function act(
   context: Context,
   names: readonly DrillName[],
-  given: DrillFlags & ClusterOptions,
+  flags: DrillFlags & ClusterOptions,
+  hosts: DrillHosts | undefined,
 ): Promise<ExitCode> {
-  const flags = given.login === undefined ? given : { ...given, endpoints: given.login.urls.join() };
   const { terminal, directory, env } = context;
   const { out, err, colors } = terminal;
-  const endpoints = flags.endpoints === undefined ? undefined : endpointsOf(context, flags);
+  const endpoints = flags.endpoints === undefined ? undefined : (hosts?.endpoints ?? endpointsOf(context, flags));
   const project = hasApplication(flags) ? await drillProject(context, flags, endpoints) : undefined;
-  const environment = { directory, env, bin, version, endpoints, handOver, project };
+  const environment = { directory, env, bin, version, endpoints, hosts, handOver, project };
   const plan = planDrills(names, flags, environment);
-  for (const text of project?.served?.reach ?? []) line(err, text);
-  if (project?.served?.canReachOutside === true) await requireConsent(context, flags);
+  const steps = hosts === undefined || names.includes('observe') ? [] : describeHostPlan(names, flags, hosts);
+  for (const text of [...steps, ...(project?.served?.reach ?? [])]) line(err, text);
+  if (steps.length > 0 || project?.served?.canReachOutside === true) await requireConsent(context, flags);
   const { release, ...signals } = listenForStop(context, names, flags);
-  if (flags.all === true && flags.from === undefined) line(err, 'rolling-upgrade is skipped, because it needs --from');
+  if (flags.all === true && flags.from === undefined && hosts === undefined)
+    line(err, 'rolling-upgrade is skipped, because it needs --from');
   const ignoredEndpoints = ignoresEndpoints(environment, flags);
   if (ignoredEndpoints) {
     line(err, colors.yellow(`This drill starts a scratch cluster and does not test ${notTested}.`));
@@ -209,8 +223,9 @@ async function act(
   if (flags.json === true) printJson(context, flags.all === true ? reports : reports[0]);
   else if (flags.all === true) {
     const rest = failed.length === 0 ? '' : `; failed or could not run: ${failed.join(', ')}`;
-    const where = ignoredEndpoints ? `on scratch clusters, not on ${notTested}` : 'on scratch clusters';
-    line(out, `${reports.length - failed.length} of ${reports.length} scenarios passed ${where}${rest}`);
+    const scratch = ignoredEndpoints ? `on scratch clusters, not on ${notTested}` : 'on scratch clusters';
+    const where = hosts === undefined ? scratch : `on ${hosts.nodes.map(({ host }) => host).join(', ')}`;
+    line(out, `${reports.length - failed.length} of ${names.length} scenarios passed ${where}${rest}`);
   }
   return failed.length === 0 && isWritten ? 0 : 1;
 }

@@ -1,3 +1,4 @@
+import type { DrillHosts } from '@kimberlite/tooling';
 import type { ClusterAccess } from '../cluster-access.ts';
 import type { DrillProject, HandOver } from '../index.ts';
 
@@ -11,6 +12,8 @@ export interface DrillEnvironment {
   readonly version: string;
   /** The running cluster that `--endpoints` selects, or undefined for a new cluster. */
   readonly endpoints: (ClusterAccess & { readonly urls: readonly string[] }) | undefined;
+  /** Set if the drill reaches that cluster's hosts over ssh. */
+  readonly hosts?: DrillHosts | undefined;
   readonly handOver: HandOver;
   /** Set if `--workload` names a module. */
   readonly project?: DrillProject | undefined;

@@ -8,11 +8,16 @@ import {
   scenarios,
 } from '../index.ts';
 import { fail, UsageFailure } from '@kimberlite/tooling';
+import { hostScenarios, isHostScenario } from '../hosts/host-scenarios.ts';
 import { whyNoApplication } from '../stage/scratch-setup.ts';
 import { type ApplicationFlags, applicationScenario, hasApplication, rateBesideApplication } from './application.ts';
 
 export interface DrillFlags extends ApplicationFlags {
   readonly endpoints?: string;
+  readonly cluster?: string;
+  /** The absolute path of `--cluster`, if the drill reaches its hosts over ssh. `endpoints` is then set too. */
+  readonly hostsDirectory?: string;
+  readonly allowOutage?: boolean;
   readonly tokenFile?: string;
   readonly ca?: string;
   readonly nodes?: 3 | 5;
@@ -44,9 +49,13 @@ const remoteScenarios = {
 export type DrillName = ScenarioName | keyof typeof remoteScenarios;
 
 const tableNames = Object.keys(scenarios).filter(isScenario);
+const hostNames: readonly DrillName[] = ['transfer', ...Object.keys(hostScenarios).filter(isHostScenario)];
 const isRemote = (name: string): name is keyof typeof remoteScenarios => Object.hasOwn(remoteScenarios, name);
 
-export const aboutOf = (name: DrillName): string => (isRemote(name) ? remoteScenarios[name] : scenarios[name].about);
+export function aboutOf(name: DrillName, flags?: DrillFlags): string {
+  if (isRemote(name)) return remoteScenarios[name];
+  return (flags?.hostsDirectory !== undefined && isHostScenario(name) ? hostScenarios[name] : scenarios[name]).about;
+}
 
 /** The scenarios, grouped by the clusters on which they run. */
 export function scenarioHelp(): string {
@@ -63,6 +72,9 @@ export function scenarioHelp(): string {
     .map(([title, names]) =>
       [`${title}:`, ...names.map((name) => `  ${name.padEnd(width)}${aboutOf(name)}`)].join('\n'),
     )
+    .concat(
+      `With --cluster, on your own hosts:\n  ${[...hostNames, 'observe'].join(', ').replace(/(.{70,}?,) /g, '$1\n  ')}`,
+    )
     .join('\n\n');
 }
 
@@ -74,7 +86,12 @@ const anyOf = (...values: readonly unknown[]): boolean => values.some((value) =>
 
 /** The scenarios to run. Throws a `UsageFailure` for flags that do not fit them. */
 export function chooseScenarios(given: string | undefined, flags: DrillFlags): readonly DrillName[] {
-  checkCluster(flags);
+  refuseIf(
+    flags.allowOutage === true && flags.hostsDirectory === undefined,
+    '--allow-outage applies only to --cluster, with the directory of `kimberlite cluster up`.',
+  );
+  if (flags.hostsDirectory === undefined) checkCluster(flags);
+  else checkHosts(flags);
   // A running cluster gets only a fault that the operator has named.
   const hasDefault = hasApplication(flags) && flags.endpoints === undefined && flags.all !== true;
   const scenario = given ?? (hasDefault ? applicationScenario : undefined);
@@ -126,7 +143,18 @@ export async function runnableScenarios(
 export function rateOf(scenario: string, flags: DrillFlags): number | undefined {
   if (flags.rate !== undefined) return flags.rate;
   if (hasApplication(flags)) return rateBesideApplication;
+  if (flags.hostsDirectory !== undefined) return remoteRateDefault;
   return isRemote(scenario) && flags.endpoints !== undefined ? remoteRateDefault : undefined;
+}
+
+function checkHosts({ nodes, out, secure, from, fileSystem, dataMib, cacheMib, tokenFile, ca }: DrillFlags): void {
+  const forNew = { nodes, out, secure, from, 'file-system': fileSystem, 'data-mib': dataMib, 'cache-mib': cacheMib };
+  for (const [name, value] of Object.entries(forNew))
+    refuseIf(anyOf(value), `--${name} applies only to a new cluster. Omit it when using --cluster.`);
+  refuseIf(
+    anyOf(tokenFile, ca),
+    "A drill on hosts uses the keys in the cluster's directory. Omit --token-file and --ca.",
+  );
 }
 
 function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca, dataMib, cacheMib }: DrillFlags): void {
@@ -146,13 +174,22 @@ function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca, dataM
   refuseIf(all === true, '--all starts new clusters. With --endpoints, specify one scenario instead.');
 }
 
-function allScenarios(scenario: string | undefined, { from }: DrillFlags): readonly DrillName[] {
+function allScenarios(scenario: string | undefined, { from, hostsDirectory }: DrillFlags): readonly DrillName[] {
   refuseIf(scenario !== undefined, `--all runs every scenario. Omit either --all or "${scenario}".`);
+  if (hostsDirectory !== undefined) return hostNames;
   return [...tableNames.filter((name) => name !== 'rolling-upgrade' || from !== undefined), 'transfer'];
 }
 
-function oneScenario(scenario: string | undefined, { nodes, endpoints }: DrillFlags): DrillName {
+function oneScenario(
+  scenario: string | undefined,
+  { nodes, endpoints, cluster, hostsDirectory }: DrillFlags,
+): DrillName {
   if (scenario !== undefined && isRemote(scenario)) return scenario;
+  if (hostsDirectory !== undefined) {
+    if (scenario !== undefined && isHostScenario(scenario)) return scenario;
+    const what = scenario === undefined ? 'Missing scenario' : `There is no scenario "${scenario}" for real hosts`;
+    throw new UsageFailure(`${what}. With --cluster, choose ${hostNames.join(', ')}, observe, restore, or --all.`);
+  }
   if (scenario === undefined || !isScenario(scenario)) {
     const what = scenario === undefined ? 'Missing scenario' : `Unknown scenario "${scenario}"`;
     throw new UsageFailure(`${what}. Choose ${[...tableNames, ...Object.keys(remoteScenarios)].join(', ')}, or --all.`);
@@ -161,6 +198,10 @@ function oneScenario(scenario: string | undefined, { nodes, endpoints }: DrillFl
   refuseIf(
     nodes !== undefined && nodes < nodesMin,
     `${scenario} needs --nodes ${nodesMin}: a smaller cluster would lose its quorum.`,
+  );
+  refuseIf(
+    needsOwnCluster && cluster !== undefined && isHostScenario(scenario),
+    `${scenario} needs ssh. Pass --cluster the directory of \`kimberlite cluster up\`, which has a cluster.yaml, and no --endpoints.`,
   );
   refuseIf(
     needsOwnCluster && endpoints !== undefined,
@@ -190,10 +231,12 @@ function checkObserve(flags: DrillFlags): void {
 
 /** A third of the calls are reads, and a drill that waits two minutes for them counts as stalled. */
 const acknowledgedPerRateMax = 20;
+/** A host ends a fault after a minute. */
+const acknowledgedPerRateOnHostsMax = 8;
 
-function checkRate(rate: number | undefined, { acknowledged = 0 }: DrillFlags): void {
+function checkRate(rate: number | undefined, { acknowledged = 0, hostsDirectory }: DrillFlags): void {
   if (rate === undefined) return;
-  const most = rate * acknowledgedPerRateMax;
+  const most = rate * (hostsDirectory === undefined ? acknowledgedPerRateMax : acknowledgedPerRateOnHostsMax);
   refuseIf(
     acknowledged > most,
     `--acknowledged ${acknowledged} takes too long at ${rate} calls a second. Lower it to ${most}, or raise --rate.`,

@@ -44,12 +44,16 @@ export function planDrills(names: readonly DrillName[], flags: DrillFlags, envir
 /** Runs the scenarios in turn and writes the page. */
 export async function runDrills(plan: DrillPlan, controls: DrillControls): Promise<DrillResults> {
   const { names, flags, environment, out, from, file, application } = plan;
-  const { bin, endpoints, handOver } = environment;
+  const { bin, endpoints, hosts, handOver } = environment;
   const { reporter, signal, finish } = controls;
   const testedBy = (name: DrillName): Tested =>
     endpoints === undefined
       ? { cluster: 'scratch', nodes: nodesFor(name, flags), ignoredEndpoints: ignoresEndpoints(environment, flags) }
-      : { cluster: 'running', endpoints: endpoints.urls };
+      : {
+          cluster: 'running',
+          endpoints: endpoints.urls,
+          ...(hosts && { hosts: hosts.nodes.map(({ host }) => host), isTunnelled: hosts.isTunnelled }),
+        };
   const sections: PageSection[] = [];
   const reports: DrillResults['reports'][number][] = [];
   let unwritten: string | null = null;
@@ -60,6 +64,7 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
         flags,
         bin,
         endpoints,
+        hosts,
         handOver,
         from,
         application,
@@ -75,6 +80,11 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
       unwritten = file?.write([...sections, ...names.slice(sections.length).map(notRun)]) ?? null;
       if (failure !== null && (flags.all !== true || signal.aborted)) throw failure;
       if (failure !== null) reporter.note(reportOf(failure).message);
+      if (hosts === undefined || reports.at(-1)?.verdict === 'pass' || reports.length === names.length) continue;
+      reporter.note(
+        `a live cluster gets no more faults after a failure; not run: ${names.slice(reports.length).join(', ')}`,
+      );
+      break;
     }
   } finally {
     if (file !== null)
@@ -96,7 +106,7 @@ async function attempt(
   run: DrillRun,
   tested: Tested,
 ): Promise<{ readonly section: PageSection; readonly failure: unknown }> {
-  const about = aboutOf(name);
+  const about = aboutOf(name, run.flags);
   try {
     const { report, timeline, kept } = await runOne(name, run);
     // The verdict itself is qualified where it could be mistaken for one on the user's cluster.

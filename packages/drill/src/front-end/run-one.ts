@@ -9,12 +9,14 @@ import {
   type RunningDrillResult,
   transferScenario,
 } from '../index.ts';
+import { isHostScenario } from '../hosts/host-scenarios.ts';
+import { runDrillOnHosts, whenHealthy } from '../hosts/run-on-hosts.ts';
 import { ownWorkload, type PlannedApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';
 
-export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | 'handOver'> {
+export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | 'hosts' | 'handOver'> {
   readonly flags: DrillFlags;
   /** The absolute paths of `--out` and `--from`. */
   readonly out: string | undefined;
@@ -50,7 +52,12 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
   };
   if (endpoints !== undefined) {
     const { urls, ...access } = endpoints;
-    const { keptTenant, ...measured } = await onRunning(name, run, { ...options, endpoints: urls, access });
+    const { keptTenant, ...measured } = await onRunning(name, run, {
+      ...options,
+      endpoints: urls,
+      access,
+      custody: run.hosts?.custody,
+    });
     return { ...measured, kept: keptTenant === null ? null : `the drill's data is kept in tenant ${keptTenant}` };
   }
   const isOfTable = name !== 'transfer' && name !== 'observe';
@@ -68,7 +75,11 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
 }
 
 function onRunning(name: DrillName, run: DrillRun, options: RunningDrillOptions): Promise<RunningDrillResult> {
-  if (name === 'transfer') return runDrillOnRemote(transferScenario(run.handOver), options);
+  const { hosts } = run;
+  if (hosts !== undefined && isHostScenario(name)) return runDrillOnHosts(name, hosts, options);
+  const transfer = transferScenario(run.handOver);
+  if (name === 'transfer')
+    return runDrillOnRemote(hosts === undefined ? transfer : whenHealthy(transfer, hosts), options);
   if (name !== 'observe') return runDrillOnRunning(name, options);
   const { command, repairCommand, duration } = run.flags;
   const durationMs = duration === undefined ? undefined : duration * 1000;

@@ -10,13 +10,20 @@ export type Tested =
       /** KIMBERLITE_ENDPOINTS names a cluster, which the drill left alone. */
       readonly ignoredEndpoints: boolean;
     }
-  | { readonly cluster: 'running'; readonly endpoints: readonly string[] };
+  | {
+      readonly cluster: 'running';
+      readonly endpoints: readonly string[];
+      /** Present if the drill reached the hosts over ssh. */
+      readonly hosts?: readonly string[];
+      /** Whether the load went through ssh too. */
+      readonly isTunnelled?: boolean;
+    };
 
 /** With --all, scenarios that need five nodes get them. */
 export const nodesFor = (name: DrillName, { nodes = 3 }: DrillFlags): number =>
   Math.max(nodes, isScenario(name) ? scenarios[name].nodesMin : 3);
 
-/** Only --endpoints selects a running cluster: a variable left in a shell must never cause faults in production. */
+/** Only a flag selects a running cluster: a variable left in a shell must never cause faults in production. */
 export const ignoresEndpoints = ({ env }: DrillEnvironment, flags: DrillFlags): boolean =>
   flags.endpoints === undefined && Boolean(env['KIMBERLITE_ENDPOINTS']?.trim());
 
@@ -31,6 +38,8 @@ export function ownClusterAdvice(names: readonly DrillName[]): string {
 
 /** The last lines of a scenario's text report. */
 export function describeTested(tested: Tested): string {
+  if (tested.cluster === 'running' && tested.hosts !== undefined)
+    return `  tested: the running cluster on ${tested.hosts.join(', ')}${tested.isTunnelled === true ? ', with the load through ssh' : ''}`;
   if (tested.cluster === 'running') return `  tested: the running cluster at ${tested.endpoints.join(', ')}`;
   const scratch = `  tested: a scratch cluster of ${tested.nodes} nodes that the drill started`;
   return tested.ignoredEndpoints ? `${scratch}\n  NOT tested: ${notTested}` : scratch;

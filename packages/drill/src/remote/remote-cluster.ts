@@ -5,7 +5,7 @@ import type { NodeStatus } from '../node-status.ts';
 import { awaitPrimary, awaitSettled, findVoters, type RunningClusterOptions } from '../running-cluster.ts';
 import type { StruckCluster } from '../struck-cluster.ts';
 
-export interface RemoteClusterOptions extends RunningClusterOptions {
+export interface RemoteClusterOptions extends RunningClusterOptions, Pick<StruckCluster, 'custody'> {
   /** Whether `settled` ignores nodes that do not answer, because the operator may leave them down. */
   readonly mayLoseNodes?: boolean;
 }
@@ -19,12 +19,14 @@ export class RemoteCluster implements StruckCluster {
   /** The address through which each member answered. Behind a balancer they are all the same. */
   readonly endpoints: readonly string[];
   readonly access: ClusterAccess;
+  readonly custody: StruckCluster['custody'];
   private readonly options: RemoteClusterOptions;
 
   private constructor({ voters, access }: Awaited<ReturnType<typeof findVoters>>, options: RemoteClusterOptions) {
     this.members = voters.map(({ replica }) => ({ replica }));
     this.endpoints = voters.map(({ via }) => via ?? options.endpoints[0] ?? '');
     this.access = access;
+    this.custody = options.custody;
     this.options = options;
   }
 

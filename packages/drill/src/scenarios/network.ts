@@ -1,5 +1,5 @@
 import { answering, answerMsMax, awaitSign, demand, medianWriteMs, viewChanged, viewChanges } from '../evidence.ts';
-import { everyRegisterWritten, probeAt, sleepUntil, successors } from '../faults.ts';
+import { everyRegisterWritten, probeAt, sleepUntil, type Stage, successors } from '../faults.ts';
 import { meter } from '../rig/network.ts';
 import type { Path } from '../rig/proxy.ts';
 import { waitFor } from '../wait.ts';
@@ -8,7 +8,7 @@ import { caughtUp, insertRecorded, repeat, type RiggedInject, type RiggedStage }
 // Faults of the links between nodes. Clients and probes reach every node throughout.
 
 /** Longer than the three seconds after which a node closes a silent connection. */
-const partitionMsDefault = 4_000;
+export const partitionMsDefault = 4_000;
 
 function block(paths: readonly Path[], blocked: boolean): void {
   for (const path of paths) path.block(blocked);
@@ -20,7 +20,7 @@ const bothWays = ({ rig }: RiggedStage, one: readonly number[], other: readonly 
 ];
 
 /** Reads every register at an isolated node, once the majority has overwritten them all. Any answer would be stale. */
-async function askIsolated(stage: RiggedStage, replica: number, since: number): Promise<void> {
+export async function askIsolated(stage: Stage, replica: number, since: number): Promise<void> {
   await everyRegisterWritten(stage, since);
   const probe = probeAt(stage, replica);
   await waitFor(`the probe to connect to node ${replica}`, async () => probe.connected || undefined, stage);

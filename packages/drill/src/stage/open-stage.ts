@@ -14,7 +14,7 @@ import { WorkWatch } from './work-watch.ts';
 
 export interface StageOptions {
   readonly project: DrillProject;
-  readonly cluster: Pick<StruckCluster, 'endpoints' | 'access'>;
+  readonly cluster: Pick<StruckCluster, 'endpoints' | 'access' | 'custody'>;
   /** Set for a scratch cluster, whose setup must come from `withApplication`. */
   readonly rig?: Rig | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -93,7 +93,13 @@ async function inNewTenant(
   const { served } = project;
   if (served === undefined) throw new Error('a drill on a running cluster needs the module that the cluster serves');
   const { endpoints, access = {} } = cluster;
-  const tenant = new DrillTenant({ endpoints, access, ...(signal && { signal }), ...(onProgress && { onProgress }) });
+  const tenant = new DrillTenant({
+    endpoints,
+    access,
+    custody: cluster.custody,
+    ...(signal && { signal }),
+    ...(onProgress && { onProgress }),
+  });
   const tenantId = await tenant.create();
   try {
     onProgress?.(`the application runs in the new tenant ${tenantId}, with release ${served.release}`);

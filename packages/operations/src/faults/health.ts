@@ -1,0 +1,31 @@
+import type { DrillNode, StatusDocument } from '@kimberlite/tooling';
+import { rowOf, troubleOf, votersOf } from '../cluster/quorum.ts';
+import { specName } from '../cluster/spec.ts';
+
+/** Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered. */
+export function troublesOf(status: StatusDocument | string, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
+  if (typeof status === 'string') return [`no node answers (${status})`];
+  const voters = votersOf(status)
+    .toSorted((a, b) => a - b)
+    .join(', ');
+  const listed = nodes.map(({ replica }) => replica).join(', ');
+  if (voters !== listed) return [`the voters are replicas ${voters}, but ${specName} lists the hosts of ${listed}`];
+  const troubles = nodes.flatMap(({ replica, host }) => {
+    const trouble = troubleOf(status, replica);
+    return trouble === null ? [] : [`the node on ${host} ${trouble}`];
+  });
+  if (troubles.length > 0) return troubles;
+  if (status.problem !== null) return [status.problem];
+  if (status.states.verdict === 'differ') return ["the nodes' states differ"];
+  return missingLinks(status, nodes);
+}
+
+/** The primary works without the links between backups, but its successor needs them. */
+function missingLinks(status: StatusDocument, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
+  return nodes.flatMap(({ replica, host }) => {
+    const contacts = rowOf(status, replica)?.health?.contacts;
+    return nodes
+      .filter((other) => other.replica !== replica && contacts?.includes(other.replica) === false)
+      .map((other) => `the node on ${host} has no contact with ${other.host}`);
+  });
+}

@@ -1,0 +1,1 @@
+export { type DrillHostsOptions, managesHosts, openDrillHosts } from './drill-hosts.ts';
