@@ -5,6 +5,7 @@ import { join } from 'node:path';
 export const entryPoints = {
   auth: '@kimberlite/auth',
   client: '@kimberlite/client',
+  drill: '@kimberlite/client/workload',
   functions: '@kimberlite/functions',
   'functions-client': '@kimberlite/client/functions',
   machine: '@kimberlite/machine',

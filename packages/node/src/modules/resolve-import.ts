@@ -15,6 +15,7 @@ const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, 
   ['kimberlite/machine', () => import('@kimberlite/machine')],
   ['kimberlite/auth', () => import('@kimberlite/auth')],
   ['kimberlite/client', () => import('@kimberlite/client')],
+  ['kimberlite/drill', () => import('@kimberlite/client/workload')],
 ]);
 
 export const isTypeScript = (path: string): boolean => /\.([cm]?ts|tsx)$/.test(path);
