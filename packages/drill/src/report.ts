@@ -1,3 +1,6 @@
+import { escapeControls } from '@kimberlite/base';
+import type { ApplicationReport } from './application-report/summary.ts';
+import { describeApplication } from './application-report/text.ts';
 import { gapsWithin, type Load } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
 import type { DrillReport, Fault } from './scenario.ts';
@@ -12,6 +15,7 @@ export interface Objective {
 export interface CheckedReport extends DrillReport {
   /** Present if the drill had a limit for the write gap. */
   readonly objective?: Objective;
+  readonly application?: ApplicationReport;
 }
 
 export const withProblems = (report: DrillReport, problems: readonly string[]): DrillReport =>
@@ -51,9 +55,15 @@ export function checkObjective(
 
 /** Formats a report as text: the verdict, counts, write gap, evidence and one line per problem. `where` follows the verdict. */
 export function describeReport(report: CheckedReport, where?: string): string {
-  const { writeGapMs: gap, objective } = report;
+  const { writeGapMs: gap, objective, application } = report;
+  // An application's problems quote its users' text, whose lines must not pass for the report's own.
+  const quoted = (problem: string): string =>
+    application === undefined ? problem : problem.split('\n').map(escapeControls).join('\n  !   ');
   return [
     `${report.scenario}: ${report.verdict.toUpperCase()} after ${report.faults.length} faults${where === undefined ? '' : ` ${where}`}`,
+    ...(application === undefined
+      ? []
+      : [...describeApplication(application, report.faults), "  the cluster, under the drill's own load:"]),
     `  acknowledged ${report.acknowledged} · lost ${report.lost} · duplicated ${report.duplicated} · unknown ${report.unknown} · not applied ${report.notApplied}`,
     `  linearizable ${report.linearizable ? 'yes' : 'NO'} (including ${report.probeReads} direct reads from individual nodes, ${report.backupReads ?? 0} of them at backups)`,
     `  write gap: median ${gap.p50.toFixed(0)} ms, worst ${gap.max.toFixed(0)} ms`,
@@ -61,7 +71,7 @@ export function describeReport(report: CheckedReport, where?: string): string {
     ...report.faults.slice(-1).map(({ evidence }) => `  evidence of the last fault: ${evidence}`),
     ...(objective === undefined ? [] : [describeObjective(objective)]),
     ...report.kinds.map(describeKind),
-    ...report.problems.map((problem) => `  ! ${problem}`),
+    ...report.problems.map((problem) => `  ! ${quoted(problem)}`),
   ].join('\n');
 }
 

@@ -1,5 +1,7 @@
 import { escapeControls, redactTokens } from '@kimberlite/base';
 
+export { milliseconds, seconds, whole } from '../application-report/units.ts';
+
 /** Markup that is safe to insert. Everything else that enters a page is escaped. */
 export class Html {
   readonly markup: string;
@@ -28,12 +30,6 @@ function markupOf(content: Content): string {
 /** A template whose values are escaped, for text and for quoted attributes. */
 export const html = (parts: TemplateStringsArray, ...values: readonly Content[]): Html =>
   new Html(parts.map((part, index) => part + markupOf(values[index] ?? null)).join(''));
-
-export const whole = (value: number): string => Math.round(value).toLocaleString('en-US');
-
-export const milliseconds = (value: number): string => `${value < 10 ? value.toFixed(1) : whole(value)} ms`;
-
-export const seconds = (valueMs: number): string => `${(valueMs / 1000).toFixed(2)} s`;
 
 export interface Column {
   readonly title: string;

@@ -1,4 +1,5 @@
 import { type CheckedReport, describeStates } from '../report.ts';
+import { applicationPart } from './application.ts';
 import { charts, type NumberedFault } from './charts.ts';
 import { type Content, flagged, type Html, html, milliseconds, pairs, seconds, table, whole } from './html.ts';
 import { style } from './style.ts';
@@ -140,7 +141,8 @@ function workloadTable({ kinds }: CheckedReport): Content {
 
 function details(report: CheckedReport, timeline: Timeline | null): Html {
   const faults = shownFaults(report);
-  return html`${problemList(report.problems)}${figures(report, timeline)}
+  return html`${problemList(report.problems)}${report.application === undefined ? null : applicationPart(report.application, report.faults)}
+${figures(report, timeline)}
 ${timeline && charts(timeline, faults)}
 <h3>Write gap per fault</h3>
 <p class="quiet">The gap is the longest time in which no client had a write acknowledged.</p>
@@ -179,9 +181,10 @@ function summary(sections: readonly Section[]): Html {
   const rows = sections.map((section, index) => {
     const first = [html`<a href="#drill-${index}">${nameOf(section)}</a>`, badge(resultOf(section))];
     if (section.type !== 'ran') return [...first, ...counts.map(() => '–')];
-    const { faults, acknowledged, notApplied, unknown, writeGapMs } = section.report;
+    const { faults, acknowledged, notApplied, unknown, writeGapMs, application } = section.report;
+    const failed = (application?.calls ?? []).reduce((sum, each) => sum + each.failed, notApplied + unknown);
     const gaps = [milliseconds(writeGapMs.p50), gapCell(writeGapMs.max, longestMs, section.report)];
-    const totals = [faults.length, acknowledged, notApplied + unknown].map(whole);
+    const totals = [faults.length, acknowledged, failed].map(whole);
     return [...first, ...totals, ...(faults.length === 0 ? ['–', '–'] : gaps)];
   });
   const passed = sections.filter((section) => resultOf(section) === 'pass').length;

@@ -29,7 +29,8 @@ section { margin-top: 1.25rem; padding: 1.25rem 1.5rem; background: var(--card);
   font-weight: 700; vertical-align: .1em; white-space: nowrap; }
 .verdict.pass { background: var(--pass); }
 .bad { color: var(--fail); font-weight: 700; }
-.problems { margin: .8rem 0; padding: .6rem 1rem .6rem 2rem; border-left: 4px solid var(--fail); background: var(--fail-back); }
+.problems, .warnings { margin: .8rem 0; padding: .6rem 1rem .6rem 2rem; border-left: 4px solid var(--fail); background: var(--fail-back); }
+.warnings { border-color: var(--fault-edge); background: var(--fault); }
 .problems li { white-space: pre-wrap; }
 dl { display: flex; flex-wrap: wrap; gap: .3rem 1.75rem; margin: .6rem 0 0; }
 dd { margin: 0; }
@@ -84,6 +85,18 @@ td.text:last-child { padding-right: 0; overflow-wrap: anywhere; }
 .bar { display: inline-block; width: 6rem; height: .6rem; margin-left: .6rem; background: var(--paused); }
 .bar i { display: block; height: 100%; background: var(--fault-edge); }
 .bad .bar i { background: var(--fail); }
+h3.part { margin: 2rem 0 0; font-size: 1.15rem; }
+.application th { white-space: normal; }
+.application thead th.number { width: 1%; white-space: nowrap; }
+.trace { margin: .4rem 0; padding: 0; list-style: none; }
+.trace li { display: grid; grid-template-columns: .8rem 4rem 6rem minmax(0, 1fr) 17rem; gap: 0 .6rem; align-items: baseline;
+  padding: .3rem .5rem; border-top: 1px solid var(--rule); }
+.trace .violation { background: var(--fail-back); } .trace .related { background: var(--paused); }
+@media (min-width: 46.01rem) { .application tr > :last-child { width: 35%; } }
+@media (max-width: 60rem) {
+  .trace li { grid-template-columns: .8rem 4rem minmax(0, 1fr); }
+  .trace div, .trace small { grid-column: 2 / -1; }
+}
 @media (max-width: 46rem) {
   :root { --axis: 3rem; }
   body { padding: 1rem .5rem; }

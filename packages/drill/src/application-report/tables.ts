@@ -1,0 +1,200 @@
+// What the terminal and the page say about an application, so that both say the same.
+import type { UserCall } from '../application/record.ts';
+import { type ApplicationReport, type InvariantReport, unfinished } from './summary.ts';
+import { milliseconds, seconds, whole } from './units.ts';
+
+export interface FaultSpan {
+  readonly kind: string;
+  readonly replicas: readonly number[];
+  readonly startedAt: number;
+  readonly endedAt: number;
+}
+
+export interface Table {
+  readonly title: string;
+  readonly columns: readonly { readonly title: string; readonly isNumber?: boolean }[];
+  readonly rows: readonly { readonly cells: readonly string[]; readonly isBad: boolean }[];
+}
+
+/** A call, a forced repeat or a fault before a violation. */
+export interface Step {
+  readonly time: string;
+  readonly actor: string;
+  readonly what: string;
+  readonly outcome: string;
+  readonly notes: string;
+  readonly mark: 'violation' | 'related' | 'none';
+}
+
+export interface Explanation {
+  readonly title: string;
+  readonly message: string;
+  readonly when: string;
+  readonly steps: readonly Step[];
+}
+
+export const counted = (count: number, noun: string): string => `${whole(count)} ${noun}${count === 1 ? '' : 's'}`;
+
+const columnsOf = (first: string, numbers: readonly string[], last: string): Table['columns'] => [
+  { title: first },
+  ...numbers.map((title) => ({ title, isNumber: true })),
+  { title: last },
+];
+const listed = (...parts: readonly (string | false)[]): string => parts.filter(Boolean).join(' · ');
+const countsOf = (counts: Readonly<Record<string, number>>): string[] =>
+  Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .sort(([, a], [, b]) => b - a)
+    .map(([name, count]) => `${name} ×${whole(count)}`);
+
+function invariantResult({ violation, checks, isFinal }: InvariantReport): string {
+  if (violation !== null) return isFinal ? 'FAILED at the end' : `FAILED at position ${violation.position}`;
+  if (checks === 0) return 'not checked';
+  return isFinal ? 'held at the end' : 'held';
+}
+
+/** The tables that have rows. */
+export function tablesOf({ invariants, calls, live, work }: ApplicationReport): Table[] {
+  const tables: Table[] = [
+    {
+      title: 'Invariants',
+      columns: columnsOf('Invariant', ['Checks'], 'Result'),
+      rows: invariants.map((each) => ({
+        cells: [each.name, whole(each.checks), invariantResult(each)],
+        isBad: each.violation !== null,
+      })),
+    },
+    {
+      title: 'Functions and routes',
+      columns: columnsOf('Function or route', ['Calls', 'Refused', 'Failed', 'Longest wait'], 'Errors'),
+      rows: calls.map((each) => ({
+        cells: [
+          each.name,
+          ...[each.calls, each.outcomes.refused, each.failed].map(whole),
+          milliseconds(each.longestWaitMs),
+          listed(
+            ...countsOf(each.failures),
+            ...countsOf(each.refusals),
+            each.firstFailure !== null && `first failure: ${each.firstFailure.result}`,
+          ),
+        ],
+        isBad: false,
+      })),
+    },
+    {
+      title: 'Live queries',
+      columns: columnsOf('Live query', ['Followers', 'Results', 'Stood still'], 'Result'),
+      rows: live.map(({ name, followers, results, stoodStillMs, wentBack, stale, wasCompared }) => ({
+        cells: [
+          name,
+          ...[followers, results].map(whole),
+          stoodStillMs === 0 ? 'not seen' : milliseconds(stoodStillMs),
+          listed(...countsOf({ 'WENT BACK': wentBack, 'ENDED STALE': stale })) ||
+            `never went back, ${wasCompared ? 'ended current' : 'end not compared'}`,
+        ],
+        isBad: wentBack + stale > 0,
+      })),
+    },
+    {
+      title: 'Timers and started actions',
+      columns: columnsOf('Timer or action', ['Finished', 'Forced repeats'], 'Not finished'),
+      rows: work.map((each) => ({
+        cells: [
+          `${each.kind} ${each.name}`,
+          ...[each.finished, each.repeats].map(whole),
+          listed(
+            ...countsOf({
+              FAILED: each.failed,
+              STUCK: each.stuck,
+              LOST: each.lost,
+              cancelled: each.cancelled,
+              'due later': each.later,
+            }),
+          ),
+        ],
+        isBad: unfinished(each) > 0,
+      })),
+    },
+  ];
+  return tables.filter(({ rows }) => rows.length > 0);
+}
+
+export const describeRun = ({ file, users, seed, release }: ApplicationReport): string =>
+  listed(file, counted(users, 'user'), `seed ${seed}`, `release ${release}`);
+
+/** A long drill may have many between the first related call and the violation. */
+const faultsShownMax = 3;
+
+const outcomeOf = ({ outcome, code, result }: UserCall): string =>
+  [outcome.replace('-', ' '), code, result === code ? '' : result].filter(Boolean).join(' ');
+
+type Traced = NonNullable<InvariantReport['violation']>;
+
+function stepsOf({ calls, repeats, failedBy }: Traced, faults: readonly FaultSpan[], origin: number): Step[] {
+  const ofCalls = calls.map((call, index) => ({
+    at: call.startedAt,
+    actor: `#${index + 1} user ${call.user}`,
+    what: `${call.name} ${call.input}`.trim(),
+    outcome: outcomeOf(call),
+    notes: listed(
+      call.position !== undefined && `position ${call.position}`,
+      milliseconds(call.endedAt - call.startedAt),
+      call.overlaps.length > 0 && `overlaps ${call.overlaps.map((other) => `#${other + 1}`).join(' ')}`,
+    ),
+    mark: call.isAtViolation ? ('violation' as const) : call.isRelated ? ('related' as const) : ('none' as const),
+  }));
+  const ofRepeats = repeats.map(({ at, name, input, attempt, before, isRelated }) => ({
+    at,
+    actor: 'repeat',
+    what: `${name} ${input}`,
+    outcome: `attempt ${attempt} was ended before ${before === null ? 'its success was recorded' : `it called ${before}`}`,
+    notes: '',
+    mark: isRelated ? ('related' as const) : ('none' as const),
+  }));
+  const ofFaults = faults.map(({ kind, replicas, startedAt, endedAt }, index) => ({
+    at: startedAt,
+    actor: `fault ${index + 1}`,
+    what: `${kind}${replicas.length === 0 ? '' : ` on node ${replicas.join(', ')}`}, until ${seconds(endedAt - origin)}`,
+    outcome: '',
+    notes: '',
+    mark: 'none' as const,
+  }));
+  return [...ofCalls, ...ofRepeats, ...ofFaults.filter(({ at }) => at <= failedBy).slice(-faultsShownMax)]
+    .sort((a, b) => a.at - b.at)
+    .map(({ at, ...step }) => ({ time: at < origin ? 'start' : seconds(at - origin), ...step }));
+}
+
+function whenOf(
+  { isFinal, heldAt }: InvariantReport,
+  { position, failedBy }: Traced,
+  faults: readonly FaultSpan[],
+): string {
+  if (isFinal) return `It is checked only at the end, and failed at position ${position}.`;
+  const index = faults.findLastIndex(({ startedAt }) => startedAt <= failedBy);
+  const fault = faults[index];
+  const relation =
+    fault === undefined
+      ? 'before any recorded fault'
+      : `${seconds(failedBy - fault.startedAt)} after fault ${index + 1} began`;
+  const held = heldAt === null ? 'was never seen to hold' : `held at position ${heldAt}`;
+  return `It ${held}, and was first seen to fail at position ${position}, ${relation}.`;
+}
+
+/** One for each invariant that failed, the earliest first. */
+export const explanationsOf = (
+  { invariants, startedAt }: ApplicationReport,
+  faults: readonly FaultSpan[],
+): Explanation[] =>
+  invariants.flatMap((invariant) => {
+    const { name, place, violation } = invariant;
+    if (violation === null) return [];
+    return {
+      title: `"${name}" failed (${place})`,
+      message: violation.message,
+      when: whenOf(invariant, violation, faults),
+      steps: stepsOf(violation, faults, startedAt),
+    };
+  });
+
+export const markSigns = { violation: '>', related: '*', none: ' ' } as const;
+export const stepsCaption = 'What came before (> has that position, * has matching values):';

@@ -1,0 +1,99 @@
+// Chooses, from the thousands of calls before a violation, the few that are likely to explain it.
+import type { InvariantRecord, UserCall, Violation } from '../application/record.ts';
+import type { ForcedRepeat } from '../stage/types.ts';
+
+export interface TracedCall extends UserCall {
+  /** Its position is the one at which the invariant was first seen to fail. */
+  readonly isAtViolation: boolean;
+  /** It shares uncommon values, such as an id, with the invariant's message or with the call at that position. */
+  readonly isRelated: boolean;
+  /** The other calls of the trace that were in flight with it, by their index. */
+  readonly overlaps: readonly number[];
+}
+
+export interface Trace {
+  /** The failing state existed by this time, which may be well before the drill saw it. */
+  readonly failedBy: number;
+  /** In the order of their starts. */
+  readonly calls: readonly TracedCall[];
+  readonly repeats: readonly (ForcedRepeat & { readonly isRelated: boolean })[];
+}
+
+/** Together, these keep a trace within one screen. */
+const relatedMax = 6;
+const latestMax = 3;
+/** A weaker match than this share of the best is usually a coincidence of small numbers. */
+const scoreShareMin = 0.7;
+
+/** The words and numbers of a text, without the keys of JSON. A value also counts with its key, which is a better match. */
+function valuesOf(text: string): Set<string> {
+  const pairs = text.match(/"\w+":(?:"[^"]*"|[\w.-]+)/g) ?? [];
+  const words = text.replace(/"\w+":/g, ' ').match(/[\p{L}\p{N}]+(?:[-_.@][\p{L}\p{N}]+)*/gu) ?? [];
+  return new Set([...pairs, ...words]);
+}
+
+/** The items that share the most with `clue`. The fewer items have a value, the more it counts. Later items win ties. */
+function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => string): T[] {
+  const wanted = valuesOf(clue);
+  const shared = items.map((item) => ({
+    item,
+    values: [...valuesOf(textOf(item))].filter((each) => wanted.has(each)),
+  }));
+  const counts = new Map<string, number>();
+  for (const value of shared.flatMap(({ values }) => values)) counts.set(value, (counts.get(value) ?? 0) + 1);
+  const weightOf = (value: string): number => Math.log((items.length + 1) / (counts.get(value) ?? 1));
+  const ranked = shared
+    .filter(({ values }) => values.length > 0)
+    .map(({ item, values }) => ({ item, score: values.reduce((sum, value) => sum + weightOf(value), 0) }))
+    .reverse()
+    .sort((a, b) => b.score - a.score);
+  const scoreMin = (ranked[0]?.score ?? 0) * scoreShareMin;
+  return ranked.slice(0, relatedMax).flatMap(({ item, score }) => (score >= scoreMin ? [item] : []));
+}
+
+const mayWrite = ({ kind, name, position, outcome }: UserCall): boolean =>
+  kind === 'route' ? !/^(GET|HEAD) /.test(name) : position !== undefined || outcome === 'unknown';
+
+/** A read's result may list every row, and would match any message. */
+const textOf = (call: UserCall): string => (mayWrite(call) ? `${call.input} ${call.result}` : call.input);
+
+const overlap = (a: UserCall, b: UserCall): boolean => a !== b && a.startedAt < b.endedAt && b.startedAt < a.endedAt;
+
+export function traceOf(
+  { position, at, message }: Violation,
+  { callsBefore, isFinal }: InvariantRecord,
+  allRepeats: readonly ForcedRepeat[],
+): Trace {
+  // A final invariant is checked once, so its position says nothing of the cause.
+  const reached = isFinal ? [] : callsBefore.filter((call) => (call.position ?? -1) >= position);
+  const failedBy = reached.reduce((first, { endedAt }) => Math.min(first, endedAt), at);
+  const before = callsBefore.filter(({ startedAt }) => startedAt <= failedBy);
+  const atViolation = reached.filter((call) => call.position === position && call.outcome === 'ok').slice(0, latestMax);
+  const races = before.filter((call) =>
+    atViolation.some((other) => other.input === call.input && overlap(other, call)),
+  );
+  const related = new Set([...relatedTo(message, before, textOf), ...races.slice(-relatedMax)]);
+  // What the same user did just before is often the check that the write relied on.
+  const checks = [...atViolation, ...races.slice(-latestMax)].flatMap(
+    ({ user, startedAt }) => before.findLast((call) => call.user === user && call.endedAt <= startedAt) ?? [],
+  );
+  const latest =
+    isFinal && related.size > 0 ? [] : before.filter(mayWrite).slice(related.size > 0 ? -latestMax : -relatedMax);
+  const calls = [...new Set([...atViolation, ...related, ...checks, ...latest])].sort(
+    (a, b) => a.startedAt - b.startedAt,
+  );
+
+  const earlier = allRepeats.filter((repeat) => repeat.at <= failedBy);
+  const relatedRepeats = relatedTo(message, earlier, ({ input, runId }) => `${input} ${runId}`);
+  const repeats = relatedRepeats.length > 0 ? relatedRepeats : earlier.slice(-latestMax);
+  return {
+    failedBy,
+    calls: calls.map((call) => ({
+      ...call,
+      isAtViolation: atViolation.includes(call),
+      isRelated: related.has(call),
+      overlaps: calls.flatMap((other, index) => (overlap(call, other) ? index : [])),
+    })),
+    repeats: repeats.sort((a, b) => a.at - b.at).map((repeat) => ({ ...repeat, isRelated: relatedRepeats.length > 0 })),
+  };
+}
