@@ -16,8 +16,9 @@ export function readTolerant(
   offset: number,
   lengthBytes: number,
   done: (result: Result<Uint8Array, DiskError>) => void,
+  spare?: Uint8Array,
 ): void {
-  disk.read(file, offset, lengthBytes, (whole) => {
+  const onRead = (whole: Result<Uint8Array, DiskError>): void => {
     if (whole.ok || whole.error.code !== 'io') return done(whole);
     const bytes = new Uint8Array(lengthBytes).fill(unreadable);
     const blocks = Array.from({ length: Math.ceil(lengthBytes / blockBytes) }, (_, i) => i * blockBytes);
@@ -27,5 +28,6 @@ export function readTolerant(
         finished(block.ok || block.error.code === 'io' ? ok(undefined) : err(block.error));
       });
     eachInTurn(blocks, readBlock, (result) => done(result.ok ? ok(bytes) : result));
-  });
+  };
+  disk.read(file, offset, lengthBytes, onRead, spare);
 }

@@ -87,13 +87,15 @@ export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffse
 /** Visits everything after a log file's header block, in order. The bytes are views, valid only during the visit. */
 export function scanLogFile(options: ScanOptions, done: (result: Result<void, DiskError>) => void): void {
   const file = fileName('segment', options.logFile);
-  const scanFrom = (offset: number): void => {
+  // Each window reuses the memory of the one before. New memory would cost more than the read, in page faults and collections.
+  const scanFrom = (offset: number, spare?: Uint8Array): void => {
     if (offset >= options.sizeBytes) return done(ok(undefined));
     const length = Math.min(windowBytes, options.sizeBytes - offset);
-    readTolerant(options.disk, file, offset, length, (read) => {
+    const onRead = (read: Result<Uint8Array, DiskError>): void => {
       if (!read.ok) return done(err(read.error));
-      scanFrom(offset + scanWindow(options, read.value, offset));
-    });
+      scanFrom(offset + scanWindow(options, read.value, offset), read.value);
+    };
+    readTolerant(options.disk, file, offset, length, onRead, spare);
   };
   scanFrom(blockBytes);
 }

@@ -9,6 +9,7 @@ import {
   isAfter,
   type Location,
   type LogIdentity,
+  zerosFrom,
 } from '../format/layout.ts';
 import { LocationIndex } from '../location-index.ts';
 import { LogFileAges } from '../write/log-file-ages.ts';
@@ -110,6 +111,9 @@ export class SlotScan {
     this.decoded.set(sequence, new Array(this.geometry.headerSlots));
     const first = (sequence - 1) * this.geometry.headerSlots + 1;
     for (let op = Math.max(first, this.lowest); op < first + this.geometry.headerSlots; op++) {
+      // Skip empty slots in one step: they are most of a headers file that is being filled.
+      op += Math.floor(zerosFrom(bytes, (op - first) * headerRecordBytes) / headerRecordBytes);
+      if (op === first + this.geometry.headerSlots) break;
       const { state } = this.header(op);
       if (state !== 'none' && op > this.highestHeader) this.highestHeader = op;
       if (state === 'bad') this.badHeaders += 1;

@@ -18,7 +18,7 @@ export class DiskMeter {
     this.disk = {
       list: (done) => disk.list(done),
       size: (file, done) => disk.size(file, done),
-      read: (file, offset, lengthBytes, done) => disk.read(file, offset, lengthBytes, done),
+      read: (file, offset, lengthBytes, done, spare) => disk.read(file, offset, lengthBytes, done, spare),
       free: (done) => disk.free(done),
       rename: (from, to, done) => disk.rename(from, to, done),
       remove: (file, done) => disk.remove(file, done),

@@ -264,9 +264,15 @@ class FileDiskImpl implements FileDisk {
     fs.stat(this.path(file), (cause, stats) => done(cause === null ? ok(stats.size) : err(this.error(file, cause))));
   }
 
-  read(file: string, offset: number, lengthBytes: number, completion: Completion<Uint8Array>): void {
+  read(
+    file: string,
+    offset: number,
+    lengthBytes: number,
+    completion: Completion<Uint8Array>,
+    spare?: Uint8Array,
+  ): void {
     this.withHandle<Uint8Array>(file, this.tracked(completion), ({ fd }, finish) => {
-      const bytes = uninitializedBytes(lengthBytes);
+      const bytes = spare?.subarray(0, lengthBytes) ?? uninitializedBytes(lengthBytes);
       const readFrom = (at: number): void => {
         if (at >= lengthBytes) return finish(ok(bytes));
         fs.read(fd, bytes, at, lengthBytes - at, offset + at, (cause, count) => {

@@ -69,7 +69,7 @@ export class StorageWatch {
     this.disk = {
       list: (done) => disk.list(done),
       size: (file, done) => disk.size(file, done),
-      read: (file, offset, lengthBytes, done) => disk.read(file, offset, lengthBytes, done),
+      read: (file, offset, lengthBytes, done, spare) => disk.read(file, offset, lengthBytes, done, spare),
       free: (done) => disk.free(done),
       sync: (file, done) => disk.sync(file, done),
       syncDirectory: (done) => disk.syncDirectory(done),
