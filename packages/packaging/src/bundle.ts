@@ -16,6 +16,18 @@ const originalUrls = (repository: string, outdir: string): Plugin => ({
   },
 });
 
+/** Importing `node:http` reads all its exports, and its `WebSocket` loads undici, which a node does not need to start. */
+const requiredHttp: Plugin = {
+  name: 'required-http',
+  setup(bundler) {
+    const namespace = 'required';
+    bundler.onResolve({ filter: /^node:http$/ }, ({ kind }) =>
+      kind === 'import-statement' ? { path: 'http', namespace } : undefined,
+    );
+    bundler.onLoad({ filter: /^/, namespace }, () => ({ contents: "module.exports = require('node:http');" }));
+  },
+};
+
 /** For the CommonJS libraries. It avoids `import.meta`, so that an application can still bundle the SDK as CommonJS. */
 const requireBuiltin = `const require = (id) => {
   const builtin = process.getBuiltinModule(id);
@@ -50,7 +62,7 @@ export async function bundle(repository: string): Promise<void> {
     // Optional native add-ons, which ws does without, and the application's own React.
     external: ['bufferutil', 'utf-8-validate', 'react'],
     banner: { js: requireBuiltin },
-    plugins: [originalUrls(repository, outdir)],
+    plugins: [originalUrls(repository, outdir), requiredHttp],
     metafile: true,
   });
   for (const [file, { inputs, imports }] of Object.entries(metafile.outputs)) {
