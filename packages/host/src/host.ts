@@ -482,7 +482,7 @@ export class Host<State> {
 
   /** Looks for missing and short packs, and repairs them. Until then, the replica does not count as a healthy copy. */
   checkPacks(): void {
-    if (this.phase === 'running') this.monitors.packCheck.start();
+    if (this.replica !== undefined && this.phase === 'running') this.monitors.packCheck.request(this.replica);
   }
 
   /** Another process wrote into a file of the data directory, or removed a pack. */

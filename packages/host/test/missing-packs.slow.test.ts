@@ -113,6 +113,22 @@ test('a node is no healthy copy before it has checked its packs', () => {
   expect([condition(hosts, replica), hosts.host(replica).status().damageFound]).toEqual([healthy, 0]);
 });
 
+test.each([
+  ['its view has started', () => false, 1_000],
+  ['three seconds have passed', () => true, 3_500],
+])('a node that starts checks its packs once %s', (_, drops, waitMs) => {
+  const hosts = stored();
+  damage(hosts, hosts.primary, 'missing');
+  hosts.drops = () => true;
+  hosts.restart({ geometry });
+  hosts.host().checkPacks();
+  hosts.run(200);
+  expect(hosts.host().status()).toMatchObject({ status: 'view-change', damageFound: 0 });
+  hosts.drops = drops;
+  hosts.run(waitMs);
+  expect(hosts.host().status().damageFound).toBeGreaterThan(0);
+});
+
 test('nodes keep serving if no peer supplies a lost pack, and repair it once one does', () => {
   const hosts = stored();
   const [replica, holder] = hosts.backups;

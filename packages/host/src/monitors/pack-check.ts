@@ -16,6 +16,12 @@ const messages: Readonly<Partial<Record<Completeness, string>>> = {
     'part of the stored state is missing or damaged, and no peer has supplied it; start the nodes that are down; if that does not help, restore the newest backup',
 };
 
+/** The longest that the first check yields to a start. */
+const postponedUsMax = 3_000_000;
+
+const isStarting = <State>({ status, execution, applied, commit }: Replica<State>): boolean =>
+  status !== 'normal' || !execution.stateLoaded || applied < commit;
+
 /** Looks for missing and short packs without waiting for the scrub, and tells whether the replica is a complete copy. */
 export class PackCheck {
   private readonly options: PackCheckOptions;
@@ -25,12 +31,24 @@ export class PackCheck {
   private isFirst = true;
   /** A pack has vanished or shrunk while the replica ran, and the state has not been found complete since. */
   private isChanged = false;
+  private postponedUntilUs: number | null = null;
 
   constructor(options: PackCheckOptions) {
     this.options = options;
   }
 
-  start(): void {
+  /**
+   * The first check waits for the replay and the view change: it reads every branch twice, and their disk calls would queue behind
+   * those reads. Meanwhile the replica counts as incomplete, and fetches a missing segment from a peer when it needs one.
+   */
+  request<State>(replica: Replica<State>): void {
+    const mayWait = this.isFirst && replica.checkpoint > 0 && replica.group.voters.length > 1;
+    if (mayWait && isStarting(replica)) this.postponedUntilUs ??= replica.now + postponedUsMax;
+    else this.start();
+  }
+
+  private start(): void {
+    this.postponedUntilUs = null;
     const { log, scrub, post } = this.options;
     this.isWantedAgain = this.isReadingSizes;
     if (this.isReadingSizes) return;
@@ -49,6 +67,7 @@ export class PackCheck {
   /** Counts what a walk of the base has found as damage. Call it before the replica handles the event. */
   observe<State>(replica: Replica<State>, event: Event): void {
     const { fetch } = replica.segments;
+    if (this.postponedUntilUs !== null && (replica.now >= this.postponedUntilUs || !isStarting(replica))) this.start();
     if (this.isChanged) this.stopIfLost(replica);
     if (event.type !== 'missing-segments-listed' || fetch.walk?.id !== event.walk || !fetch.walk.isOfBase) return;
     for (const name of event.missing) this.options.scrub.segmentLost(name);
@@ -69,7 +88,8 @@ export class PackCheck {
 
   completeness<State>(replica: Replica<State>): Completeness {
     const known = completenessOf(replica);
-    return known === 'complete' && this.isReadingSizes && this.isFirst ? 'checking' : known;
+    const isUnchecked = this.isFirst && (this.isReadingSizes || this.postponedUntilUs !== null);
+    return known === 'complete' && isUnchecked ? 'checking' : known;
   }
 
   warnings<State>(replica: Replica<State>): readonly StatusWarning[] {
