@@ -152,6 +152,8 @@ export const features = {
   'full-sign-outs': 6,
   /** The head of `$releases` can withdraw the files of releases that are not in force. */
   'withdrawn-files': 6,
+  /** Before a planned handover, a primary names its successor to clients, and commits and announces the ops in flight. */
+  'prepared-handovers': 6,
   /** A client can ping a node, and a status says whether the node has just lost a peer. */
   'client-pings': 6,
 } as const satisfies Readonly<Record<string, number>>;

@@ -266,6 +266,15 @@ export class Host<State> {
     this.post({ type: 'change-members', change, ticket: this.effects.awaitChanged(done), dryRun });
   }
 
+  /**
+   * Asks clients to connect to the next primary. `transfer` or `stop` should follow once the notice is no longer pending.
+   * @internal
+   */
+  announceHandover(isUp: (peer: ReplicaId) => boolean): { readonly isPending: boolean } {
+    if (this.replica !== undefined && this.phase === 'running') this.clients.handover.send(this.replica, isUp);
+    return this.clients.handover;
+  }
+
   /** Asks another replica to become the primary. This one continues as a backup. */
   transfer(): { readonly ok: true } | { readonly ok: false; readonly reason: string } {
     if (this.replica === undefined || this.phase !== 'running') {

@@ -303,6 +303,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'recovery.foundHead': state,
   'shutdown.stopping': state,
   'shutdown.stopped': state,
+  'shutdown.transfer': state,
   'shutdown.deadlineUs': reset('time: no replica is asked to stop', (r) => {
     r.shutdown.deadlineUs = 0;
   }),

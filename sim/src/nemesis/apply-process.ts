@@ -14,7 +14,7 @@ export function endProcess(
     case 'kill':
       return effectOf(takeDown(world, replica, forUs, 'everything'));
     case 'stop':
-      return stop(world, replica, forUs);
+      return handOverAndStop(world, replica, forUs);
     case 'pause':
       return pause(world, replica, forUs);
     case 'upgrade':
@@ -39,6 +39,24 @@ function pause({ cluster, later }: FaultWorld, replica: number, forUs: number): 
 
 /** A handover takes at most 1.5 seconds, but a pause may delay it. */
 const stopWithinUs = 8_000_000;
+
+/** How far apart a primary's notice to its clients, its transfer and its stop can be. */
+const handoverStepUsMax = 50_000;
+
+/** A primary names its successor first, and every second one transfers its role. The drawn `forUs` decides, so a plan needs no more. */
+function handOverAndStop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
+  const machine = world.cluster.machines[replica];
+  const stepUs = forUs % handoverStepUsMax;
+  if (machine?.power !== 'on' || machine.host?.status()?.role !== 'primary' || stepUs === 0)
+    return stop(world, replica, forUs);
+  const { host } = machine;
+  const after = (delayUs: number, work: () => void): void =>
+    world.later(delayUs, () => void (machine.host === host && machine.power === 'on' && work()));
+  machine.input(() => void host.announceHandover(() => true));
+  if (forUs % 2 === 1) after(stepUs, () => machine.input(() => void host.transfer()));
+  after(2 * stepUs, () => stop(world, replica, forUs));
+  return 'waiting';
+}
 
 /** Stops gracefully: the process hands over, closes its log and exits. */
 function stop(world: FaultWorld, replica: number, forUs: number): ActionEffect {

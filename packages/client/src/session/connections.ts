@@ -47,6 +47,8 @@ const slowBytesPerSecond = 500_000;
 const silencesMax = 5;
 /** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
 const shortcutDoublingsMax = 6;
+/** How long a scout waits at an announced successor. The primary hands over within half of that. */
+const handoverMs = 1000;
 
 function excuseStall(link: Link | null, lostMs: number, nowMs: number): void {
   if (link !== null) link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
@@ -91,6 +93,9 @@ export class Connections {
   /** Such dials since the active link became active, and when the last one ended. */
   #shortcuts = 0;
   #shortcutMs = 0;
+  /** The replica to which the primary is about to hand over, and when that notice expires. */
+  #successor = 0 as ReplicaId;
+  #successorUntilMs = 0;
 
   constructor(
     options: SessionOptions,
@@ -164,6 +169,13 @@ export class Connections {
     link.sinceMs = nowMs;
     this.#policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
+    // The primary waits for this before it hands over.
+    if (nowMs < this.#successorUntilMs) this.askStatus(nowMs);
+  }
+
+  expect(successor: ReplicaId, nowMs: number): void {
+    this.#successor = successor;
+    this.#successorUntilMs = nowMs + handoverMs;
   }
 
   /** Returns true if the view is newer than the known one. */
@@ -173,7 +185,7 @@ export class Connections {
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };
     this.#policy.newPrimary(primary);
-    this.#pacing.timeouts = 0;
+    this.#pacing.timeouts = this.#successorUntilMs = 0;
     return true;
   }
 
@@ -222,10 +234,18 @@ export class Connections {
     const isStillFailing = isFailing && !promoted;
     const hasPrimary = this.isPrimary(this.active);
     if (!hasPrimary || !isStillFailing) this.#pacing.endAlarm(nowMs, promoted || !hasPrimary);
-    if (hasPrimary && !isStillFailing) this.#releaseScouts();
+    if (hasPrimary && !isStillFailing) this.#awaitSuccessor(nowMs);
     else if ((!hasPrimary || this.#pacing.raiseAlarm(nowMs)) && this.scout === null) this.#dial(nowMs, isStillFailing);
     this.#askForMembers(nowMs);
     return promoted;
+  }
+
+  /** Beside a primary that serves, the only use for a scout is to wait at its successor. */
+  #awaitSuccessor(nowMs: number): void {
+    if (nowMs >= this.#successorUntilMs) return this.#releaseScouts();
+    const endpoint = this.#policy.of(this.#successor, nowMs);
+    if (this.scout !== null) this.scout.sinceMs = nowMs;
+    else if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }
 
   /** The active link is forwarded although the primary has an address of its own, which is tried now and then. */

@@ -45,6 +45,7 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     case 'view':
       // A view change discards what the old primary had queued.
       if (state.links.learn(message.view, message.primary)) restartSending(state);
+      if (message.successor !== undefined) state.links.expect(message.successor, nowMs);
       return;
     case 'reply':
       link.leadingMs = -Infinity;

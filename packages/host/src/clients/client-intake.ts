@@ -18,6 +18,7 @@ import type { HostOptions } from '../context/host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import { hasLostPeer } from '../monitors/lost-peer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
+import { HandoverNotice } from './handover-notice.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks } from './message-checks.ts';
 import { Responses } from './responses.ts';
@@ -73,6 +74,7 @@ export class ClientIntake<State> {
   readonly watches: Watches<State>;
   readonly checks: MessageChecks<State>;
   readonly responses: Responses<State>;
+  readonly handover: HandoverNotice<State>;
   private readonly intake: ClientIntakeOptions<State>;
   private readonly options: HostOptions<State>;
   private readonly access: AccessGuard<State>;
@@ -107,6 +109,7 @@ export class ClientIntake<State> {
     const { connections, checks } = this;
     const [close, flush] = [(connection: ConnectionId) => this.close(connection), () => this.flush()];
     this.responses = new Responses({ host, replica, access, connections, checks, close, flush });
+    this.handover = new HandoverNotice(connections, this.responses);
     this.watches = new Watches({
       hasher: host.hasher,
       ports: host.ports,
@@ -310,6 +313,7 @@ export class ClientIntake<State> {
 
   private onStatus(connection: ConnectionId): void {
     const { replica } = this;
+    this.handover.confirm(connection);
     this.statusRow ??= this.intake.statusRow();
     const row = this.access.visibleStatus(connection, this.statusRow);
     const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));

@@ -4,6 +4,7 @@ import { formatAddress } from '../config/address.ts';
 import { expire } from '../platform/expire.ts';
 import type { RunningNode } from './running-node.ts';
 import { version } from '../platform/version.ts';
+import { announceHandover } from '../zones/announce-handover.ts';
 import { finishAttempts } from '../zones/finish-attempts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
@@ -97,12 +98,13 @@ function reportLate(node: NodeAssembly, fault: LateFault): void {
 
 async function stop(node: NodeAssembly): Promise<void> {
   const graceMs = node.settings.current.stopGraceMs;
-  // The three waits share this time, because the stop timeouts of released deployments allow only for two.
+  // The waits share this time, because the stop timeouts of released deployments allow only for two.
   const untilMs = performance.now() + 2 * graceMs;
   node.zones.stop();
   const drained = Promise.race([node.webhook.drain(), expire(Math.min(graceMs, closeMaxMs))]);
   await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : graceMs);
   node.logger.write('info', 'stopping: handing over', {});
+  await announceHandover(node.host, node.peers, untilMs - graceMs - performance.now());
   node.clients.refuseNew();
   node.api.refuseNew();
   const publicClosed = node.publicPorts?.close();

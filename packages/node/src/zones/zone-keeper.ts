@@ -11,6 +11,7 @@ import { type ZoneProfile, zonesMax } from '@kimberlite/wire';
 import type { TransferAnswer } from '../admin/admin-actions.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
 import type { PeerNetwork } from '../peers/peer-network.ts';
+import { announceHandover } from './announce-handover.ts';
 import { finishAttempts } from './finish-attempts.ts';
 
 /** The longest that a transfer waits for started actions. The operator's command gives up after 15 seconds. */
@@ -130,11 +131,12 @@ export class ZoneKeeper {
   }
 
   private async handOver(): Promise<TransferAnswer> {
-    const { host, settings, logger } = this.options;
+    const { host, peers, settings, logger } = this.options;
     // The host refuses these.
     if (host.status()?.role !== 'primary' || host.group().voters.length === 1) return host.transfer();
     const graceMs = Math.min(settings.current.stopGraceMs, transferGraceMsMax);
-    return (this.handingOver ??= finishAttempts(host, logger, graceMs).then((resume) => {
+    return (this.handingOver ??= finishAttempts(host, logger, graceMs).then(async (resume) => {
+      await announceHandover(host, peers, graceMs);
       this.handingOver = null;
       setTimeout(resume, viewChangeMs).unref();
       return host.transfer();

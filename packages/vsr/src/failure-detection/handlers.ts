@@ -140,7 +140,7 @@ function forfeitIfStuck<S>(r: Replica<S>): void {
   if (waitsTooLong(r) && !isSoleVoter(r)) voteToLeave(r);
   else if (isApplying && !isPartlyIsolated(r) && !isOutpaced) {
     r.detector.progress = { applied: r.applied, atUs: r.now };
-    if (!r.shutdown.stopping) r.viewChange.voted = false;
+    if (!r.shutdown.stopping && r.shutdown.transfer === null) r.viewChange.voted = false;
     // A sole voter cannot hand over, but a standby may have a checkpoint after the missing op.
   } else if (isSoleVoter(r)) watchForTrimmedLog(r);
   else if (r.now - r.detector.progress.atUs >= r.timing.forfeitMs * 1000) {

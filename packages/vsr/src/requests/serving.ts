@@ -7,7 +7,7 @@ import type { Replica } from '../replica.ts';
 export function whyNotServing<S>(r: Replica<S>): RefusalReason | null {
   if (r.shutdown.stopping) return 'stopping';
   if (r.status === 'recovering-head') return 'recovering';
-  if (r.status === 'view-change') return 'view-change';
+  if (r.status === 'view-change' || r.shutdown.transfer !== null) return 'view-change';
   if (!isNormalPrimary(r)) return 'not-primary';
   if (mayHaveDiverged(r)) return 'quarantined';
   if (r.detector.silent) return 'unavailable';

@@ -8,7 +8,7 @@ import { refuseQueued } from '../requests/admission.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 import { emitStopped } from './state.ts';
 
-// Graceful shutdown. A primary hands over before it stops, using an ordinary vote and an ordinary view change.
+// Graceful shutdown and transfers. A primary hands over by an ordinary vote and an ordinary view change.
 
 export function onStop<S>(r: Replica<S>): void {
   if (r.shutdown.stopping) return;
@@ -17,12 +17,14 @@ export function onStop<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r)) return emitStopped(r);
   refuseQueued(r, 'stopping');
   r.shutdown.deadlineUs = r.now + r.timing.stopMs * 1000;
+  if (r.head === r.commit && isInForce('prepared-handovers', r.versions.inForce)) sendHeartbeat(r);
   handOver(r);
 }
 
 /** Votes to leave the view once no op is in flight. Repeats until the next view starts or the deadline passes. */
 export function handOver<S>(r: Replica<S>): void {
-  if (!r.shutdown.stopping || r.shutdown.stopped) return;
+  if (r.shutdown.stopped) return;
+  if (!r.shutdown.stopping) return advanceTransfer(r);
   if (r.now >= r.shutdown.deadlineUs) return emitStopped(r);
   setTimer(r, 'stop', r.timing.voteResendMs);
   if (!isNormalPrimary(r) || r.head > r.commit) return;
@@ -30,16 +32,30 @@ export function handOver<S>(r: Replica<S>): void {
   voteToLeave(r);
 }
 
-/** After a commit: a stopping primary refuses writes, so it votes without waiting for its timer. */
+/** After a commit: a primary that hands over refuses writes, so it votes without waiting for its timer. */
 export function handOverIfDrained<S>(r: Replica<S>): void {
-  if (!r.shutdown.stopping || !isNormalPrimary(r) || isSoleVoter(r) || r.head > r.commit) return;
+  if (!r.shutdown.stopping && r.shutdown.transfer !== 'draining') return;
+  if (!isNormalPrimary(r) || isSoleVoter(r) || r.head > r.commit) return;
   if (!isInForce('early-votes', r.versions.inForce)) return;
   // Announce the commit first, so that the next primary need not commit these ops again.
   sendHeartbeat(r);
   handOver(r);
 }
 
-/** Votes once to leave the view. The operator can check the result and retry. */
+/** Commits the ops in flight, and votes once to leave the view. The operator can check the result and retry. */
 export function onTransfer<S>(r: Replica<S>): void {
-  if (isNormalPrimary(r) && !isSoleVoter(r)) voteToLeave(r);
+  if (!isNormalPrimary(r) || isSoleVoter(r)) return;
+  if (r.shutdown.transfer !== null || !isInForce('prepared-handovers', r.versions.inForce)) return voteToLeave(r);
+  r.shutdown.transfer = 'draining';
+  refuseQueued(r, 'view-change');
+  setTimer(r, 'stop', r.timing.voteResendMs);
+  handOverIfDrained(r);
+}
+
+/** Neither phase outlasts the timer: a primary that cannot commit votes anyway, and one whose vote was lost serves again. */
+function advanceTransfer<S>(r: Replica<S>): void {
+  r.shutdown.transfer = r.shutdown.transfer === 'draining' ? 'voted' : null;
+  if (r.shutdown.transfer === null) return;
+  setTimer(r, 'stop', r.timing.voteWindowMs);
+  voteToLeave(r);
 }

@@ -6,9 +6,16 @@ export interface ShutdownState {
   stopped: boolean;
   /** When a stopping primary exits even if it has not handed over. */
   deadlineUs: number;
+  /** The phase of a transfer, during which the primary refuses requests. It ends with the view, or by the `stop` timer. */
+  transfer: 'draining' | 'voted' | null;
 }
 
-export const createShutdownState = (): ShutdownState => ({ stopping: false, stopped: false, deadlineUs: 0 });
+export const createShutdownState = (): ShutdownState => ({
+  stopping: false,
+  stopped: false,
+  deadlineUs: 0,
+  transfer: null,
+});
 
 export const cloneShutdownState = (shutdown: ShutdownState): ShutdownState => ({ ...shutdown });
 

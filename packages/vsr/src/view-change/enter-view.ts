@@ -42,6 +42,7 @@ export function leaveView<S>(r: Replica<S>): void {
   r.replication.stash.clear();
   r.viewChange.voted = false;
   r.intake.serving = false;
+  r.shutdown.transfer = null;
   resetFailureDetector(r.detector);
   resetRounds(r.reading);
   stopAsking(r);

@@ -216,7 +216,13 @@ export type ServerMessage =
       readonly members: readonly MemberAddress[];
     }
   /** Announces a new view and its primary. Sent only for a durable log view. */
-  | { readonly type: 'view'; readonly view: View; readonly primary: ReplicaId }
+  | {
+      readonly type: 'view';
+      readonly view: View;
+      readonly primary: ReplicaId;
+      /** The primary is about to hand over to this replica. The client connects there, and then sends `status` here. Since protocol version 6. */
+      readonly successor?: ReplicaId;
+    }
   | { readonly type: 'reply'; readonly reply: ClientReply }
   /** All changes up to `through` have now been sent. It is null if a position continues in the next message. */
   | { readonly type: 'changes'; readonly watch: number; readonly through: number | null; readonly body: Uint8Array }

@@ -213,7 +213,12 @@ const error = object({ type: literal('error'), code: oneOf(connectionErrorCodes)
 const serverMessages = <Row>(row: Schema<Row>) =>
   [
     welcome,
-    object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
+    object({
+      type: literal('view'),
+      view: integer<Welcome['view']>(),
+      primary: replica<Welcome['primary']>(),
+      successor: optional(replica<Welcome['primary']>()),
+    }),
     object({ type: literal('reply'), reply }),
     object({
       type: literal('status'),

@@ -1,0 +1,19 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Host } from '@kimberlite/host';
+import type { PeerNetwork } from '../peers/peer-network.ts';
+
+/** Enough for a handshake with TLS at a round trip of 100 ms. Clients keep the connection for twice as long. */
+const waitMsMax = 500;
+const pollMs = 10;
+
+/** Call it just before a planned handover. The primary serves on until its clients have connected to the successor. */
+export async function announceHandover(
+  host: Host<unknown>,
+  peers: Pick<PeerNetwork, 'isConnected'>,
+  graceMs: number,
+): Promise<void> {
+  if (graceMs <= 0) return;
+  const untilMs = performance.now() + Math.min(waitMsMax, graceMs);
+  const notice = host.announceHandover((peer) => peers.isConnected(peer));
+  while (notice.isPending && performance.now() < untilMs) await sleep(pollMs);
+}
