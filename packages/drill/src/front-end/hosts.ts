@@ -10,6 +10,7 @@ import {
 import { awaitHealth } from '../hosts/host-faults.ts';
 import { hostScenarios, isHostScenario, outageOf } from '../hosts/host-scenarios.ts';
 import { roundsDefault } from '../index.ts';
+import { probeEveryMs } from '../probe.ts';
 import { aboutOf, type DrillFlags, type DrillName, rateOf } from './flags.ts';
 
 /** A healthy node can lag for a moment. */
@@ -68,7 +69,7 @@ export function describeHostPlan(
   return [
     `On the live cluster of ${where}, this drill will do the following ${rounds === 1 ? 'once' : `${rounds} times`}:`,
     ...steps,
-    `Real users meet the same faults. The drill adds up to ${rateOf('', flags)} calls a second, in a tenant of its own.`,
+    `Real users meet the same faults. In a tenant of its own, the drill makes up to ${rateOf('', flags)} calls a second, and ${1000 / probeEveryMs} reads at each node.`,
     ...(faultsOf(names).length > 0 ? [ending] : []),
     ...(hosts.isTunnelled
       ? ['The client ports cannot be reached from here, so the load goes through ssh, whose delay counts in the gaps.']

@@ -91,7 +91,8 @@ export class HostCustody implements TenantCustody {
 
   async add(tenantId: number): Promise<void> {
     this.tenantIds.add(tenantId);
-    await Promise.all(this.keepers.map((keeper) => this.renew(keeper)));
+    // An earlier drill's unit may just be removing its files.
+    await Promise.all(this.keepers.map((keeper) => this.renew(keeper).catch(() => this.renew(keeper))));
   }
 
   async release(tenantId: number): Promise<void> {

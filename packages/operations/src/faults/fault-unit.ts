@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { fail, faultLeaseSeconds, faultSecondsMax, type ProcessFault } from '@kimberlite/tooling';
 import { type Host, runChecked, type Session, script } from '../hosts/host.ts';
 import { layout } from '../hosts/layout.ts';
@@ -58,7 +59,7 @@ systemctl stop ${unit} 2> /dev/null || true
 rm -rf ${directory}
 mkdir -m 700 ${directory}
 cd ${directory}
-for name in main strike count undo; do printf '%s\\n' "$1" > $name; shift; done
+for name in id main strike count undo; do printf '%s\\n' "$1" > $name; shift; done
 mkfifo in out
 systemd-run --quiet --collect --unit=${unit} --description='Fault of kimberlite drill' \\
   -p RuntimeMaxSec=${faultSecondsMax} -p KillSignal=SIGKILL -p 'ExecStopPost=/bin/sh ${directory}/undo' /bin/sh -e ${directory}/main
@@ -66,12 +67,16 @@ cat <&3 > in &
 timeout ${2 * faultSecondsMax} cat out || true
 kill $! 2> /dev/null || true`;
 
-const awaitUndo = `systemctl stop ${unit} 2> /dev/null || [ ! -e ${directory}/struck ]`;
+/** A drill that was suspended may find another's fault. */
+const awaitUndo = `
+grep -qsx "$1" ${directory}/id || exit 0
+systemctl stop ${unit} 2> /dev/null || [ ! -e ${directory}/struck ]`;
 
 const heartbeatMs = 1000;
 
 /** One fault on one host. */
 export class FaultUnit {
+  private readonly id = randomUUID();
   private readonly host: Host;
   private readonly session: Session;
   private readonly lines: string[] = [];
@@ -81,7 +86,7 @@ export class FaultUnit {
   constructor(host: Host, guarded: Host, { strike, count, undo }: FaultScripts) {
     this.host = host;
     const afterwards = `if [ -e ${directory}/struck ]; then ${undo}; fi\nrm -rf ${directory}`;
-    this.session = guarded.open(script(relay, main, strike, count, afterwards), (line) => {
+    this.session = guarded.open(script(relay, this.id, main, strike, count, afterwards), (line) => {
       const waiter = this.waiters.get(line.split(' ', 1)[0] ?? '');
       if (waiter === undefined) this.lines.push(line);
       else waiter(line);
@@ -109,7 +114,7 @@ export class FaultUnit {
     this.session.send('end');
     const line = await this.next('ended');
     this.session.close();
-    await runChecked(this.host, 'end the fault', script(awaitUndo));
+    await runChecked(this.host, 'end the fault', script(awaitUndo, this.id));
     return line === null ? null : (line.match(/\d+/g) ?? []).map(Number).reduce((sum, count) => sum + count, 0);
   }
 
