@@ -17,3 +17,17 @@ test('a drill neither uses nor deletes a tenant that exists', async () => {
   await tenant.remove();
   expect(await tenantIds()).toEqual([1]);
 });
+
+test("the hosts' custody covers only a tenant that the drill has created and not kept", async () => {
+  const { server } = await startTenant();
+  const held = new Set<number>();
+  const custody = { add: async (id: number) => void held.add(id), release: async (id: number) => void held.delete(id) };
+  let id = 0;
+  for (const ending of ['keep', 'remove'] as const) {
+    const tenant = new DrillTenant({ endpoints: [server.endpoint], custody });
+    const created = await tenant.create(() => ++id);
+    expect([...held]).toEqual([created]);
+    await tenant[ending]();
+    expect([...held]).toEqual([]);
+  }
+});
