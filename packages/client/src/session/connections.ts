@@ -78,6 +78,9 @@ export class Connections {
   readonly #stalls = new StallDetector(stallMs);
   /** Connections replaced for being silent since a request was last answered quickly. */
   #silences = 0;
+  /** Dials since the active connection began to seem dead, and whether the latest went to its own replica. */
+  #searches = 0;
+  #isRedial = false;
   /** When the member list was last requested, and how often since it was last complete. */
   #askedMs = -Infinity;
   #askedCount = 0;
@@ -355,7 +358,7 @@ export class Connections {
     // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.
     const primary = known === null ? null : this.#policy.of(known.primary, nowMs);
     const blocksPrimary = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
-    const isHurried = blocksPrimary || this.#policy.isUnlikely(scout.endpoint);
+    const isHurried = blocksPrimary || this.#isRedial || this.#policy.isUnlikely(scout.endpoint);
     const timeoutMs = Math.ceil(
       this.#pacing.extendedMs(isHurried ? this.#timing.dwellMs : this.#timing.greetingTimeoutMs),
     );
@@ -371,7 +374,8 @@ export class Connections {
       this.drop(this.#late, 'the handshake timed out', nowMs);
     }
     if (this.#late !== null) return void this.drop(scout, reason, nowMs);
-    this.#policy.failed(scout.endpoint, reason, nowMs);
+    // A hurried redial proves nothing yet, and a failure would divert later dials through other nodes.
+    if (!this.#isRedial) this.#policy.failed(scout.endpoint, reason, nowMs);
     this.#late = scout;
     this.scout = null;
   }
@@ -424,6 +428,8 @@ export class Connections {
   }
 
   #releaseScouts(): void {
+    this.#searches = 0;
+    this.#isRedial = false;
     this.#releaseScout();
     this.#late?.close();
     this.#late = null;
@@ -438,11 +444,12 @@ export class Connections {
     const except = this.active?.endpoint ?? null;
     const primary = this.known === null ? null : this.#policy.of(this.known.primary, nowMs);
     // Also redial a primary that has long been silent, because only the connection may be dead. Alternate with the
-    // other endpoints, if any may be dialled now.
+    // other endpoints, if any may be dialled now. They go first: after an idle time, any connection has long been silent.
     const isDead = this.#isDead(isFailing, nowMs);
     // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
-    const isOther = primary !== except || !this.isPrimary(this.active);
-    const useful = primary !== null && (isOther || (isDead && this.#nextNumber % 2 === 0));
+    const isOther = !this.isPrimary(this.active);
+    this.#isRedial = isDead && !isOther && this.#searches++ % 2 === 1;
+    const useful = primary !== null && (isOther || this.#isRedial);
     const endpoint = useful ? primary : (this.#policy.next(except, nowMs) ?? (isDead ? primary : null));
     if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }

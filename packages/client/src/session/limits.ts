@@ -59,7 +59,7 @@ export interface ClientTiming {
   /**
    * Time without a reply to a pending call before the client also tries another endpoint. This and `resendMs` grow
    * while replies are slow, up to half of `deadLinkMs`.
-   * @default 300
+   * @default 220
    */
   readonly silenceMs: number;
   /**
@@ -94,7 +94,8 @@ export interface ClientTiming {
   readonly unsettledMs: number;
   /**
    * Time without a reply to a pending call before the connection to the primary is presumed dead. Large requests get
-   * extra time for slow networks.
+   * extra time for slow networks. The connection for watches is pinged after half this time without a message, and dropped after twice
+   * this time, or sooner if another node has lost contact too.
    * @default 2000
    */
   readonly deadLinkMs: number;
@@ -115,7 +116,7 @@ export interface ClientTiming {
 export const defaultTiming: ClientTiming = {
   callTimeoutMs: 30_000,
   greetingTimeoutMs: 1_000,
-  silenceMs: 300,
+  silenceMs: 220,
   resendMs: 400,
   resendMaxMs: 8_000,
   dwellMs: 200,

@@ -7,6 +7,8 @@ import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebui
 
 /** Slow replies are forgotten after this multiple of `deadLinkMs` without any. */
 const keptPauses = 10;
+/** The part of `silenceMs` that a single slow reply counts for, and that remains of the usual reply time after a pause. */
+const slowShare = 0.7;
 
 export const noRequest = requestNumber(0);
 
@@ -173,7 +175,7 @@ export class RequestsInFlight {
     if (attempts > 1) return;
     const usualMs = this.#recentUsualMs(nowMs);
     // The cap keeps one slow query or stall from extending any timeout.
-    const tookMs = Math.min(nowMs - sentMs, 2 * usualMs + this.#timing.silenceMs / 2);
+    const tookMs = Math.min(nowMs - sentMs, 2 * usualMs + slowShare * this.#timing.silenceMs);
     this.#usualMs = usualMs + (tookMs - usualMs) / 4;
     this.#repliedMs = nowMs;
   }
@@ -182,7 +184,7 @@ export class RequestsInFlight {
   #recentUsualMs(nowMs: number): number {
     const pauses = (nowMs - this.#repliedMs) / this.#timing.deadLinkMs;
     if (pauses <= 1) return this.#usualMs;
-    return pauses > keptPauses ? 0 : Math.min(this.#usualMs, this.#timing.silenceMs / 2);
+    return pauses > keptPauses ? 0 : Math.min(this.#usualMs, slowShare * this.#timing.silenceMs);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { BackupReads, BackupReadsOption } from './backup-reads.ts';
+import type { Link } from './connections.ts';
 import { abortedText, closedFailure, closedText } from './failure.ts';
 import { compactRequestsVersion, leadingStatusVersion, shapedCallsVersion } from './feature-versions.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
@@ -16,6 +17,8 @@ import type { VersionRequests } from './version-in-force.ts';
 const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
 const askShare = 0.6;
+/** The same part while replies are quick. A primary that has lost its backups claims to lead for another 150 ms. */
+const quickAskShare = 0.75;
 /** The most that slow replies multiply `waitTickMs` by. */
 const slowdownMax = 3;
 
@@ -174,8 +177,11 @@ export class Session {
 /** While slow replies extend the timeouts, ticks are rarer too. Those of many sessions would otherwise slow their process further. */
 function pendingTickMs({ calls, links, refusals, flight, timing }: SessionState, nowMs: number): number {
   if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return tickMs;
-  const slowdown = Math.floor(flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs) || 1;
-  const waitMs = waitTickMs * Math.min(slowdown, slowdownMax);
+  const slowdown = flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs || 1;
+  // The connection to the next primary should be ready when its view starts, so the silence timeout must not wait for a tick.
+  const waited = (nowMs - (links.active as Link).unansweredMs) / timing.silenceMs;
+  if (slowdown === 1 && waited > askShare && waited <= 1) return tickMs;
+  const waitMs = waitTickMs * Math.min(Math.floor(slowdown), slowdownMax);
   return calls.nextDeadlineMs > nowMs + 2 * waitMs ? waitMs : tickMs;
 }
 
@@ -189,9 +195,10 @@ function checkActive({ links, refusals, timing, sender, flight, listenedMs }: Se
   if (listenedMs < askShare * timing.silenceMs) return false;
   const waitingMs = Math.min(active.unansweredMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs());
   const silentMs = nowMs - Math.max(active.repliedMs, waitingMs);
-  if (silentMs <= askShare * silenceMs) return false;
+  const askMs = Math.max(askShare * silenceMs, quickAskShare * timing.silenceMs);
+  if (silentMs <= askMs) return false;
   // Asking a slow primary whether it still leads costs far less than dialling the other nodes.
-  const isDue = nowMs - active.askedMs > (active.leadingMs < active.askedMs ? silenceMs : timing.deadLinkMs / 2);
+  const isDue = nowMs - active.askedMs > (active.leadingMs < active.askedMs ? askMs : timing.deadLinkMs / 2);
   if (isDue && active.version >= leadingStatusVersion) links.askStatus(nowMs);
   // A confirmation from before the wait says nothing about it.
   if (active.leadingMs > Math.max(waitingMs, nowMs - timing.deadLinkMs)) return false;
