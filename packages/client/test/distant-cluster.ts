@@ -10,6 +10,7 @@ import {
 import { createClientSession, type SessionOutput, type WatchOutput, WatchSession } from '../src/index.ts';
 import { BackupReads } from '../src/session/backup-reads.ts';
 import type { Level, SessionInput } from '../src/session/session-types.ts';
+import type { WatchSessionOptions } from '../src/session/watch-types.ts';
 import type { SocketInput } from '../src/transport/sockets.ts';
 import { codec, type Query, type Reply, statusOf } from './scripted-server.ts';
 
@@ -30,6 +31,9 @@ export class DistantCluster {
   /** Its primary is replica `view % 3`. A replica that is cut off stays in view 0. */
   view = 0;
   isBusy = false;
+  /** What each status reports. */
+  hasLostPeer = false;
+  pings = 0;
   readonly conditions: Condition[] = ['healthy', 'healthy', 'healthy'];
   /** The op that each replica has applied. A write raises that of the primary only. */
   readonly applied = [1, 1, 1];
@@ -94,8 +98,8 @@ export class DistantCluster {
   }
 
   /** Starts a watch session with one watch. */
-  watch(): WatchSession {
-    const session = new WatchSession({ ...this.options, cluster: null });
+  watch(more: Partial<WatchSessionOptions> = {}): WatchSession {
+    const session = new WatchSession({ ...this.options, cluster: null, ...more });
     this.client = session;
     this.execute(session.step({ type: 'watch', watch: 1, body: new Uint8Array(), after: 0 }, this.nowMs));
     return session;
@@ -162,6 +166,10 @@ export class DistantCluster {
     if (link === undefined) return;
     const replica = replicaId(link.replica);
     const condition = this.conditions[replica];
+    if (message.type === 'status' && message.isPing) {
+      this.pings += 1;
+      return this.deliver(connection, { type: 'progress', through: 0, watches: [], altered: [] });
+    }
     this.received.push({ ...message, replica, connection });
     const endpoints = ids.map((id) => (this.balancer === null ? `ws://${id}` : front));
     if (message.type === 'hello') {
@@ -174,7 +182,12 @@ export class DistantCluster {
       const status = condition === 'recovering' || condition === 'quarantined' ? condition : 'normal';
       const [hasQuorum, isCaughtUp] = [condition !== 'cut-off', condition !== 'lagging'];
       const health = { contacts: [], lag: 0, writes: null, hasQuorum, isCaughtUp };
-      this.deliver(connection, { type: 'status', row: { ...healthy.row, status, health }, isBusy: this.isBusy });
+      this.deliver(connection, {
+        type: 'status',
+        row: { ...healthy.row, status, health },
+        isBusy: this.isBusy,
+        hasLostPeer: this.hasLostPeer,
+      });
     } else if (message.type === 'request') {
       this.deliver(connection, { type: 'reply', reply: this.apply(replica, message.request) });
     } else if (message.type === 'query') {

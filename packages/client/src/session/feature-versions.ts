@@ -15,3 +15,4 @@ export const definitionsVersion: Since['definitions'] = 4;
 export const leadingStatusVersion: Since['leading-status'] = 4;
 export const liveRoundsVersion: Since['live-rounds'] = 4;
 export const backupReadsVersion: Since['backup-reads'] = 5;
+export const clientPingsVersion: Since['client-pings'] = 6;

@@ -48,6 +48,8 @@ export class MeasuredLink {
   mayBeSlow = false;
   /** Signs of bad health since the last healthy status. */
   strikes = 0;
+  /** Of a probe: whether its latest status reported that a member has just fallen silent. */
+  declare hasLostPeer: boolean | undefined;
   readonly #options: LinkOptions;
   readonly #emit: EmitLinkOutput;
 

@@ -114,8 +114,10 @@ export class Nearest<Link extends MeasuredLink> {
     if (!messages.ok) return this.stop();
     probe.receivedMs = nowMs;
     for (const message of messages.value) {
-      if (message.type === 'status') probe.onStatus(message.row, nowMs);
-      else if (message.type === 'welcome' && speaks(codec.versions, message.protocolVersion)) {
+      if (message.type === 'status') {
+        probe.onStatus(message.row, nowMs);
+        probe.hasLostPeer = message.hasLostPeer;
+      } else if (message.type === 'welcome' && speaks(codec.versions, message.protocolVersion)) {
         probe.onWelcome(message, nowMs);
         probe.send(probe.askStatus(nowMs));
       }

@@ -8,9 +8,8 @@ import {
 import { permissionDenied } from './denial.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';
+import { clientPingsVersion, liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
-import { MeasuredLink } from './measured-link.ts';
 import { withMissingFeature } from './missing-feature.ts';
 import { check, Nearest } from './nearest.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
@@ -18,19 +17,13 @@ import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
 import { HeldCalls } from './watch-held-calls.ts';
+import { WatchLink as Link } from './watch-link.ts';
 import { LiveSets } from './watch-live-sets.ts';
 import type { Reroute, WatchId, WatchInput, WatchOutput, WatchSessionOptions } from './watch-types.ts';
 
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
 const movingText = 'the tenant is moving';
-
-class Link extends MeasuredLink {
-  /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
-  leaveFor?: string;
-  /** The tenants whose watches were handed over from this connection. */
-  readonly left = new Set<number>();
-}
 
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
 const checkMs = 4_000;
@@ -101,7 +94,7 @@ export class Watches {
   /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
     if (!('connection' in input && this.#nearest.take(input, this.#cluster, nowMs))) this.#take(input, nowMs);
-    if (input.type !== 'close') this.#maintain(nowMs);
+    if (input.type !== 'close') this.#maintain(input.type === 'tick', nowMs);
     this.#held.settle(nowMs);
     this.#link?.send(this.#outbox);
     this.#outbox = [];
@@ -227,7 +220,7 @@ export class Watches {
   }
 
   /** Dials, probes and drops the connection as needed. */
-  #maintain(nowMs: number): void {
+  #maintain(isTick: boolean, nowMs: number): void {
     const link = this.#link;
     const timing = this.#timing;
     const lostMs = this.#stalls.lostMs(nowMs);
@@ -258,13 +251,42 @@ export class Watches {
     if (quietMs > 2 * timeoutMs) {
       this.#silences += 1;
       this.#silentMs = nowMs;
-      return this.#drop(link, 'the node stopped responding', nowMs);
+      this.#drop(link, 'the node stopped responding', nowMs);
+      // By the next tick, the same endpoint would be due again.
+      return this.#dial(nowMs);
     }
     const lacksMembers = this.#policy.isIncomplete() && nowMs - this.#askedMs > 10 * timing.resendMs;
     if (lacksMembers) this.#askedMs = nowMs;
     if (lacksMembers || quietMs >= timeoutMs) this.#outbox.push(...link.askStatus(nowMs));
+    if (!this.#options.nearest) return;
+    // Only a tick finds silence, because it comes after the sockets were read.
+    if (isTick && link.version >= clientPingsVersion && link.ping(timeoutMs, nowMs)) this.#probe(link, nowMs);
+    if (link.probes > 0) this.#leaveIfLost(link, nowMs);
     // A replica that runs new live queries seems far away, and a move would start them all again.
-    if (this.#options.nearest && !this.#live.isLoading) this.#moveNearer(link, nowMs);
+    else if (!this.#live.isLoading) this.#moveNearer(link, nowMs);
+  }
+
+  /** Dials another node beside a silent one, unless one has answered. */
+  #probe(link: Link, nowMs: number): void {
+    const policy = this.#policy;
+    const attempt = link.probes++;
+    if (this.#nearest.probe?.welcome || policy.known().length < 2) return;
+    this.#nearest.stop();
+    // A client that uses a balancer may not reach the advertised addresses. The same name may lead to another host next time.
+    const own = policy.viaOf(link.endpoint) ?? link.endpoint;
+    const isAdvertised = (other: string): boolean => policy.known().some(({ endpoint }) => endpoint === other);
+    const others = policy.list().filter((other) => other !== own);
+    const alike = others.filter((other) => isAdvertised(other) === isAdvertised(own));
+    this.#nearest.probe = this.#open([...alike, own, others[0]][attempt] ?? own, nowMs);
+  }
+
+  /** Moves only if that node has lost a peer too. Otherwise the network may be slow, and a large message would start over. */
+  #leaveIfLost(link: Link, nowMs: number): void {
+    const { probe } = this.#nearest;
+    if (!probe?.welcome) return;
+    if (!probe.hasLostPeer) return check(probe, 2 * idleTickMs, nowMs);
+    this.#nearest.probe = null;
+    this.#move(link, probe, nowMs);
   }
 
   #moveNearer(link: Link, nowMs: number): void {
@@ -273,7 +295,10 @@ export class Watches {
       return check(link, checkMs, nowMs);
     }
     const better = this.#nearest.seek(link, checkMs, nowMs);
-    if (better === null) return;
+    if (better !== null) this.#move(link, better, nowMs);
+  }
+
+  #move(link: Link, better: Link, nowMs: number): void {
     // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.
     if ([...this.#watches.values()].some(({ misses }) => misses > 0)) return better.close();
     this.#drop(link, null, nowMs);
@@ -351,7 +376,8 @@ export class Watches {
   #onFrame(connection: ConnectionNumber, frame: Uint8Array, nowMs: number): void {
     const link = this.#link;
     if (link?.number !== connection) return;
-    link.receivedMs = nowMs;
+    if (link.probes > 0) this.#nearest.stop();
+    link.onFrame(nowMs);
     const messages = this.#options.codec.decodeServerFrame(frame);
     if (!messages.ok) return this.#drop(link, messages.error.message, nowMs);
     for (const message of messages.value) if (this.#link === link) this.#onMessage(link, message, nowMs);

@@ -9,6 +9,7 @@ import { WebSocket as NodeSocket } from 'ws';
 import { BackupReads } from '../session/backup-reads.ts';
 import { AuthoritySource, parseAuthorities } from './authority-source.ts';
 import { paceTlsDials } from './paced-dials.ts';
+import { SilentAddresses } from './silent-addresses.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
@@ -42,7 +43,7 @@ function createResolver(): NameResolver {
 /** With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. `headers` go with each upgrade. */
 export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<string, string>): Platform {
   const resolver = createResolver();
-  const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
+  const silent = new SilentAddresses(() => performance.now());
   // Parsing the CA for every dial would be a large part of a handshake's cost.
   let trusted = lastTrusted;
   const contextOf = (ca: string): SecureContext => {
@@ -52,8 +53,17 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
   };
   const lostTrust = new LostTrustWarning();
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
-    const socket = new NodeSocket(endpoint, {
-      ...socketOptions,
+    /** Set only if the name has several addresses of one family. Those of `localhost` lead to one host. */
+    let address: string | undefined;
+    const lookup = socketLookup((host, done) =>
+      resolver.resolve(host, (error, found) => {
+        if (new Set(found.map(({ family }) => family)).size === found.length) return done(error, found);
+        socket.once('upgrade', (response) => (address = response.socket.remoteAddress));
+        done(error, silent.order(found));
+      }),
+    );
+    const socket: NodeSocket = new NodeSocket(endpoint, {
+      ...({ lookup } as object),
       ...(headers !== undefined && { headers: headers() }),
       ...(openStream !== undefined && { createConnection: () => openStream() as TcpSocket }),
       ...(ca !== undefined && { secureContext: contextOf(ca) }),
@@ -69,6 +79,7 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
       listener.onOpen();
     });
     socket.on('message', (data) => {
+      if (address !== undefined) silent.answered(address);
       if (data instanceof Uint8Array) listener.onFrame(data);
     });
     let refusal: string | null = null;
@@ -87,7 +98,10 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
     });
     socket.on('close', (_code, text) => listener.onClose(text.length > 0 ? text.toString() : (refusal ?? reason)));
     return {
-      send: (frame) => socket.send(frame),
+      send: (frame) => {
+        if (address !== undefined) silent.asked(address);
+        socket.send(frame);
+      },
       unsentBytes: () => socket.bufferedAmount,
       close: () =>
         new Promise((resolve) => {

@@ -1,0 +1,38 @@
+import { MeasuredLink } from './measured-link.ts';
+
+/** What each answered ping leaves of an earlier, longer delay. It halves in about a quarter of a minute. */
+const fading = 0.95;
+
+/** A connection for watches and live queries. */
+export class WatchLink extends MeasuredLink {
+  /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
+  declare leaveFor?: string;
+  /** The tenants whose watches were handed over from this connection. */
+  readonly left = new Set<number>();
+  /** The other connections that were dialled because it is silent. */
+  probes = 0;
+  /** When it was pinged, or infinity if a frame has arrived since. */
+  #pingedMs = Infinity;
+  /** The longest recent wait after a ping. */
+  #delayMs = 0;
+
+  onFrame(nowMs: number): void {
+    if (this.#pingedMs <= nowMs) this.#delayMs = Math.max(fading * this.#delayMs, nowMs - this.#pingedMs);
+    this.#pingedMs = Infinity;
+    this.receivedMs = nowMs;
+    this.probes = 0;
+  }
+
+  /**
+   * Pings after half of `timeoutMs` without a frame. Returns whether the wait for the answer justifies a probe: the first after a further
+   * quarter, or later on a slow network, and another each time the wait has doubled.
+   */
+  ping(timeoutMs: number, nowMs: number): boolean {
+    if (this.#pingedMs > nowMs && nowMs - this.receivedMs >= timeoutMs / 2) {
+      this.#pingedMs = nowMs;
+      this.send([{ type: 'status', isPing: true }]);
+    }
+    const allowedMs = Math.max(timeoutMs / 4, 2 * this.#delayMs, 4 * this.roundTripMs);
+    return nowMs - this.#pingedMs >= allowedMs * (1 << this.probes);
+  }
+}
