@@ -66,7 +66,7 @@ export { checkpointsKept } from './protocol/durable-codec.ts';
 export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';
 export * from './protocol/segmented-states.ts';
-export { keepAlive } from './failure-detection/handlers.ts';
+export { keepAlive, noteArrival } from './failure-detection/handlers.ts';
 export { type Completeness, completenessOf } from './segments/check.ts';
 export { holdState } from './segments/retention.ts';
 export type * from './protocol/segmented-states.ts';

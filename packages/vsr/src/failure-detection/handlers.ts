@@ -1,20 +1,21 @@
 import { op as toOp, view as toView } from '@kimberlite/base';
 import { noteStable, recordCheckpoint } from '../checkpoint/stability.ts';
 import { checkpointsLag, reportedMark } from '../checkpoint/state.ts';
-import { isNormalBackup, isNormalPrimary, isSoleVoter, isVoter, primaryOf } from '../core/role.ts';
+import { isNormalBackup, isNormalPrimary, isPrimary, isSoleVoter, isVoter, primaryOf } from '../core/role.ts';
 import { send } from '../core/send.ts';
 import { disarm, jittered, setTimer } from '../core/timers.ts';
 import { noteReports } from '../divergence/reports.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { slotAt } from '../log/entries.ts';
 import { type Effect, takeMessages } from '../protocol/effect.ts';
+import type { TimerName } from '../protocol/event.ts';
 import type { HeartbeatMessage, HeartbeatOkMessage } from '../protocol/message.ts';
 import { countRoundEcho, startRound } from '../reads/confirmation.ts';
 import { startRepair } from '../repair/fetch.ts';
 import type { Replica } from '../replica.ts';
 import { commitByBackup, commitByMessage } from '../replication/commit.ts';
 import { startPrepares } from '../replication/pipeline.ts';
-import { noteHeartbeatAnswered } from '../retransmission/policy.ts';
+import { noteHeartbeatAnswered, noteSupply } from '../retransmission/policy.ts';
 import { isBacklogged } from '../segments/adoption.ts';
 import { waitsTooLong } from '../segments/fetch.ts';
 import { watchForTrimmedLog } from '../state-sync/fetch.ts';
@@ -30,6 +31,9 @@ import { heardSince, hearsOthers } from './reachability.ts';
 
 // Failure detection. A backup votes for a view change when heartbeats stop. A primary gives up its view when it loses
 // its quorum or cannot make progress.
+
+/** A heartbeat is late after this many intervals. Until then arriving data extends no timeout, so a fast link detects failures as quickly under load. */
+const lateHeartbeats = 1.5;
 
 export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   if (m.view < r.view || m.from !== primaryOf(r, m.view)) return;
@@ -64,6 +68,27 @@ export function keepAlive<S>(r: Replica<S>): Effect[] {
   if (isNormalPrimary(r)) sendHeartbeat(r);
   else if (isNormalBackup(r)) answerHeartbeat(r, { from: primaryOf(r, r.view), number: r.detector.heartbeatSeen });
   return takeMessages(r.out, 0);
+}
+
+/**
+ * The host calls this between steps while much data arrives from a peer. On a slow link, that peer's next message may be seconds away.
+ * Returns the messages to send, and the timeout that the host should hold back because its message may be queued after that data.
+ */
+export function noteArrival<S>(
+  r: Replica<S>,
+  from: number,
+  nowUs: number,
+): { readonly messages: Effect[]; readonly timeout: TimerName | null } {
+  const { heardUs, primaryHeardUs } = r.detector;
+  const isFromPrimary = from === primaryOf(r, r.view);
+  noteSupply(r, from, nowUs);
+  // Data names no view, so it only prolongs a contact that a message of this view has made.
+  if (isNormalPrimary(r) && (heardUs[from] ?? 0) > 0) heardUs[from] = nowUs;
+  if (r.status === 'view-change' && (isFromPrimary || isPrimary(r))) return { messages: [], timeout: 'view-change' };
+  const isLate = nowUs - (primaryHeardUs ?? 0) > lateHeartbeats * r.timing.heartbeatMs * 1000;
+  // Repeat the last answer, or the primary would abdicate before this backup has anything to acknowledge.
+  if (isNormalBackup(r) && isFromPrimary && isLate) return { messages: keepAlive(r), timeout: 'heartbeat-timeout' };
+  return { messages: [], timeout: null };
 }
 
 function answerHeartbeat<S>(r: Replica<S>, m: Pick<HeartbeatMessage, 'from' | 'number'>): void {
@@ -122,9 +147,12 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
  */
 function isPartlyIsolated<S>(r: Replica<S>): boolean {
   const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
-  const answering = r.group.voters.filter(
-    (voter) => voter === r.self || (r.retransmission.answered.sentUs[voter] ?? 0) > sinceUs,
-  );
+  // A primary that was running would have voted by now. This one has been in a slow op, and has yet to ask its backups.
+  if (!r.viewChange.voted && r.now - r.detector.progress.atUs > 2 * r.timing.forfeitMs * 1000) return false;
+  // On a congested link, answers keep arriving although each is to an old heartbeat.
+  const answeredUs = (voter: number): number =>
+    Math.max(r.retransmission.answered.sentUs[voter] ?? 0, r.members.heard.get(voter)?.atUs ?? 0);
+  const answering = r.group.voters.filter((voter) => voter === r.self || answeredUs(voter) > sinceUs);
   return answering.length < r.quorums.majority && hearsOthers(r);
 }
 

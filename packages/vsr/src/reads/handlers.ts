@@ -5,8 +5,10 @@ import { awaitRest } from '../core/shares.ts';
 import { armTimer, disarm } from '../core/timers.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { branchState } from '../execution/branch.ts';
+import { hearsOthers } from '../failure-detection/reachability.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
+import { hasLargeUncommitted } from '../replication/resend.ts';
 import { whyNotServing } from '../requests/serving.ts';
 import { advanceRunning, answer, startDeferred, startFresh } from './answers.ts';
 import { addBackupRead, isBackupRead, suspendBackupReads } from './backup-reads.ts';
@@ -93,6 +95,9 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   armTimer(r, 'read-round', r.timing.queryExpiryMs);
 }
 
+/** How much longer a query may wait for a round that is queued after large prepares. A retry would start at the end of that queue. */
+const queuedRoundUsMax = 30_000_000;
+
 /** Refuses queries whose deadline has passed. */
 export function onReadRoundTimer<S>(r: Replica<S>): void {
   disarm(r, 'read-round');
@@ -102,6 +107,8 @@ export function onReadRoundTimer<S>(r: Replica<S>): void {
       suspendBackupReads(r);
       break;
     }
+    const isRoundQueued = q.round > r.reading.confirmedRound && hasLargeUncommitted(r) && hearsOthers(r);
+    if (isRoundQueued && r.now < q.deadlineUs + queuedRoundUsMax) break;
     r.mark('read-expired');
     r.reading.queries.delete(key);
     refuseQuery(r, q.query, 'unavailable');

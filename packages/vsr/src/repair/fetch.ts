@@ -128,8 +128,9 @@ function fetchBody<S>(r: Replica<S>, op: number): boolean {
   const attempts = same ? pending.attempts + 1 : 0;
   const asked = same ? pending.asked : [];
   const holders = likelyHolders(r, op, id);
+  const bytes = r.wal.entries.get(op)?.header?.bodyLengthBytes;
   // Unless a holder is known, start at a different peer for each op to spread the load.
-  const peer = peerFor(r, holders.length > 0 ? attempts : attempts + op, asked, holders);
+  const peer = peerFor(r, holders.length > 0 ? attempts : attempts + op, asked, holders, bytes);
   if (peer === null) return same;
   if (same) {
     missed(r, pending.peer);

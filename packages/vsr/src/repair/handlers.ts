@@ -14,6 +14,7 @@ import type {
 import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply } from '../replication/commit.ts';
+import { noteRepairSent } from '../replication/resend.ts';
 import { noteRepairReply } from '../retransmission/policy.ts';
 import { readAheadFor } from '../segments/read-ahead.ts';
 import { considerOwnLog } from '../state-sync/local-fallback.ts';
@@ -75,8 +76,10 @@ export function onRequestPrepare<S>(r: Replica<S>, m: RequestPrepareMessage): vo
   if (m.op < r.wal.low || isOnDisk(r, m.op, m.id)) readLog(r, m.op, m.id, { peer: m.from });
 }
 
-const sendRepairPrepare = <S>(r: Replica<S>, to: number, prepare: Prepare): void =>
+function sendRepairPrepare<S>(r: Replica<S>, to: number, prepare: Prepare): void {
+  noteRepairSent(r, to, prepare);
   send(r, to, { type: 'repair-prepare', from: r.self, prepare });
+}
 
 /** Headers in memory from `(op, id)` downwards, linked. */
 function headersBelow<S>(r: Replica<S>, from: number, fromId: Checksum, low: number, max: number): PrepareHeader[] {

@@ -8,6 +8,8 @@ import { heldBy } from '../view-change/log-selection.ts';
 
 /** Requests in flight are limited per peer, so that a slow peer cannot block requests to the rest. */
 const fetchesPerPeerMax = 32;
+/** Fewer large prepares are requested at once, because the peer's heartbeats and new prepares queue after them. */
+const fetchBytesPerPeerMax = 4_194_304;
 
 /** After this many unanswered requests, a peer is asked only if no other is available. */
 const missesMax = 3;
@@ -21,12 +23,14 @@ export function peerFor<S>(
   attempts: number,
   asked: TimesUs,
   first: readonly number[] = [],
+  answerBytes = 0,
 ): number | null {
   const speed = (peer: number): number => r.clock.samples.get(peer)?.errorUs ?? Number.MAX_SAFE_INTEGER;
   const rest = [...otherReplicas(r), ...r.members.former].filter((peer) => !first.includes(peer));
   const known = [...first, ...rest.sort((a, b) => speed(a) - speed(b) || a - b)];
   const all = attempts < known.length ? known : [...known, ...possibleFormerMembers(r, known)];
-  const order = all.filter((peer) => pendingRepairs(r, peer) < fetchesPerPeerMax);
+  const fetchesMax = Math.min(fetchesPerPeerMax, fetchBytesPerPeerMax / Math.max(1, answerBytes));
+  const order = all.filter((peer) => pendingRepairs(r, peer) < fetchesMax);
   const answering = order.filter((peer) => (r.repair.misses[peer] ?? 0) < missesMax);
   return nextToAsk(r, answering, attempts, asked) ?? nextToAsk(r, order, attempts, asked);
 }

@@ -7,6 +7,21 @@ import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { mayResendTo, neverSent, sentAgain } from '../retransmission/policy.ts';
 
+/** From this size, a needless copy of a prepare takes a noticeable share of a slow link. */
+const largeBytesMin = 65_536;
+/** How long a backup gets to store a large prepare, from its arrival. It answers the heartbeats that follow the prepare at once. */
+const largeStoreMs = 500;
+
+const isLarge = ({ bytes }: Prepare): boolean => bytes.length >= largeBytesMin;
+
+export function hasLargeUncommitted<S>(r: Replica<S>): boolean {
+  for (let op = r.commit + 1; op <= r.head; op++) {
+    const prepare = bodyAt(r, op);
+    if (prepare !== null && isLarge(prepare)) return true;
+  }
+  return false;
+}
+
 export function resendPrepares<S>(r: Replica<S>): void {
   if (r.detector.silent) return;
   for (let op = r.commit + 1; op <= r.head; op++) {
@@ -14,14 +29,25 @@ export function resendPrepares<S>(r: Replica<S>): void {
     const sent = r.replication.sent.get(op) ?? neverSent;
     const { prepareResendMs, prepareResendCeilingMs } = r.timing;
     const pauseMs = backedOff(r, prepareResendMs, prepareResendCeilingMs, sent.attempts) * 0.8;
-    if (prepare === null || r.now - sent.atUs < pauseMs * 1000) continue;
     const acks = r.replication.acks.get(op) ?? 0;
     const without = otherReplicas(r).filter((peer) => !hasReplica(acks, peer) && mayResendTo(r, peer, sent));
+    if (prepare !== null && isLarge(prepare)) {
+      if (without.length === 0) r.replication.sent.set(op, { ...sent, atUs: r.now });
+      if (r.now - sent.atUs < largeStoreMs * 1000) continue;
+    }
+    if (prepare === null || r.now - sent.atUs < pauseMs * 1000) continue;
     if (without.length === 0) continue;
     r.mark('prepare-sent-again');
     r.replication.sent.set(op, sentAgain(r, sent, without));
     for (const replica of without) send(r, replica, prepareMessage(r, prepare));
   }
+}
+
+/** After a view change, backups request the uncommitted prepares that they lack. The answer counts as a transmission. */
+export function noteRepairSent<S>(r: Replica<S>, peer: number, prepare: Prepare): void {
+  const { op } = prepare.header;
+  const sent = r.replication.sent.get(op);
+  if (sent !== undefined && isLarge(prepare)) r.replication.sent.set(op, sentAgain(r, sent, [peer]));
 }
 
 export const prepareMessage = <S>(r: Replica<S>, prepare: Prepare) => ({

@@ -28,9 +28,14 @@ export const noteRepairRequest = <S>(r: Replica<S>, peer: number): void =>
 /** Records that the peer supplied a requested prepare. */
 export function noteRepairReply<S>(r: Replica<S>, peer: number): void {
   r.retransmission.owed[peer]?.shift();
+  noteSupply(r, peer, r.now);
+}
+
+/** Records that data is arriving from the peer. Its outstanding answers may be queued after that data. */
+export function noteSupply<S>(r: Replica<S>, peer: number, atUs: number): void {
   r.retransmission.answered = {
     ...r.retransmission.answered,
-    gaveUs: withTime(r.retransmission.answered.gaveUs, peer, r.now),
+    gaveUs: withTime(r.retransmission.answered.gaveUs, peer, atUs),
   };
 }
 
@@ -70,7 +75,7 @@ export function nextToAsk<S>(r: Replica<S>, peers: readonly number[], turn: numb
 /** The transmission history of a broadcast. */
 export interface Sent {
   readonly firstUs: number;
-  /** The time of the latest transmission to any peer. */
+  /** The time of the latest transmission to any peer. For a large prepare, when it was last seen to be in transit. */
   readonly atUs: number;
   readonly attempts: number;
   readonly againUs: TimesUs;

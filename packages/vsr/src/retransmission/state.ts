@@ -5,7 +5,7 @@ export type TimesUs = readonly number[];
 export interface Answered {
   /** The send time of the newest ping or heartbeat that each peer answered. */
   readonly sentUs: TimesUs;
-  /** When each peer last supplied a requested prepare. */
+  /** When each peer last supplied a requested prepare, or a part of a large message. */
   readonly gaveUs: TimesUs;
   /** When the last heartbeats were sent, by number modulo their count. */
   readonly heartbeatsUs: TimesUs;

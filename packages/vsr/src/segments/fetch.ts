@@ -5,7 +5,7 @@ import { awaitRest } from '../core/shares.ts';
 import { segmentsPerMessageMax } from '../protocol/segmented-states.ts';
 import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
-import { isPastDelivery, nextToAsk, withTime } from '../retransmission/policy.ts';
+import { isOverdue, isPastDelivery, nextToAsk, withTime } from '../retransmission/policy.ts';
 import { armSegmentTimer, isKept, updateHeld } from './retention.ts';
 import type { Rooted, SegmentFetch, SegmentRequest, Wanted } from './state.ts';
 
@@ -174,6 +174,7 @@ export function expireRequests<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
   for (const request of f.requests) {
     if (r.now - request.sentUs < timeoutsUs(r, requestTimeouts)) continue;
+    if (!isOverdue(r, request.peer, request.sentUs)) continue;
     f.unanswered = withTime(f.unanswered, request.peer, request.sentUs);
     f.extraRequests /= 2;
     endRequest(f, request);
