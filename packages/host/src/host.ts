@@ -8,6 +8,7 @@ import {
   foundingGroup,
   type Group,
   keepAlive,
+  noteArrival,
   type MemberChange,
   type Replica,
   type ReplicaStatus,
@@ -158,6 +159,17 @@ export class Host<State> {
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
     if (!this.monitors.diskSpace.accepts(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
+  }
+
+  /**
+   * Reports that much data is arriving from a peer. Returns the timeout that should wait for it, if any.
+   * @internal
+   */
+  peerSending(from: ReplicaId): HostTimer | null {
+    if (this.replica === undefined || this.draining || this.phase === 'failed' || this.phase === 'stopped') return null;
+    const { messages, timeout } = noteArrival(this.replica, from, this.ports.clock.read().monotonicUs);
+    this.effects.executeStep(messages);
+    return timeout;
   }
 
   /** Replaces the protocol's timeouts. A timer that is already set keeps its delay. */

@@ -5,6 +5,7 @@ import type { NodeConfig } from './config/config.ts';
 import type { RereadConfig } from './config/live-settings.ts';
 import type { Pages } from './admin/admin-http.ts';
 import { containApplication } from './containment/contain-application.ts';
+import { watchdog } from './containment/watchdog.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { decodeNatively } from './platform/checksums.ts';
 import { tuneV8 } from './platform/v8-options.ts';
@@ -57,6 +58,11 @@ export async function runNode(options: RunOptions): Promise<number> {
   let node: RunningNode | undefined;
   const runsApplication = config.functions !== undefined || config.machine !== undefined || config.deploys === 'allow';
   if (runsApplication) endOnOwnErrors(() => node, complain);
+  // Under TLS, only the watchdog's thread can show the peers that a busy node is alive.
+  else if (config.tlsCert !== undefined)
+    watchdog.start((error) =>
+      complain(`a slow op may cause a failover, because no thread can be started: ${String(error)}`),
+    );
   const starting = startNode({ config, rereadConfig, ...(pages === undefined ? {} : { pages }) });
   const releaseReload = reloadOnHangup(starting);
   const release = (): void => {

@@ -36,6 +36,7 @@ interface NodeChanges {
   readonly hello?: Partial<PeerHello>;
   readonly secret?: string | null;
   readonly queueBytesMax?: number;
+  readonly arriving?: (bytes: number) => void;
   readonly listen?: Address;
   /** Why the peer history refuses other replicas. */
   readonly historyProblem?: string;
@@ -89,6 +90,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     forwarded: ({ socket }) => socket.destroy(),
     random: seedRandom(replica),
     receive: (from, frame) => received.push({ from, text: Buffer.from(frame).toString() }),
+    arrivals: () => changes.arriving ?? (() => {}),
     groupMismatch: changes.groupMismatch ?? (() => {}),
     logger,
     metrics,
@@ -109,6 +111,27 @@ async function pair(lower: NodeChanges = {}, higher: NodeChanges = {}): Promise<
 
 const connected = (a: Node, peer: number): boolean => a.network.problems().get(replicaId(peer)) === null;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+it('a host that answers no dial is unreachable, not refused', async () => {
+  const proxy = await startProxy({ to: nowhere.port });
+  closing.push(proxy.close);
+  proxy.cut();
+  const two = await node(2, [proxy.address, nowhere, nowhere]);
+  two.network.dial();
+  const problem = () => two.network.problems().get(replicaId(0));
+  await until('the dial has failed', () => problem() !== 'not connected yet');
+  expect(problem()).toBe('no answer within 2000 ms');
+  expect(two.logger.text()).not.toContain('refused a replica');
+});
+
+it('reports the bytes of a large frame before it is complete', async () => {
+  const framesAtRead: number[] = [];
+  const [zero, two] = await pair({ arriving: () => framesAtRead.push(zero.received.length) });
+  await eventually('connected', () => connected(two, 0) && connected(zero, 2));
+  two.network.send(replicaId(0), new Uint8Array(500_000));
+  await eventually('the frame has arrived', () => zero.received.length === 1);
+  expect(framesAtRead).toContain(0);
+});
 
 describe('a replica that announces another address than the listed one', () => {
   const announces = true;

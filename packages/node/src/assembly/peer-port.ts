@@ -2,6 +2,7 @@ import type { RandomState } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
 import { formatAddress } from '../config/address.ts';
 import { watchdog } from '../containment/watchdog.ts';
+import { bulkArrivals } from '../peers/bulk-arrivals.ts';
 import { CrashNotices } from '../peers/crash-notices.ts';
 import { isCallLink, noticeSenderOf } from '../peers/peer-forwarding.ts';
 import { PeerNetwork } from '../peers/peer-network.ts';
@@ -13,6 +14,7 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
   const notices = new CrashNotices({
     watchdog,
     crashes: node.refusals.peers,
+    pausing: (peer, pauseMs) => node.peers.pauseAnnounced(peer, pauseMs),
     findTarget: (peer, attempt, done) => node.peers.forwarding.findNoticeTarget(peer, attempt, done),
   });
   return new PeerNetwork({
@@ -55,7 +57,8 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
       node.timers.fireBackground();
     },
     pausing: (from, pauseMs) => node.pauses.received(from, pauseMs),
-    mayFallSilent: () => node.pauses.announce(Number.POSITIVE_INFINITY),
+    arrivals: (from) => bulkArrivals(node.timers, () => node.host.peerSending(from)),
+    mayFallSilent: () => node.pauses.announceProgress(),
     exited: (peer) => node.host.peerDown(peer),
     groupMismatch: (message) => {
       if (node.fatal === null) node.identity.refuseToFound(message);

@@ -33,6 +33,8 @@ export interface NoticeLinks {
   /** Replaces the connection to a peer, or with null closes it. */
   readonly dial: (peer: number, target: NoticeTarget | null) => void;
   readonly send: (notice: CrashNotice) => void;
+  /** Unlike `send`, it does not repeat the notice on later connections. */
+  readonly broadcast: (notice: { readonly pauseMs: number }) => void;
   readonly relay: (relayed: RelayedNotice) => void;
 }
 
@@ -83,6 +85,10 @@ export function noticeLinks(
 
   function send(notice: CrashNotice): void {
     current = { ...current, ...notice };
+    broadcast(notice);
+  }
+
+  function broadcast(notice: object): void {
     for (const { socket, isOpen } of links.values()) if (isOpen) socket.write(`${JSON.stringify(notice)}\n`);
   }
 
@@ -91,5 +97,5 @@ export function noticeLinks(
       if (isOpen && peer !== relayed.peer) socket.write(`${JSON.stringify({ relayed })}\n`);
   }
 
-  return { dial, send, relay };
+  return { dial, send, broadcast, relay };
 }

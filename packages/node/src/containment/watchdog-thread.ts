@@ -28,6 +28,7 @@ export type WatchdogOrder =
   | CrashMarkers
   | { readonly peer: number; readonly target: NoticeTarget | null }
   | { readonly relayed: RelayedNotice }
+  | { readonly pauseMs: number }
   | { readonly survived: number };
 
 /** What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has ended. */
@@ -165,6 +166,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   parentPort?.on('message', (order: WatchdogOrder) => {
     if ('peer' in order) return links.dial(order.peer, order.target);
     if ('relayed' in order) return links.relay(order.relayed);
+    if ('pauseMs' in order) return links.broadcast(order);
     if ('survived' in order) return named?.serial === order.survived ? clearName() : undefined;
     markers = order;
     links.send({ died: order.died });

@@ -20,7 +20,7 @@ const interruptKey = 'kimberlite.interrupt';
 
 /**
  * A thread that watches the application's code. It interrupts late callbacks through Node's inspector, which opens no port for that,
- * and it names a function on disk and to the peers while V8 may be about to die in it.
+ * and it names a function on disk and to the peers while V8 may be about to die in it. Under TLS it also sends pause notices.
  */
 export class Watchdog {
   /** Called on top of a late callback that has been running for a while. */
@@ -32,6 +32,7 @@ export class Watchdog {
 
   /** @param failed Receives the error if the thread cannot run, as under Node's permission model. */
   start(failed: (error: unknown) => void): void {
+    if (this.worker !== undefined) return;
     Object.defineProperty(globalThis, Symbol.for(interruptKey), { value: this.onInterrupt });
     const expression = `globalThis[Symbol.for('${interruptKey}')]()`;
     const growthBytesMax = Math.min(dangerousGrowth.bytes, dangerousGrowth.heapShare * oldSpaceLimitBytes());
@@ -93,8 +94,14 @@ export class Watchdog {
 
   /** Replaces the thread's connection to a peer, or with null closes it. */
   dial(peer: number, target: NoticeTarget | null, closed: (wasOpen: boolean) => void): void {
+    if (this.worker === undefined) return;
     this.linkClosed.set(peer, closed);
-    this.worker?.postMessage({ peer, target });
+    this.worker.postMessage({ peer, target });
+  }
+
+  /** Sends a pause notice to the peers, even if this thread stays blocked. */
+  announcePause(pauseMs: number): void {
+    this.worker?.postMessage({ pauseMs });
   }
 
   /** Passes one peer's notice on to the others. */

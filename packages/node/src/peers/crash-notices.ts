@@ -8,6 +8,7 @@ import type { Watchdog } from '../containment/watchdog.ts';
 // While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to the next
 // primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the function first.
 // A node that has just started may serve before it has reached every peer, so each peer also passes its notices on, once.
+// Under TLS the same connection carries pause notices, which a blocked main thread cannot send.
 
 /** Characters of a notice: the names of thousands of functions. */
 const noticeLengthMax = 1_048_576;
@@ -21,6 +22,7 @@ const noticeSchema = z.object({
   died: z.array(z.string()).optional(),
 });
 const lineSchema = noticeSchema.extend({
+  pauseMs: z.number().int().nonnegative().optional(),
   relayed: z.object({ peer: z.number().int().nonnegative(), notice: noticeSchema.nullable() }).optional(),
 });
 
@@ -33,13 +35,15 @@ function parseNotice(line: string): z.infer<typeof lineSchema> | undefined {
 }
 
 export interface CrashNoticesOptions {
-  readonly watchdog: Pick<Watchdog, 'dial' | 'relay' | 'whenWatching'>;
+  readonly watchdog: Pick<Watchdog, 'dial' | 'relay' | 'whenWatching' | 'announcePause'>;
+  readonly pausing: (peer: number, pauseMs: number) => void;
   readonly crashes: Pick<PeerCrashes, 'received' | 'lost'>;
   /** Gives null if the peer cannot be dialled now. Each `attempt` may take another of its addresses. */
   readonly findTarget: (peer: number, attempt: number, done: (target: NoticeTarget | null) => void) => void;
 }
 
 interface Outgoing {
+  isDialled: boolean;
   failures: number;
   redial?: NodeJS.Timeout;
 }
@@ -49,28 +53,34 @@ export class CrashNotices {
   private readonly options: CrashNoticesOptions;
   private readonly outgoing = new Map<number, Outgoing>();
   private readonly incoming = new Map<number, Duplex>();
-  /** A node without an application's code dials no peer. */
+  /** A node without an application's code dials only the peers that it reaches over TLS. */
   private isWatching = false;
 
   constructor(options: CrashNoticesOptions) {
     this.options = options;
     options.watchdog.whenWatching(() => {
       this.isWatching = true;
-      for (const [peer, link] of this.outgoing) this.dial(peer, link);
+      for (const [peer, link] of this.outgoing) if (!link.isDialled) this.dial(peer, link);
     });
   }
 
   /** A peer that accepts notices has a new peer connection. */
-  connected(peer: number): void {
+  connected(peer: number, isEncrypted = false): void {
     this.disconnected(peer);
-    const link = { failures: 0 };
+    const link = { isDialled: false, failures: 0 };
     this.outgoing.set(peer, link);
-    if (this.isWatching) this.dial(peer, link);
+    if (this.isWatching || isEncrypted) this.dial(peer, link);
   }
 
   disconnected(peer: number): void {
-    clearTimeout(this.outgoing.get(peer)?.redial);
-    if (this.outgoing.delete(peer) && this.isWatching) this.options.watchdog.dial(peer, null, () => {});
+    const link = this.outgoing.get(peer);
+    this.outgoing.delete(peer);
+    clearTimeout(link?.redial);
+    if (link?.isDialled === true) this.options.watchdog.dial(peer, null, () => {});
+  }
+
+  announcePause(pauseMs: number): void {
+    this.options.watchdog.announcePause(pauseMs);
   }
 
   /** Takes over an upgrade that this peer has signed. */
@@ -84,7 +94,8 @@ export class CrashNotices {
       unread = lines.pop() ?? '';
       for (const notice of lines.map(parseNotice)) {
         if (notice === undefined) return void socket.destroy();
-        if (notice.relayed === undefined) this.heard(peer, notice);
+        if (notice.pauseMs !== undefined) this.options.pausing(peer, notice.pauseMs);
+        else if (notice.relayed === undefined) this.heard(peer, notice);
         // A direct connection has later news.
         else if (!this.incoming.has(notice.relayed.peer)) this.record(notice.relayed);
       }
@@ -110,6 +121,7 @@ export class CrashNotices {
   }
 
   private dial(peer: number, link: Outgoing): void {
+    link.isDialled = true;
     const isCurrent = (): boolean => this.outgoing.get(peer) === link;
     const closed = (wasOpen: boolean): void => {
       if (!isCurrent()) return;

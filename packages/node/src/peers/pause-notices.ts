@@ -4,6 +4,7 @@ import type { NodeTimers } from '../platform/timers.ts';
 // A valid request of a million tiny values takes longer to decode and apply than the failure timeout, and neither can be
 // interrupted. A node therefore warns its peers before it handles a large input. A notice only delays timeouts, so it
 // cannot affect safety. It travels as the payload of a WebSocket ping, which every release answers and otherwise ignores.
+// TLS holds back the writes of a blocked thread, so there the watchdog's thread sends a copy.
 
 /** The smallest input that is announced. */
 const announcedBytesMin = 65_536;
@@ -18,6 +19,9 @@ export const noticeMs = 3_000;
 /** A notice is repeated after this time, if large inputs still arrive. */
 const repeatMs = 500;
 
+/** Whether a notice comes from work that is under way and may go on. */
+export const isProlonged = (pauseMs: number): boolean => pauseMs > pauseMsMax && pauseMs < prolongedMsMax;
+
 const prefix = 'pause ';
 
 export const encodePauseNotice = (pauseMs: number): string => `${prefix}${pauseMs}`;
@@ -29,7 +33,7 @@ export function decodePauseNotice(payload: string): number | null {
 }
 
 export interface PauseNoticesOptions {
-  readonly timers: Pick<NodeTimers, 'allowDelay'>;
+  readonly timers: Pick<NodeTimers, 'allowDelay' | 'hold'>;
   /** Sends a notice to every peer at once. */
   readonly broadcast: (pauseMs: number) => void;
   readonly primary: () => number | undefined;
@@ -51,8 +55,13 @@ export class PauseNotices {
     if (bytes >= announcedBytesMin) this.announce(bytes * pauseMsPerByte);
   }
 
+  /** Call it in place of heartbeats that cannot leave. Like them, it works for as long as it is repeated. */
+  announceProgress(): void {
+    this.announce(pauseMsMax, prolongedMsMax - 1);
+  }
+
   /** Call it before work that may block the event loop for this long. A later call in the same iteration prolongs the pause. */
-  announce(blockedMs: number): void {
+  announce(blockedMs: number, totalMsMax = prolongedMsMax): void {
     const [pauseMs, nowMs] = [Math.min(pauseMsMax, Math.ceil(blockedMs)), performance.now()];
     if (this.busySinceMs === null) {
       this.busySinceMs = nowMs;
@@ -61,7 +70,7 @@ export class PauseNotices {
     if (pauseMs <= this.latest.pauseMs && nowMs - this.latest.atMs < repeatMs) return;
     this.latest = { pauseMs, atMs: nowMs };
     const busyMs = Math.floor((nowMs - this.busySinceMs) / repeatMs) * repeatMs;
-    const totalMs = Math.min(prolongedMsMax, busyMs + pauseMs);
+    const totalMs = Math.min(totalMsMax, busyMs + pauseMs);
     this.options.broadcast(totalMs);
     // The backups will apply the same request, and cannot answer meanwhile.
     this.options.timers.allowDelay('abdicate', totalMs, noticeMs);
@@ -69,6 +78,9 @@ export class PauseNotices {
 
   received(from: ReplicaId, pauseMs: number): void {
     const { timers, primary } = this.options;
-    timers.allowDelay(from === primary() ? 'heartbeat-timeout' : 'abdicate', pauseMs, noticeMs);
+    const timer = from === primary() ? 'heartbeat-timeout' : 'abdicate';
+    timers.allowDelay(timer, Math.min(pauseMsMax, pauseMs), noticeMs);
+    // Count from this notice, so that a failure during or after long work is detected as quickly as after short work.
+    if (isProlonged(pauseMs)) timers.hold(timer, (setMs, dueMs) => performance.now() + pauseMsMax + dueMs - setMs);
   }
 }

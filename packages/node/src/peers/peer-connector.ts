@@ -22,6 +22,7 @@ export interface LinkListener {
   readonly accepted: (link: PeerLink, hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame?: (link: PeerLink, frame: Uint8Array) => void;
   readonly pausing?: (pauseMs: number) => void;
+  readonly arriving?: (bytes: number) => void;
   /** `link` is null if the peer's name did not resolve. */
   readonly ended: (link: PeerLink | null, why: PeerLinkEnd) => void;
 }
@@ -60,7 +61,8 @@ export class PeerConnector {
       // The types of ws misdeclare `checkServerIdentity`; it passes these options on to `tls.connect`.
       const tls: object | null | undefined = this.options.tls?.dialOptions();
       const url = `${tls ? 'wss' : 'ws'}://${formatAddress(address)}${paths[purpose]}`;
-      const webSocket = new WebSocket(url, { ...dialOptions, ...resolved.value, ...tls });
+      // The link has its own deadline. A second one would give the same outage two names in the log.
+      const webSocket = new WebSocket(url, { ...dialOptions, handshakeTimeout: 0, ...resolved.value, ...tls });
       const link = this.makeLink(webSocket, { side: 'dialer', own, expected }, purpose, listener);
       webSocket.on('unexpected-response', (_request, response) => link.upgradeRefused(response));
       webSocket.on('upgrade', (response) => {
@@ -100,6 +102,7 @@ export class PeerConnector {
         },
         frame: (frame) => listener.frame?.(link, frame),
         pausing: (pauseMs) => listener.pausing?.(pauseMs),
+        arriving: (bytes) => listener.arriving?.(bytes),
         ended: (why) => {
           this.handshaking.delete(link);
           listener.ended(link, why);

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../network/close-codes.ts';
 import { cork } from '../network/cork-socket.ts';
+import { bulkReadBytesMin } from './bulk-arrivals.ts';
 import { decodePauseNotice, encodePauseNotice } from './pause-notices.ts';
 import type { PeerFigures } from './peer-figures.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
@@ -17,6 +18,8 @@ export interface PeerLinkEvents {
   readonly frame: (frame: Uint8Array) => void;
   /** The peer may be silent for this long. */
   readonly pausing?: (pauseMs: number) => void;
+  /** This many bytes have been read at once. Their frame may be incomplete. */
+  readonly arriving?: (bytes: number) => void;
   /** Called exactly once. `refusal` is set if one side refused the other, and `byThem` if the peer refused. */
   readonly ended: (why: PeerLinkEnd) => void;
 }
@@ -74,14 +77,7 @@ export class PeerLink {
     this.events = options.events;
     this.queueBytesMax = options.queueBytesMax;
     this.handshake = new PeerHandshake(options.handshake);
-    this.deadline = setTimeout(
-      () =>
-        this.refuse({
-          code: 'handshake-timeout',
-          message: `the handshake did not finish within ${handshakeTimeoutMs} ms`,
-        }),
-      handshakeTimeoutMs,
-    );
+    this.deadline = setTimeout(() => this.onDeadline(), handshakeTimeoutMs);
     socket.on('message', (data: Buffer, isBinary: boolean) => this.onMessage(data, isBinary));
     socket.on('ping', (payload) => {
       const pauseMs = decodePauseNotice(payload.toString());
@@ -99,8 +95,9 @@ export class PeerLink {
   opened(raw: Duplex): void {
     this.raw = raw;
     // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
-    raw.on('data', () => {
+    raw.on('data', ({ length }: Buffer) => {
       this.silentTicks = 0;
+      if (length >= bulkReadBytesMin) this.events.arriving?.(length);
     });
     if (this.handshake !== null) this.write(this.handshake.challenge());
   }
@@ -165,6 +162,20 @@ export class PeerLink {
   }
 
   terminate(): void {
+    this.socket.terminate();
+  }
+
+  /** The peer has shown on another connection that it is too busy to answer pings. */
+  excuseSilence(): void {
+    this.silentTicks = 0;
+  }
+
+  /** A dial that nothing answers is no refusal: the host is down or cut off. */
+  private onDeadline(): void {
+    const within = `within ${handshakeTimeoutMs} ms`;
+    if (this.raw !== null)
+      return this.refuse({ code: 'handshake-timeout', message: `the handshake did not finish ${within}` });
+    this.lastError ||= `no answer ${within}`;
     this.socket.terminate();
   }
 

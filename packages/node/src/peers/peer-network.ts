@@ -12,6 +12,7 @@ import type { NodeMetrics } from '../metrics/metrics.ts';
 import { AddressBook } from './address-book.ts';
 import type { CrashNotices } from './crash-notices.ts';
 import { ExitProbe } from './exit-probe.ts';
+import { isProlonged } from './pause-notices.ts';
 import { type LinkListener, PeerConnector, type Purpose, purposeOf } from './peer-connector.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
 import { isForwarded, isQuestion, PeerForwarding } from './peer-forwarding.ts';
@@ -43,12 +44,14 @@ export interface PeerNetworkOptions {
   readonly budget: SocketBudget;
   /** Takes over a client connection that another node has forwarded. */
   readonly forwarded: (upgrade: Upgrade) => void;
-  readonly notices?: Pick<CrashNotices, 'connected' | 'disconnected'>;
+  readonly notices?: Pick<CrashNotices, 'connected' | 'disconnected' | 'announcePause'>;
   /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
   /** A peer may be silent for this long. */
   readonly pausing?: (from: ReplicaId, pauseMs: number) => void;
+  /** Returns the function that counts the large reads of a new connection. */
+  readonly arrivals?: (from: ReplicaId) => (bytes: number) => void;
   /** This node may be unable to send for a while. */
   readonly mayFallSilent?: () => void;
   /** Without it the node exchanges no profiles. */
@@ -187,6 +190,19 @@ export class PeerNetwork implements Network {
   announcePause(pauseMs: number): void {
     for (const { link } of this.peers) link?.announcePause(pauseMs);
     flushCorked();
+    if (this.hasEncryptedLink()) this.options.notices?.announcePause(pauseMs);
+  }
+
+  /** Handles a pause notice from a peer's watchdog. */
+  pauseAnnounced(from: number, pauseMs: number): void {
+    const peer = this.peers[from];
+    if (peer?.link?.accepted !== true) return;
+    if (isProlonged(pauseMs)) peer.link.excuseSilence();
+    this.options.pausing?.(peer.replica, pauseMs);
+  }
+
+  private hasEncryptedLink(): boolean {
+    return this.peers.some(({ link }) => link?.isEncrypted === true);
   }
 
   private onProfile(peer: Peer, frame: Uint8Array): void {
@@ -203,7 +219,7 @@ export class PeerNetwork implements Network {
 
   /** A TLS socket transmits only one write per event-loop iteration, so heartbeats cannot leave during a long one. */
   readonly flush = (): void => {
-    if (this.peers.some(({ link }) => link?.isEncrypted === true)) this.expectPause();
+    if (this.hasEncryptedLink()) this.expectPause();
     flushCorked();
   };
 
@@ -377,16 +393,19 @@ export class PeerNetwork implements Network {
   private listener(dialled: Peer | null, incoming?: Duplex): LinkListener {
     const address = dialled?.address ?? null;
     let from: Peer | undefined;
+    let countBytes: ((bytes: number) => void) | undefined;
     return {
       accepted: (link, hello, version, key) => {
         if (incoming !== undefined) this.options.budget.established(incoming);
         from = this.peers[hello.replica];
         if (from === undefined) return;
+        countBytes = this.options.arrivals?.(from.replica);
         this.onAccepted(from, link, hello, version, key);
         this.locator.connected(hello, address);
         this.sendProfile();
       },
       pausing: (pauseMs) => from && this.options.pausing?.(from.replica, pauseMs),
+      arriving: (bytes) => countBytes?.(bytes),
       frame: (link, frame) => {
         // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
         if (from === undefined || from.link !== link) return;
@@ -412,7 +431,7 @@ export class PeerNetwork implements Network {
     peer.problem = '';
     peer.probe.connected();
     this.forwarding.connected(peer.replica, { addresses: () => this.book.current(peer.replica), version, key });
-    if (isInForce('crash-notices', version)) this.options.notices?.connected(peer.replica);
+    if (isInForce('crash-notices', version)) this.options.notices?.connected(peer.replica, link.isEncrypted);
     else this.options.notices?.disconnected(peer.replica);
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });

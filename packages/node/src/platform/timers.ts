@@ -14,7 +14,10 @@ interface Armed {
   timeout: NodeJS.Timeout | undefined;
   /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed since. */
   wakeMs: number;
+  setMs: number;
   dueMs: number;
+  /** See `hold`. 0 if it is not held. */
+  heldUntilMs: number;
   /** Whether it may wait `backgroundSlackMs` longer. */
   readonly hasSlack: boolean;
   /** How long `allowDelay` has postponed it. Only a longer allowance postpones it again. */
@@ -58,12 +61,21 @@ export class NodeTimers implements Timers {
       before.wakeMs < dueMs &&
       before.wakeMs > nowMs + delayMs / 2
     ) {
+      before.setMs = nowMs;
       before.dueMs = dueMs;
+      before.heldUntilMs = 0;
       return;
     }
     clearTimeout(before?.timeout);
     const isBackground = wantedMs >= backgroundDelayMsMin && backgroundTimers.includes(timer);
-    const armed: Armed = { timeout: undefined, wakeMs: dueMs, dueMs, hasSlack: isBackground };
+    const armed: Armed = {
+      timeout: undefined,
+      wakeMs: dueMs,
+      setMs: nowMs,
+      dueMs,
+      heldUntilMs: 0,
+      hasSlack: isBackground,
+    };
     this.armed.set(timer, armed);
     if (isBackground) this.backgroundDueMs = Math.min(this.backgroundDueMs, dueMs);
     // `setTimeout` waits at least a millisecond, which would dominate work that continues in the next iteration.
@@ -87,6 +99,9 @@ export class NodeTimers implements Timers {
     // The input that was read meanwhile may have reset or cancelled the timer.
     if (this.armed.get(timer) !== armed) return;
     if (this.allowances.size > 0 && this.delay(timer, armed)) return;
+    const heldMs = armed.heldUntilMs === 0 ? 0 : armed.heldUntilMs - performance.now();
+    if (heldMs > 0) return this.fireAfter(Math.ceil(heldMs), timer, armed);
+    this.allowances.delete(timer);
     this.armed.delete(timer);
     this.run(timer, armed);
     this.fireBackground();
@@ -111,13 +126,20 @@ export class NodeTimers implements Timers {
   private delay(timer: HostTimer, armed: Armed): boolean {
     const delayMs = this.allowances.get(timer)?.find(({ untilMs }) => untilMs > armed.dueMs)?.delayMs;
     const { delayedMs = 0 } = armed;
-    if (delayMs === undefined || delayMs <= delayedMs) {
-      this.allowances.delete(timer);
-      return false;
-    }
+    if (delayMs === undefined || delayMs <= delayedMs) return false;
     armed.delayedMs = delayMs;
-    armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs - delayedMs);
+    this.fireAfter(delayMs - delayedMs, timer, armed);
     return true;
+  }
+
+  private fireAfter(delayMs: number, timer: HostTimer, armed: Armed): void {
+    armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs);
+  }
+
+  /** Keeps a running timer from firing before the time that `untilMs` returns. Setting the timer again ends the hold. */
+  hold(timer: HostTimer, untilMs: (setMs: number, dueMs: number) => number): void {
+    const armed = this.armed.get(timer);
+    if (armed !== undefined) armed.heldUntilMs = Math.max(armed.heldUntilMs, untilMs(armed.setMs, armed.dueMs));
   }
 
   /** Fires the background timers that are due. Call it when the process is awake for other work. */

@@ -1,0 +1,46 @@
+import type { HostTimer } from '@kimberlite/host';
+import type { NodeTimers } from '../platform/timers.ts';
+
+// A prepare of 1 MiB takes almost a second at 10 Mbit/s, and the heartbeats that follow it wait as long. Its bytes show that
+// the peer is alive, so they hold back the timeout. That only delays a vote, and cannot affect safety.
+
+/** Smaller reads are not counted. A full packet is larger, and a ping, which even an abdicated primary sends, is smaller. */
+export const bulkReadBytesMin = 1024;
+/** Arrivals are handled once they add up to this much, and at most this often. */
+const batch = { bytesMin: 8192, everyMs: 30 } as const;
+/** Half a megabit per second. A peer that sends more slowly runs out of time, because another primary may do better. */
+const bytesPerMsMin = 64;
+/** A congested link loses packets, and delivers nothing until TCP has resent them. The longer a transfer, the longer it may stall, up to this. */
+const stallMsMax = 1_000;
+/** The longest that data can stand in for a message. */
+const heldMsMax = 30_000;
+
+/**
+ * Returns a function that counts the bytes from one peer.
+ * @param report Notifies the replica, and returns the timeout that waits for this peer.
+ */
+export function bulkArrivals(
+  timers: Pick<NodeTimers, 'hold'>,
+  report: () => HostTimer | null,
+): (bytes: number) => void {
+  let newBytes = 0;
+  let reportedMs = Number.NEGATIVE_INFINITY;
+  /** What has arrived since the held timeout was set. */
+  let wait = { setMs: 0, bytes: 0 };
+
+  function heldUntilMs(setMs: number, dueMs: number): number {
+    wait = { setMs, bytes: newBytes + (wait.setMs === setMs ? wait.bytes : 0) };
+    const timeoutMs = dueMs - setMs;
+    const stallMs = Math.max(timeoutMs, Math.min(stallMsMax, timeoutMs + reportedMs - setMs));
+    return Math.min(reportedMs + stallMs, dueMs + Math.min(heldMsMax, wait.bytes / bytesPerMsMin));
+  }
+
+  return (bytes) => {
+    newBytes += bytes;
+    if (newBytes < batch.bytesMin || performance.now() - reportedMs < batch.everyMs) return;
+    reportedMs = performance.now();
+    const timeout = report();
+    if (timeout !== null) timers.hold(timeout, heldUntilMs);
+    newBytes = 0;
+  };
+}
