@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 const names =
   `compare actions apply-rate beside-etcd beside-release cache contention failover fan-out growth idle join machine migration
-  move pgexercises profile queries reads relations search secure soak start tenants transfers watchers wholesale`.split(
+  move pgexercises profile queries reads relations search secure slow-links soak start tenants transfers watchers wholesale`.split(
     /\s+/,
   );
 
