@@ -1,17 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KimberliteError } from '@kimberlite/client';
+import { WorkloadError } from './application/record.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { DrillTenant } from './drill-tenant.ts';
 import { type Measured, type MeasureOptions, Recorder } from './page/recorder.ts';
 import type { CheckedReport } from './report.ts';
-import { Rig } from './rig/rig.ts';
 import { RunningCluster } from './running-cluster.ts';
 import {
   type CustomScenario,
   drillCluster,
-  type DrillReport,
   type RoundsOptions,
   runScenario,
   type ScenarioName,
@@ -66,7 +65,7 @@ export async function runDrill(
   const directory = out ?? mkdtempSync(join(tmpdir(), 'kimberlite-drill-'));
   let keep = true;
   try {
-    const found = await onNewCluster(scenario, {
+    const found = await runScenario(scenario, {
       ...rest,
       observe: recorder.observe,
       directory,
@@ -82,20 +81,13 @@ export async function runDrill(
       keep = out !== undefined;
       throw error;
     }
-    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}\nData and node logs: ${directory}`);
+    // A workload module may fail before any node exists.
+    const isEmpty = error instanceof WorkloadError && (!existsSync(directory) || readdirSync(directory).length === 0);
+    keep = out !== undefined || !isEmpty;
+    const logs = isEmpty ? '' : `\nData and node logs: ${directory}`;
+    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}${logs}`);
   } finally {
     if (!keep) rmSync(directory, { recursive: true, force: true });
-  }
-}
-
-async function onNewCluster(scenario: ScenarioName | CustomScenario, options: ScenarioOptions): Promise<DrillReport> {
-  if (typeof scenario === 'string') return runScenario(scenario, options);
-  const rig = await Rig.create({}, options);
-  try {
-    rig.cluster.startAll();
-    return await drillCluster(scenario, rig.cluster, { ...options, rig, tenantId: 1 });
-  } finally {
-    await rig.close();
   }
 }
 

@@ -1,3 +1,6 @@
+import { ApplicationLoad } from './application/application-load.ts';
+import type { ApplicationOptions } from './application/record.ts';
+import { type ApplicationReport, withApplicationReport } from './application-report/summary.ts';
 import { acknowledgedMore, type Inject, type Injected, type Stage } from './faults.ts';
 import { type HashesAtOp, isDiverged } from './hashes.ts';
 import { Load, longestGap } from './load.ts';
@@ -7,9 +10,12 @@ import { Probe } from './probe.ts';
 import { Rig, type Sizes } from './rig/rig.ts';
 import type { FileSystem } from './rig/volume.ts';
 import { type ScenarioName, scenarios } from './scenario-table.ts';
+import { openStage } from './stage/open-stage.ts';
+import { withApplication } from './stage/scratch-setup.ts';
 import { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
+import { untilAborted } from './wait.ts';
 
 export { isScenario, type ScenarioName, scenarios } from './scenario-table.ts';
 
@@ -49,6 +55,8 @@ export interface RoundsOptions {
    * @default 'plain'
    */
   readonly workload?: WorkloadName;
+  /** An application whose users act beside the drill's own clients. */
+  readonly application?: ApplicationOptions;
   /**
    * Minimum time that a process stays paused or a partition lasts, in milliseconds.
    * @default 10000 for `pause-primary`, 0 for `kill-primary`, 4000 for partitions
@@ -109,6 +117,8 @@ export interface DrillReport extends Verdict {
   readonly backupReads?: number;
   /** One verdict per feature of the mixed workload, and one for stored data. Empty without either. */
   readonly kinds: readonly KindVerdict[];
+  /** Present if an application was part of the load. */
+  readonly application?: ApplicationReport;
 }
 
 const registers = 24;
@@ -117,17 +127,26 @@ const registers = 24;
 const startMsMax = 240_000;
 
 /** Runs a scenario on a new cluster in `options.directory`. */
-export async function runScenario(name: ScenarioName, options: ScenarioOptions): Promise<DrillReport> {
+export async function runScenario(
+  chosen: ScenarioName | CustomScenario,
+  options: ScenarioOptions,
+): Promise<DrillReport> {
   options.signal?.throwIfAborted();
-  const rig = await Rig.create(scenarios[name].setup, options);
+  const setup = typeof chosen === 'string' ? scenarios[chosen].setup : {};
+  // The nodes need the addresses of the application's mocks.
+  const users = await openApplication(options, true);
+  let rig: Rig | undefined;
   try {
+    rig = await Rig.create(users ? withApplication(setup, users.env) : setup, options);
     rig.cluster.startAll();
     rig.partner?.startAll();
-    return await drillCluster(name, rig.cluster, { ...options, rig, tenantId: 1 });
+    return await drillWith(users, chosen, rig.cluster, { ...options, rig, tenantId: 1 });
   } finally {
-    await rig.close();
+    await Promise.all([users?.close(), rig?.close()]);
   }
 }
+
+type ClusterOptions = RoundsOptions & { readonly tenantId: number; readonly rig?: Rig };
 
 /**
  * Runs the load, injects faults in rounds, and checks the clients' history against the final state. Closes the
@@ -136,7 +155,27 @@ export async function runScenario(name: ScenarioName, options: ScenarioOptions):
 export async function drillCluster(
   chosen: ScenarioName | CustomScenario,
   cluster: StruckCluster,
-  options: RoundsOptions & { readonly tenantId: number; readonly rig?: Rig },
+  options: ClusterOptions,
+): Promise<DrillReport> {
+  const users = await openApplication(options, false).catch(async (error: unknown) => {
+    await cluster.close();
+    throw error;
+  });
+  return drillWith(users, chosen, cluster, options);
+}
+
+const openApplication = async ({ application, signal }: RoundsOptions, isScratch: boolean) =>
+  application && ApplicationLoad.open({ ...application, signal }, isScratch);
+
+interface LoadedStage extends Stage {
+  readonly users: ApplicationLoad | undefined;
+}
+
+async function drillWith(
+  users: ApplicationLoad | undefined,
+  chosen: ScenarioName | CustomScenario,
+  cluster: StruckCluster,
+  options: ClusterOptions,
 ): Promise<DrillReport> {
   const scenario = typeof chosen === 'string' ? { name: chosen, inject: scenarios[chosen].inject } : chosen;
   const { signal, tenantId, rig } = options;
@@ -148,33 +187,21 @@ export async function drillCluster(
   const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
   const pause = pauseMs === undefined ? {} : { pauseMs };
   const own = rig && { rig, ...(rig.dataBytes > 0 && { stored: new StoredData(rig, rig.dataBytes) }) };
-  const stage: Stage = { cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...own };
+  const stage: LoadedStage = { users, cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...own };
   let observer: Observer | undefined;
   try {
-    await untilAborted(prepare(stage), signal);
+    await untilAborted(prepare(stage, options), signal);
     observer = options.observe?.(stage);
     return await untilAborted(drillOn(stage, scenario, options), signal);
   } finally {
     await Promise.allSettled([observer?.stop()]);
     for (const probe of probes) probe.close();
+    // Halting the rig ends a deploy that is still running.
+    if (users) void rig?.halt().catch(() => {});
+    await users?.close();
     // Close the nodes first: closing a client would wait for a stopped node.
     await cluster.close();
     await Promise.allSettled([load.close(), mixed?.close(), stage.stored?.close()]);
-  }
-}
-
-/** Rejects as soon as the signal fires. `work` then ends by itself, because what it waits for is closed. */
-async function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work;
-  let stop = (): void => {};
-  const aborted = new Promise<never>((_, reject) => {
-    stop = () => reject(signal.reason as Error);
-    signal.addEventListener('abort', stop, { once: true });
-  });
-  try {
-    return await Promise.race([work, aborted]);
-  } finally {
-    signal.removeEventListener('abort', stop);
   }
 }
 
@@ -183,16 +210,25 @@ interface Rounds {
   readonly hashes: HashesAtOp[];
 }
 
-async function prepare({ cluster, load, mixed, stored }: Stage): Promise<void> {
+async function prepare(
+  { cluster, rig, load, mixed, stored, users }: LoadedStage,
+  { signal, onProgress }: RoundsOptions,
+): Promise<void> {
   await cluster.primary(startMsMax);
   await stored?.prepare();
   await load.prepare();
   await mixed?.prepare();
+  await users?.start(async ({ project, seed }) => {
+    const opened = await openStage({ project, cluster, rig, signal, onProgress });
+    onProgress?.(`starting ${users.count} user(s) with seed ${seed}`);
+    return opened;
+  });
 }
 
-async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOptions): Promise<DrillReport> {
-  const { cluster, load, mixed, stored, probes } = stage;
+async function drillOn(stage: LoadedStage, scenario: CustomScenario, options: RoundsOptions): Promise<DrillReport> {
+  const { cluster, load, mixed, stored, probes, users } = stage;
   const { name } = scenario;
+  const startedAt = performance.now();
   options.onProgress?.(`${name}: ${cluster.members.length} nodes are up`);
   for (const probe of probes) probe.start();
   const done: Rounds = { faults: [], hashes: [] };
@@ -203,6 +239,7 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
     final = await readFinal(stage);
     await mixed?.settle();
     await stored?.settle();
+    await users?.finish();
   } catch (error) {
     stage.signal?.throwIfAborted();
     // A cluster that does not recover or answer fails the verdict.
@@ -218,7 +255,7 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
   troubles.push(...kinds.flatMap(({ problems }) => problems));
   const { faults, hashes } = done;
   const gaps = faults.map((fault) => fault.writeGapMs).sort((a, b) => a - b);
-  return {
+  const report: DrillReport = {
     scenario: name,
     ...judge({ history: [...load.history, ...probed], final, hashes, troubles }),
     writeGapMs: { p50: gaps[Math.floor((gaps.length - 1) / 2)] ?? 0, max: gaps.at(-1) ?? 0 },
@@ -228,6 +265,7 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
     backupReads: probes.reduce((sum, probe) => sum + probe.backupReads, 0),
     kinds,
   };
+  return users ? withApplicationReport(report, users.record(), startedAt) : report;
 }
 
 const readFinal = async ({ load }: Stage): Promise<FinalState> => ({
@@ -245,9 +283,9 @@ async function readAfterFailure(stage: Stage): Promise<FinalState | null> {
   return readFinal(stage).catch(() => null);
 }
 
-/** Appends each round to `done`. Ends early if the replicas' states differ. */
+/** Appends each round to `done`. Ends early if the replicas' states differ, or the application has failed. */
 async function runRounds(
-  stage: Stage,
+  stage: LoadedStage,
   { name, inject }: CustomScenario,
   options: RoundsOptions,
   done: Rounds,
@@ -261,30 +299,31 @@ async function runRounds(
     done.hashes.push(hashes);
     const compared = hashes.hashes.length > 0 ? '' : '; states not compared, because other clients are writing';
     say(`gap ${fault.writeGapMs.toFixed(0)} ms, ${stage.load.acknowledged} acknowledged${compared}`);
-    if (isDiverged(hashes)) return;
+    if (isDiverged(hashes) || stage.users?.hasFailed) return;
   }
 }
 
 async function runRound(
-  stage: Stage,
+  stage: LoadedStage,
   inject: () => Promise<Injected>,
   acknowledgedMin: number,
   say: (what: string) => void,
 ): Promise<Fault> {
-  const { load, mixed, stored } = stage;
+  const { load, mixed, stored, users } = stage;
   load.start();
   mixed?.start();
   stored?.start();
   await acknowledgedMore(stage, acknowledgedMin);
   const { kind, replicas, at, repair, measuresRepair = false, evidence } = await inject();
   say(`${kind} hit replica ${replicas.join(', ')}`);
-  await acknowledgedMore(stage, acknowledgedMin);
+  await Promise.all([acknowledgedMore(stage, acknowledgedMin), users?.actDuringFault()]);
   const repairBeganAt = performance.now();
   await repair();
   const endedAt = performance.now();
   await acknowledgedMore(stage, 100);
   const writeGapMs = longestGap(load.writtenAt, at, measuresRepair ? performance.now() : repairBeganAt);
   const observed = await evidence();
+  await users?.actAfterRepair();
   await Promise.all([load.stop(), mixed?.stop(), stored?.stop()]);
   return { kind, replicas, startedAt: at, endedAt, evidence: observed, writeGapMs };
 }

@@ -52,6 +52,7 @@ export async function bundle(repository: string): Promise<void> {
       'sim-worker': 'sim/dist/front-end/worker.js',
       'action-process': 'packages/node/dist/actions/child/main.js',
       'acme-worker': 'packages/node/dist/https/acme-worker.js',
+      'workload-process': 'packages/drill/dist/application/child/main.js',
       ...entryPoints,
     },
     outdir,

@@ -1,0 +1,104 @@
+// The calls between the drill and the process that runs a workload module.
+import type { Holder } from '../stage/types.ts';
+import type { InvariantResult, Standstill, UserCall } from './record.ts';
+
+/** The process's argument. */
+export interface Settings {
+  readonly file: string;
+  /** What the drill's `performance.now()` counts from, on the clock of `monotonicMs`. */
+  readonly originMs: number;
+  /** How long the module's code may compute, or wait for anything but the cluster. */
+  readonly hangMs: number;
+}
+
+/** All processes of a host share this clock. */
+export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
+
+/** The process writes the module's fault here, and ends. Unlike a message, that works from another thread and during an exit. */
+export const faultDescriptor = 4;
+
+/** How to reach the application now. */
+export interface Target {
+  readonly tenantId: number;
+  readonly endpoints: readonly string[];
+  readonly headers: Readonly<Record<string, string>>;
+  readonly tls: { readonly ca?: string } | undefined;
+  readonly adminToken: string | undefined;
+  readonly visitorToken: string | undefined;
+}
+
+export interface Outline {
+  readonly users: number;
+  readonly stepPlace: string;
+  readonly invariants: readonly InvariantResult[];
+}
+
+export type LiveEvent =
+  | { readonly type: 'followed' | 'result' | 'current' | 'volatile' }
+  | { readonly type: 'went-back' | 'stale'; readonly problem: string }
+  | { readonly type: 'stood-still'; readonly standstill: Standstill };
+
+export type WorkloadEvent =
+  | { readonly type: 'call'; readonly call: UserCall }
+  | { readonly type: 'live'; readonly name: string; readonly event: LiveEvent }
+  | { readonly type: 'invariant'; readonly result: InvariantResult };
+
+export type DrillSide = {
+  target(): Target;
+  token(holder: Holder): Promise<string>;
+  record(event: WorkloadEvent): void;
+};
+
+export type WorkloadSide = {
+  load(): Promise<Outline>;
+  setUp(isScratch: boolean): Promise<Readonly<Record<string, string>>>;
+  startUsers(count: number, seed: number): Promise<void>;
+  run(): void;
+  stopUsers(): Promise<void>;
+  checkEnd(): Promise<void>;
+  checkOnce(): Promise<InvariantResult[]>;
+};
+
+type Methods = Record<string, (...args: never[]) => unknown>;
+
+export type Ask<Other extends Methods> = <Name extends keyof Other>(
+  name: Name,
+  ...args: Parameters<Other[Name]>
+) => Promise<Awaited<ReturnType<Other[Name]>>>;
+
+type Message =
+  | { readonly id: number; readonly name: string; readonly args: never[] }
+  | { readonly id: number; readonly value?: unknown; readonly error?: string };
+
+interface Port {
+  on(event: 'message', listener: (message: Message) => void): unknown;
+  send(message: object, sent: () => void): unknown;
+}
+
+/** Answers the other side's calls with `own`. A call never settles if that side ends. */
+export function openChannel<Other extends Methods>(port: Port, own: Methods): Ask<Other> {
+  const waiting = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
+  const send = (message: object): unknown => port.send(message, () => {});
+  let lastId = 0;
+  port.on('message', async (message) => {
+    // A library may announce itself to any parent, as in `process.send('ready')`.
+    if (typeof message?.id !== 'number') return;
+    const { id } = message;
+    if ('name' in message) {
+      try {
+        send({ id, value: await own[message.name]?.(...message.args) });
+      } catch (error) {
+        send({ id, error: error instanceof Error ? error.message : String(error) });
+      }
+      return;
+    }
+    if (message.error === undefined) waiting.get(id)?.resolve(message.value as never);
+    else waiting.get(id)?.reject(new Error(message.error));
+    waiting.delete(id);
+  });
+  return (name, ...args) =>
+    new Promise((resolve, reject) => {
+      waiting.set(++lastId, { resolve, reject });
+      send({ id: lastId, name, args });
+    });
+}

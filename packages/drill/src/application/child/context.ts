@@ -1,0 +1,53 @@
+import { inspect } from 'node:util';
+import { redactTokens } from '@kimberlite/base';
+import { connect, type Database } from '@kimberlite/client';
+import type { Ask, DrillSide, WorkloadEvent } from '../channel.ts';
+
+/** The drill, as the workload's process sees it. */
+export interface Drill {
+  readonly ask: Ask<DrillSide>;
+  readonly record: (event: WorkloadEvent) => void;
+  /** The drill's `performance.now()`. */
+  readonly now: () => number;
+  readonly hangMs: number;
+}
+
+const shownLengthMax = 300;
+const secretName = /password|secret|token|cookie/i;
+
+export function shorten(text: string): string {
+  const safe = redactTokens(text.slice(0, 10 * shownLengthMax));
+  return safe.length > shownLengthMax ? `${safe.slice(0, shownLengthMax)}…` : safe;
+}
+
+/** The beginning of a value's JSON, for a report that may be shared. */
+export function show(value: unknown): string {
+  const replace = (key: string, each: unknown): unknown => {
+    if (typeof each === 'string' && secretName.test(key)) return '[hidden]';
+    if (each instanceof Map || each instanceof Set) return [...each];
+    if (each instanceof Uint8Array) return `[${each.length} bytes]`;
+    return typeof each === 'bigint' ? String(each) : each;
+  };
+  try {
+    return shorten(JSON.stringify(value, replace) ?? '');
+  } catch {
+    return describe(value);
+  }
+}
+
+/** Names a value that the module should not have given. */
+export const describe = (value: unknown): string => shorten(inspect(value, { depth: 1, breakLength: Infinity }));
+
+export type TokenSource = () => Promise<string>;
+
+/** Connects with a user's token, or with one of the target's. */
+export async function connectTo(
+  drill: Drill,
+  source: TokenSource | 'adminToken' | 'visitorToken',
+): Promise<{ client: Database; tenantId: number }> {
+  const target = await drill.ask('target');
+  const { endpoints, tls, tenantId } = target;
+  const token =
+    typeof source === 'function' ? source : target[source] && (async () => (await drill.ask('target'))[source] ?? '');
+  return { client: await connect({ endpoints: [...endpoints], tls, token }), tenantId };
+}
