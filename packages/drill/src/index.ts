@@ -36,6 +36,6 @@ export {
 } from './scenario.ts';
 export { waitFor } from './wait.ts';
 export { type Evidence, type FinalRow, type FinalState, judge, type Verdict } from './verdict.ts';
-export type { DrillProject, ServedModule } from './stage/types.ts';
+export type { DrillProject, ServedModule } from './application/stage.ts';
 export { type ApplicationOptions, type InvariantResult, WorkloadError } from './application/record.ts';
 export { WorkloadProcess } from './application/workload-process.ts';

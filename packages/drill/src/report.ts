@@ -1,5 +1,4 @@
 import { escapeControls } from '@kimberlite/base';
-import type { ApplicationReport } from './application-report/summary.ts';
 import { describeApplication } from './application-report/text.ts';
 import { gapsWithin, type Load } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
@@ -15,7 +14,6 @@ export interface Objective {
 export interface CheckedReport extends DrillReport {
   /** Present if the drill had a limit for the write gap. */
   readonly objective?: Objective;
-  readonly application?: ApplicationReport;
 }
 
 export const withProblems = (report: DrillReport, problems: readonly string[]): DrillReport =>

@@ -1,5 +1,7 @@
 import { ApplicationLoad } from './application/application-load.ts';
 import type { ApplicationOptions } from './application/record.ts';
+import type { ApplicationStage } from './application/stage.ts';
+import { untilAborted } from './application/until-aborted.ts';
 import { type ApplicationReport, withApplicationReport } from './application-report/summary.ts';
 import { acknowledgedMore, type Inject, type Injected, type Stage } from './faults.ts';
 import { type HashesAtOp, isDiverged } from './hashes.ts';
@@ -7,15 +9,12 @@ import { Load, longestGap } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
 import { MixedWorkload } from './mixed/mixed-workload.ts';
 import { Probe } from './probe.ts';
-import { Rig, type Sizes } from './rig/rig.ts';
+import { Rig, type Setup, type Sizes } from './rig/rig.ts';
 import type { FileSystem } from './rig/volume.ts';
 import { type ScenarioName, scenarios } from './scenario-table.ts';
-import { openStage } from './stage/open-stage.ts';
-import { withApplication } from './stage/scratch-setup.ts';
 import { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
-import { untilAborted } from './wait.ts';
 
 export { isScenario, type ScenarioName, scenarios } from './scenario-table.ts';
 
@@ -33,6 +32,13 @@ export interface Observer {
 export interface CustomScenario {
   readonly name: string;
   readonly inject: Inject;
+}
+
+/** A workload module, and how its application gets onto a cluster. */
+export interface DrillApplication extends ApplicationOptions {
+  /** Adds what the application needs to the setup of a scratch cluster. */
+  readonly scratchSetup: (setup: Setup, env: Readonly<Record<string, string>>) => Setup;
+  readonly openStage: (where: Pick<Stage, 'cluster' | 'rig'> & Pick<RoundsOptions, 'signal' | 'onProgress'>) => Promise<ApplicationStage>;
 }
 
 /** Options shared by drills on new and running clusters. */
@@ -56,7 +62,7 @@ export interface RoundsOptions {
    */
   readonly workload?: WorkloadName;
   /** An application whose users act beside the drill's own clients. */
-  readonly application?: ApplicationOptions;
+  readonly application?: DrillApplication;
   /**
    * Minimum time that a process stays paused or a partition lasts, in milliseconds.
    * @default 10000 for `pause-primary`, 0 for `kill-primary`, 4000 for partitions
@@ -137,7 +143,7 @@ export async function runScenario(
   const users = await openApplication(options, true);
   let rig: Rig | undefined;
   try {
-    rig = await Rig.create(users ? withApplication(setup, users.env) : setup, options);
+    rig = await Rig.create((users && options.application?.scratchSetup(setup, users.env)) ?? setup, options);
     rig.cluster.startAll();
     rig.partner?.startAll();
     return await drillWith(users, chosen, rig.cluster, { ...options, rig, tenantId: 1 });
@@ -211,16 +217,18 @@ interface Rounds {
 }
 
 async function prepare(
-  { cluster, rig, load, mixed, stored, users }: LoadedStage,
-  { signal, onProgress }: RoundsOptions,
+  { cluster, load, mixed, stored, users }: LoadedStage,
+  options: ClusterOptions,
 ): Promise<void> {
   await cluster.primary(startMsMax);
   await stored?.prepare();
   await load.prepare();
   await mixed?.prepare();
-  await users?.start(async ({ project, seed }) => {
-    const opened = await openStage({ project, cluster, rig, signal, onProgress });
-    onProgress?.(`starting ${users.count} user(s) with seed ${seed}`);
+  const { application, onProgress } = options;
+  if (application === undefined) return;
+  await users?.start(async () => {
+    const opened = await application.openStage({ ...options, cluster });
+    onProgress?.(`starting ${users.count} user(s) with seed ${application.seed}`);
     return opened;
   });
 }

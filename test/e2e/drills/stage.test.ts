@@ -9,7 +9,7 @@ import { drillProject } from '../../../packages/cli/src/drill-project.ts';
 import { Rig } from '../../../packages/drill/src/rig/rig.ts';
 import { openStage } from '../../../packages/drill/src/stage/open-stage.ts';
 import { withApplication } from '../../../packages/drill/src/stage/scratch-setup.ts';
-import type { ApplicationStage } from '../../../packages/drill/src/stage/types.ts';
+import type { ApplicationStage } from '../../../packages/drill/src/application/stage.ts';
 import { bin } from '../../support/cli.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 

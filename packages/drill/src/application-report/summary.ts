@@ -1,5 +1,5 @@
 import type { ApplicationRecord, CallTotals, InvariantResult, LiveTotals, Violation } from '../application/record.ts';
-import type { WorkTotals } from '../stage/types.ts';
+import type { WorkTotals } from '../application/stage.ts';
 import { withoutSecrets } from './secrets.ts';
 import { type Trace, traceOf } from './trace.ts';
 

@@ -1,6 +1,6 @@
 // Chooses, from the thousands of calls before a violation, the few that are likely to explain it.
 import type { InvariantRecord, UserCall, Violation } from '../application/record.ts';
-import type { ForcedRepeat } from '../stage/types.ts';
+import type { ForcedRepeat } from '../application/stage.ts';
 
 export interface TracedCall extends UserCall {
   /** Its position is the one at which the invariant was first seen to fail. */

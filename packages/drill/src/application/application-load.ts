@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApplicationStage } from '../stage/types.ts';
+import type { ApplicationStage } from './stage.ts';
 import { lastWas, Ledger } from './ledger.ts';
 import { type ApplicationOptions, type ApplicationRecord, WorkloadError } from './record.ts';
 import { type LoadOptions, WorkloadProcess } from './workload-process.ts';
@@ -53,10 +53,10 @@ export class ApplicationLoad {
   }
 
   /** Starts the users, who act until `finish`. Resolves once their steps get answers. */
-  async start(open: (options: ApplicationOptions) => Promise<ApplicationStage>): Promise<void> {
+  async start(open: () => Promise<ApplicationStage>): Promise<void> {
     const { workload, ledger, options } = this;
     workload.ended.throwIfAborted();
-    this.opening = open(options);
+    this.opening = open();
     this.stage = await this.opening;
     workload.attach(this.stage, (event) => ledger.add(event));
     await workload.ask('startUsers', this.count, options.seed);

@@ -1,5 +1,5 @@
 // The calls between the drill and the process that runs a workload module.
-import type { Holder } from '../stage/types.ts';
+import type { Holder } from './stage.ts';
 import type { InvariantResult, Standstill, UserCall } from './record.ts';
 
 /** The process's argument. */

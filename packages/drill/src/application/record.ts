@@ -1,5 +1,5 @@
 // What a drill records of an application. Times are on the clock of the drill's `performance.now()`.
-import type { DrillProject, WorkRecord } from '../stage/types.ts';
+import type { DrillProject, WorkRecord } from './stage.ts';
 
 export interface ApplicationOptions {
   /** The workload module. */

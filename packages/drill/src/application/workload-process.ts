@@ -5,9 +5,8 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type ClusterAccess, socketTls } from '../cluster-access.ts';
-import type { ApplicationStage } from '../stage/types.ts';
-import { untilAborted } from '../wait.ts';
+import type { ApplicationStage } from './stage.ts';
+import { untilAborted } from './until-aborted.ts';
 import {
   type Ask,
   type DrillSide,
@@ -32,7 +31,7 @@ export interface LoadOptions {
 
 export interface TenantAccess extends Partial<Pick<ApplicationStage, 'headers' | 'visitorToken' | 'token'>> {
   readonly endpoints: readonly string[];
-  readonly access?: ClusterAccess | undefined;
+  readonly access?: ApplicationStage['access'] | undefined;
   readonly tenantId: number;
 }
 
@@ -112,7 +111,7 @@ const targetOf = ({ tenantId, endpoints, access = {}, headers = {}, visitorToken
   tenantId,
   endpoints,
   headers,
-  tls: access.tls && socketTls(access),
+  tls: access.tls && (access.tls.ca ? { ca: access.tls.ca() } : {}),
   adminToken: access.token?.(),
   visitorToken: visitorToken?.(),
 });

@@ -4,6 +4,9 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type DrillProject, type WorkloadName, workloads } from '../index.ts';
+import type { DrillApplication } from '../scenario.ts';
+import { openStage } from '../stage/open-stage.ts';
+import { withApplication } from '../stage/scratch-setup.ts';
 
 export interface ApplicationFlags {
   /** A `WorkloadName`, or the path of a workload module. */
@@ -16,13 +19,6 @@ export interface ApplicationFlags {
   readonly external?: string;
 }
 
-export interface PlannedApplication {
-  readonly file: string;
-  readonly directory: string;
-  readonly project: DrillProject;
-  readonly users?: number;
-  readonly seed: number;
-}
 
 /** Calls a second of the drill's own load. It leaves the processors to the application, and measures a gap to about 10 ms. */
 export const rateBesideApplication = 200;
@@ -59,8 +55,8 @@ export function checkApplication(flags: ApplicationFlags, directory: string): vo
     throw new UsageFailure(`--${stray} applies only to an application. Pass its workload module to --workload.`);
 }
 
-export function planApplication(flags: ApplicationFlags, project: DrillProject): PlannedApplication {
+export function planApplication(flags: ApplicationFlags, project: DrillProject): DrillApplication {
   const { users, seed = randomInt(1_000_000) } = flags;
   const { directory } = project;
-  return { file: resolve(directory, flags.workload), directory, project, seed, ...(users !== undefined && { users }) };
+  return { file: resolve(directory, flags.workload), project, seed, ...(users !== undefined && { users }), scratchSetup: withApplication, openStage: (where) => openStage({ ...where, project }) };
 }

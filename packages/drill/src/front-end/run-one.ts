@@ -11,7 +11,8 @@ import {
 } from '../index.ts';
 import { isHostScenario } from '../hosts/host-scenarios.ts';
 import { runDrillOnHosts, whenHealthy } from '../hosts/run-on-hosts.ts';
-import { ownWorkload, type PlannedApplication } from './application.ts';
+import type { DrillApplication } from '../scenario.ts';
+import { ownWorkload } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';
@@ -21,7 +22,7 @@ export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | '
   /** The absolute paths of `--out` and `--from`. */
   readonly out: string | undefined;
   readonly from: string | undefined;
-  readonly application: PlannedApplication | undefined;
+  readonly application: DrillApplication | undefined;
   readonly signal: AbortSignal;
   /** Ends `observe` with a verdict. */
   readonly finish: AbortSignal;

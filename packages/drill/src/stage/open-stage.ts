@@ -8,7 +8,7 @@ import { runCli } from '../rig/run-cli.ts';
 import type { StruckCluster } from '../struck-cluster.ts';
 import { readRuns } from './repeats.ts';
 import { runsDirectory, scratchTenantId } from './scratch-setup.ts';
-import type { ApplicationStage, DrillProject, Holder, ServedModule, WorkRecord } from './types.ts';
+import type { ApplicationStage, DrillProject, Holder, ServedModule, WorkRecord } from '../application/stage.ts';
 import type { Insight } from './work-ledger.ts';
 import { WorkWatch } from './work-watch.ts';
 

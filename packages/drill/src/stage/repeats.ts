@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunEvent } from './repeat-preload.ts';
-import type { ForcedRepeat } from './types.ts';
+import type { ForcedRepeat } from '../application/stage.ts';
 
 /** What the preload has noted of each run of a started action, in order. */
 export type Runs = readonly (readonly RunEvent[])[];

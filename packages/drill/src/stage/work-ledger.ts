@@ -1,5 +1,5 @@
 import { forcedRepeats, leadsOf, type Runs } from './repeats.ts';
-import type { WorkRecord, WorkTotals } from './types.ts';
+import type { WorkRecord, WorkTotals } from '../application/stage.ts';
 
 // All times are the cluster's, in microseconds.
 
