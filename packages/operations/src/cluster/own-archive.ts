@@ -1,5 +1,5 @@
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
-import { type ArchiveAccess, archiveAccessOf } from './archive-access.ts';
+import { type ArchiveAccess, archiveAccessOf, archiveFiles } from './archive-access.ts';
 import { DraftDirectory } from './draft.ts';
 import { SpecFile } from './spec-file.ts';
 import { specName } from './spec.ts';
@@ -9,3 +9,7 @@ export function ownArchiveOf(directory: ClusterDirectory, env: ArchiveAccess['en
   const backup = directory.has(specName) ? new SpecFile(new DraftDirectory(directory.path)).spec.backup : undefined;
   return backup && archiveAccessOf(directory, backup.to, directory.clusterId, env);
 }
+
+/** Whether `cluster up` gives the archivers their CA and token. It parses nothing, so that no damaged file stops a rotation. */
+export const isArchivedByUp = (directory: ClusterDirectory): boolean =>
+  directory.has(specName) && directory.has(archiveFiles.store);

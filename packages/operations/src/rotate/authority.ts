@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createAuthority } from '@kimberlite/auth/certificates';
 import type { LoadedCertificate } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
+import { isArchivedByUp } from '../cluster/own-archive.ts';
 import { namesOfCertificates } from '../directory/certificate-names.ts';
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
 import { fileNames, issueNodeCertificate, newAuthorityName, pairName } from '../directory/credential-files.ts';
@@ -64,7 +65,8 @@ async function reissue(rotation: Rotation, members: readonly Member[]): Promise<
   return (await Promise.all(files)).flat();
 }
 
-const clients = 'every client, Prometheus and the archiver';
+const clientsOf = (directory: ClusterDirectory): string =>
+  isArchivedByUp(directory) ? 'every client and Prometheus' : 'every client, Prometheus and the archiver';
 
 export const authorityCredential = (directory: ClusterDirectory): Credential => ({
   kind: 'ca',
@@ -107,20 +109,20 @@ export const authorityCredential = (directory: ClusterDirectory): Credential => 
     1: {
       done: `${fileNames.ca} now holds the old CA and a new one.`,
       todo: [
-        `Also copy ${fileNames.ca} to ${clients}. After step 2, they cannot connect without it.`,
+        `Also copy ${fileNames.ca} to ${clientsOf(directory)}. After step 2, they cannot connect without it.`,
         'Restart the programs that read it only once. The CLI and the archiver reread it.',
       ],
     },
     2: {
       done: `the new CA has issued the nodes' certificates, and ${fileNames.caKey} is its key.`,
       todo: [
-        `A node that has loaded them is reachable only with the ${fileNames.ca} of step 1. Check ${clients} first.`,
+        `A node that has loaded them is reachable only with the ${fileNames.ca} of step 1. Check ${clientsOf(directory)} first.`,
       ],
     },
     3: {
       done: `${fileNames.ca} no longer holds the old CA.`,
       todo: [
-        `Also copy ${fileNames.ca} to ${clients}.`,
+        `Also copy ${fileNames.ca} to ${clientsOf(directory)}.`,
         'If a key was exposed, then restart the nodes one at a time, to end the connections that it opened.',
       ],
     },

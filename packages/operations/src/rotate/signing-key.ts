@@ -2,6 +2,7 @@ import { createPublicKey } from 'node:crypto';
 import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { isSignedBy } from '@kimberlite/auth/verifier';
 import { fail } from '@kimberlite/tooling';
+import { isArchivedByUp } from '../cluster/own-archive.ts';
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
 import { adminSubject, adminTokenFile, fileNames } from '../directory/credential-files.ts';
 import { readable } from '../directory/directory-login.ts';
@@ -57,7 +58,7 @@ export const signingKeyCredential = (directory: ClusterDirectory): Credential =>
         `Copy ${signingKey} to each backend that creates tokens, and ${adminToken} over its other copies.`,
         'A node whose authSigningKey is that file needs the new one too.',
         'In the edition 0.6, that signs users out unless sign-in has its own secret; see docs/guides/sign-in.md.',
-        'Give every other application, and the archiver, a new token from `kimberlite token create`.',
+        `Give every other application${isArchivedByUp(directory) ? '' : ', and the archiver,'} a new token from \`kimberlite token create\`.`,
         'An open connection keeps its old token, so restart them, or pass --cut-off in step 3. Prometheus needs no token.',
       ],
     },
