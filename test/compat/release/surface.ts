@@ -21,11 +21,13 @@ function describeCommand(command: Command, path: string): string[] {
     ...command.registeredArguments.flatMap(({ variadic }, i) =>
       (variadic ? ['', '...'] : ['']).map((suffix) => `argument ${path} ${i + 1}${suffix}`),
     ),
-    ...command.options.flatMap((option) =>
-      [option.short, option.long].flatMap((flag) =>
-        flag ? `flag ${path} ${flag}${option.required ? ' VALUE' : ''}` : [],
-      ),
-    ),
+    // So does a flag whose value has become optional.
+    ...command.options.flatMap((option) => {
+      const values = option.optional ? ['', ' VALUE'] : [option.required ? ' VALUE' : ''];
+      return [option.short, option.long].flatMap((flag) =>
+        flag ? values.map((value) => `flag ${path} ${flag}${value}`) : [],
+      );
+    }),
   ];
 }
 

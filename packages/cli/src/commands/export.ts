@@ -26,7 +26,7 @@ import { terminalReporter } from '../terminal-reporter.ts';
 import { line, stdoutOf } from '../terminal.ts';
 
 interface Flags extends ClusterOptions, ExportFlags, TargetFlags, BackupFlags {
-  readonly backup?: string;
+  readonly backup?: string | true;
   readonly out?: string;
   readonly resume?: boolean;
 }
@@ -49,7 +49,10 @@ export function addExport(program: Command, context: Context): void {
     .option('--no-snapshot', 'read each page at the newest position, which needs no history')
     .option('--resume', 'continue an interrupted export')
     .addOption(
-      new Option('--backup <dir>', 'read this backup, archive, data directory or s3:// URL').conflicts('endpoints'),
+      new Option(
+        '--backup [dir]',
+        'read this backup, archive, data directory or s3:// URL (default: the archive of --cluster)',
+      ).conflicts('endpoints'),
     )
     .option(
       '--at <position|time>',
@@ -109,7 +112,7 @@ async function withSource<T>(
   work: (source: ExportSource) => Promise<T>,
 ): Promise<T> {
   if (flags.backup === undefined) return work({ endpoints: endpointsOf(context, flags) });
-  const { location, access } = await backupLocation(context, flags.backup, flags);
+  const { location, access } = await backupLocation(context, flags.backup === true ? undefined : flags.backup, flags);
   return withWorkspace(access.spoolDir, async (workspace) => {
     const options = { access, until: targetOf(flags), reporter, workspace };
     // CSV holds neither counters nor revocations.
