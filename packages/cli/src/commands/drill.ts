@@ -48,6 +48,7 @@ import { addProjectOptions, drillProject } from '../drill-project.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { version } from '../version.ts';
+import { addDrillRestore } from './drill-restore.ts';
 
 /** Below this, the pauses between calls would show as write gaps. */
 const rateMin = 50;
@@ -101,6 +102,7 @@ export function addDrill(program: Command, context: Context): void {
   addLoadOptions(command);
   addProjectOptions(command);
   addClusterOptions(command);
+  addDrillRestore(command, context, bin);
   examples(command, [
     ['test your application through failovers', 'kimberlite drill --workload drill/workload.ts --report drill.html'],
     ['kill the primary three times', 'kimberlite drill kill-primary'],

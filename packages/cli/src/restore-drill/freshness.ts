@@ -1,0 +1,31 @@
+import type { ArchiveEnd, Loss } from '@kimberlite/backup';
+
+/** Covers the default time between uploads, and a standby's takeover from a dead archiver. */
+export const staleMs = 60_000;
+/** A standby takes over from a stopped archiver within this time. */
+const handoverMs = 5000;
+
+export interface Freshness {
+  readonly loss: Loss;
+  /** The archive now, and the time since the loss was measured. */
+  readonly end: Pick<ArchiveEnd, 'op' | 'archiver'>;
+  readonly sinceMs: number;
+  readonly maxLossMs: number | undefined;
+}
+
+/**
+ * A busy cluster is always a little ahead of its archive, and so is one whose archiver has just died. Only the first archive
+ * then gets the missing write. `undecided` means that it still may.
+ */
+export function judgeFreshness({ loss, end, sinceMs, maxLossMs }: Freshness): 'fresh' | 'stale' | 'undecided' {
+  if (loss.firstOp === null) return 'fresh';
+  if (end.archiver === 'none') return maxLossMs !== undefined && loss.ms <= maxLossMs ? 'fresh' : 'stale';
+  // An operator who uploads less often says so with the objective.
+  const allowedMs = Math.max(staleMs, maxLossMs ?? 0);
+  if (loss.ms > allowedMs) return 'stale';
+  if (end.op >= loss.firstOp) return 'fresh';
+  if (end.archiver === 'stopped') return sinceMs < handoverMs ? 'undecided' : 'stale';
+  const ageMs = loss.ms + sinceMs;
+  if (ageMs <= staleMs) return 'undecided';
+  return ageMs > allowedMs ? 'stale' : 'fresh';
+}

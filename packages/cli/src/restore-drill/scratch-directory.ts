@@ -1,0 +1,42 @@
+import { spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, reportOf } from '@kimberlite/tooling';
+
+/** Its input ends when the drill does. The second removal follows the nodes, which stop by themselves. */
+const removeWhenAlone = 'read -r _; rm -rf -- "$1"; sleep 10; rm -rf -- "$1"';
+
+const fix = 'Free space, or choose another directory with --spool-dir.';
+const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1_048_576)} MiB`;
+
+/** Runs `work` with a directory that only this user can enter. It is removed however the process ends, even by kill -9. */
+export async function withScratchDirectory<T>(parent: string, work: (path: string) => Promise<T>): Promise<T> {
+  let path: string;
+  try {
+    mkdirSync(parent, { recursive: true, mode: 0o700 });
+    path = mkdtempSync(join(parent, 'kimberlite-restore-drill-'));
+  } catch (error) {
+    throw fail('CannotWrite', `Cannot write to ${parent} (${reportOf(error).code}).`, fix);
+  }
+  const remove = (): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  const shell = spawn('sh', ['-c', removeWhenAlone, 'sh', path], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
+  shell.on('error', () => {});
+  process.once('exit', remove);
+  try {
+    return await work(path);
+  } finally {
+    process.off('exit', remove);
+    shell.kill();
+    remove();
+  }
+}
+
+export function requireSpace(directory: string, bytes: number): void {
+  const { bavail, bsize } = statfsSync(directory);
+  if (bavail * bsize >= bytes) return;
+  const problem = `The scratch cluster needs at least ${mebibytes(bytes)}, but ${directory} has ${mebibytes(bavail * bsize)} free.`;
+  throw fail('DiskFull', problem, fix);
+}
