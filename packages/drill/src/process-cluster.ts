@@ -78,6 +78,7 @@ const loopback = (port: number): string => `127.0.0.1:${port}`;
  */
 export class ProcessCluster implements StruckCluster {
   private readonly options: ProcessClusterOptions;
+  readonly directory: string;
   private readonly clusterId: string;
   private readonly credentials: Credentials | null;
   /** By replica. A removed replica keeps its ports for the node that takes its place. */
@@ -88,6 +89,7 @@ export class ProcessCluster implements StruckCluster {
 
   private constructor(options: ProcessClusterOptions, clusterId: string, credentials: Credentials | null) {
     this.options = options;
+    this.directory = options.directory;
     this.clusterId = clusterId;
     this.credentials = credentials;
   }
@@ -130,10 +132,6 @@ export class ProcessCluster implements StruckCluster {
     const file = join(this.credentials.directory, 'deploy.token');
     writeFileSync(file, await this.token('--role', 'admin', '--deploy', '--subject', 'drill'));
     return [...this.flags, '--token-file', file];
-  }
-
-  get directory(): string {
-    return this.options.directory;
   }
 
   /** Undefined unless the cluster is secure. */
