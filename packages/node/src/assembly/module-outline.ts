@@ -1,3 +1,4 @@
+import { publicOrigins } from '../config/public-config.ts';
 import { authModeOf } from '../config/security-config.ts';
 import { encodeSchemaExports } from '../releases/schema-exports.ts';
 import type { NodeAssembly } from './node-assembly.ts';
@@ -16,6 +17,8 @@ export interface ModuleOutline {
   readonly routes: readonly { readonly name: string; readonly pattern: string }[];
   /** The variables of `secretsFile`. */
   readonly secretNames: readonly string[];
+  /** The origins of `domains`. */
+  readonly origins: readonly string[];
   readonly verifiesTokens: boolean;
   /** Whether a tenant that `publicTenants` does not name refuses callers without a token. */
   readonly refusesVisitors: boolean;
@@ -36,6 +39,7 @@ export async function outlineModule(
     actions: functions.flatMap(([name, { kind }]) => (kind === 'action' ? name : [])),
     routes: functions.flatMap(([name, each]) => (each.kind === 'route' ? { name, pattern: each.pattern } : [])),
     secretNames: node.secrets?.names ?? [],
+    origins: publicOrigins(node.config),
     verifiesTokens: authModeOf(node.config) !== null,
     refusesVisitors: !node.visitors.admits('all'),
   };
