@@ -9,6 +9,7 @@ const sources: Readonly<Record<string, readonly [folder: string, path: string]>>
   auth: ['auth', '.'],
   'better-auth': ['better-auth', '.'],
   client: ['client', '.'],
+  drill: ['client', './workload'],
   functions: ['functions', '.'],
   'functions-client': ['client', './functions'],
   machine: ['machine', '.'],

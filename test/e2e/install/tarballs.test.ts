@@ -179,6 +179,17 @@ test('the entry points share their classes', async () => {
   expect(await full.run(process.execPath, 'classes.mjs')).toBe('true true true true true KimberliteError\n');
 });
 
+test('the installed command loads a workload module', async () => {
+  full.write(
+    'workload.ts',
+    "import { defineWorkload } from 'kimberlite/drill';\nexport default defineWorkload({ stepp() {} });",
+  );
+  const command = join(full.path, 'node_modules/.bin/kimberlite');
+  await expect(full.run(command, 'drill', '--workload=workload.ts', '--module=workload.ts')).rejects.toThrow(
+    /unknown key .+stepp.+workload\.ts:2/,
+  );
+});
+
 test('only the libraries of the SDK have modules beside the bundle, and the others keep their licences', () => {
   const modules = join(full.path, 'node_modules/kimberlite/dist/node_modules');
   const files = readdirSync(modules, { recursive: true, encoding: 'utf8' });

@@ -2,6 +2,7 @@
 import type { Row } from '@kimberlite/language';
 import type { TableQueryInput } from '../calls/call-types.ts';
 import type { Known } from '../calls/typed-rows.ts';
+import type { FunctionOptions } from '../functions/function-calls.ts';
 import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
 import type { None } from '../schema/columns.ts';
 import type { Computing } from '../schema/computed-types.ts';
@@ -52,7 +53,7 @@ export interface Setup {
 type Calls<Api> = {
   readonly [Name in keyof Api]: Api[Name] extends (...args: infer Args) => infer Result
     ? string extends Name
-      ? (input?: unknown, options?: Args[1]) => Result
+      ? (input?: unknown, options?: FunctionOptions) => Result
       : (...args: Args) => Result
     : never;
 };

@@ -69,6 +69,12 @@ It also exports the SDK's [\`defineTable\`](client.md#definetable), [\`defineSch
     first: ['startDatabase'],
   },
   {
+    name: 'drill',
+    source: 'packages/client/src/workload/index.ts',
+    introduction: 'Makes your application the load of a drill. See [Workloads for drills](../../guides/workloads.md).',
+    first: ['defineWorkload', 'Workload', 'User', 'Invariant', 'State'],
+  },
+  {
     name: 'auth',
     source: 'packages/auth/src/index.ts',
     introduction: 'Signs access tokens on your server. See [Tokens](../../guides/tokens.md).',
