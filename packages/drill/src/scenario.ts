@@ -38,7 +38,9 @@ export interface CustomScenario {
 export interface DrillApplication extends ApplicationOptions {
   /** Adds what the application needs to the setup of a scratch cluster. */
   readonly scratchSetup: (setup: Setup, env: Readonly<Record<string, string>>) => Setup;
-  readonly openStage: (where: Pick<Stage, 'cluster' | 'rig'> & Pick<RoundsOptions, 'signal' | 'onProgress'>) => Promise<ApplicationStage>;
+  readonly openStage: (
+    where: Pick<Stage, 'cluster' | 'rig'> & Pick<RoundsOptions, 'signal' | 'onProgress'>,
+  ) => Promise<ApplicationStage>;
 }
 
 /** Options shared by drills on new and running clusters. */
@@ -216,10 +218,7 @@ interface Rounds {
   readonly hashes: HashesAtOp[];
 }
 
-async function prepare(
-  { cluster, load, mixed, stored, users }: LoadedStage,
-  options: ClusterOptions,
-): Promise<void> {
+async function prepare({ cluster, load, mixed, stored, users }: LoadedStage, options: ClusterOptions): Promise<void> {
   await cluster.primary(startMsMax);
   await stored?.prepare();
   await load.prepare();

@@ -20,4 +20,3 @@ export async function waitFor<T>(
     await sleep(everyMs);
   }
 }
-

@@ -49,7 +49,10 @@ export interface ApplicationStage {
   /** One for each current node. With `http` in place of `ws`, each also serves the routes and the site. */
   readonly endpoints: readonly string[];
   /** An admin's token, and the CA. */
-  readonly access: { readonly token?: (() => string) | undefined; readonly tls?: { readonly ca?: () => string } | undefined };
+  readonly access: {
+    readonly token?: (() => string) | undefined;
+    readonly tls?: { readonly ca?: () => string } | undefined;
+  };
   /** Every HTTP request must have these headers, or it would reach the tenant of real users. */
   readonly headers: Readonly<Record<string, string>>;
   /** Set if the tenant is closed to visitors. A user who has not signed in then sends this token. */

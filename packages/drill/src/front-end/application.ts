@@ -19,7 +19,6 @@ export interface ApplicationFlags {
   readonly external?: string;
 }
 
-
 /** Calls a second of the drill's own load. It leaves the processors to the application, and measures a gap to about 10 ms. */
 export const rateBesideApplication = 200;
 /** Each round has two failovers, which also move the application's code to another process. */
@@ -58,5 +57,12 @@ export function checkApplication(flags: ApplicationFlags, directory: string): vo
 export function planApplication(flags: ApplicationFlags, project: DrillProject): DrillApplication {
   const { users, seed = randomInt(1_000_000) } = flags;
   const { directory } = project;
-  return { file: resolve(directory, flags.workload), project, seed, ...(users !== undefined && { users }), scratchSetup: withApplication, openStage: (where) => openStage({ ...where, project }) };
+  return {
+    file: resolve(directory, flags.workload),
+    project,
+    seed,
+    ...(users !== undefined && { users }),
+    scratchSetup: withApplication,
+    openStage: (where) => openStage({ ...where, project }),
+  };
 }
