@@ -23,7 +23,7 @@ const slowly = { timeout: 300_000, interval: 1000 };
 
 const listIn = (variable: string): string[] | undefined => process.env[variable]?.split(',').filter(Boolean);
 
-/** Hosts in three zones, with a domain and the invoices application. */
+/** Hosts in three zones, with the invoices application. Five hosts have a domain, and three none. */
 async function goLive(count: number): Promise<Lab> {
   const lab = await labForTest(count);
   const [app, acme, services] = await Promise.all([
@@ -35,7 +35,8 @@ async function goLive(count: number): Promise<Lab> {
   lab.bin = join(app.path, 'node_modules/.bin/kimberlite');
   Object.assign(lab.env, { MOCK_HOST: workstation, MOCK_PORT: mockPort });
   const hosts = lab.hosts.map(({ name }, index) => ({ ssh: name, zone: 'abc'[index % 3] }));
-  const spec = { hosts, domain, acme: { directory: acme.directory, ca: acme.caFile }, settings: { failureTimeoutMs } };
+  const site = count === 5 && { domain, acme: { directory: acme.directory, ca: acme.caFile } };
+  const spec = { hosts, ...site, settings: { failureTimeoutMs } };
   mkdirSync(join(app.path, 'cluster'));
   writeFileSync(join(app.path, 'cluster/cluster.yaml'), JSON.stringify(spec));
   await lab.kimberlite('cluster', 'up');
@@ -147,8 +148,8 @@ test.for([3, 5])('drills pass on %i hosts, and a killed one leaves nothing', { t
   if (count === 3) {
     await refuseUnsafeDrills(lab);
     await suspendAndInterrupt(lab);
-    await passThroughSsh(lab);
   }
+  await passThroughSsh(lab);
   const load = await CheckedLoad.start(lab);
   const tenants = await tenantsOf(lab);
   expect(tenants.join()).not.toContain('drill');

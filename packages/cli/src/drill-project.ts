@@ -19,6 +19,8 @@ export interface ProjectFlags {
   readonly include?: string;
   readonly external?: string;
   readonly cluster?: string;
+  /** The endpoints that the cluster's directory names. */
+  readonly login?: Endpoints;
 }
 
 /** Outlasts any drill. The tokens are for a tenant that is deleted afterwards. */
@@ -75,7 +77,11 @@ async function askOutline(endpoints: Endpoints): Promise<ModuleOutline> {
   throw fail('Unavailable', `The cluster does not describe its application: ${String(answer['reason'])}.`, fix);
 }
 
-async function servedModule(context: Context, { cluster }: ProjectFlags, endpoints: Endpoints): Promise<ServedModule> {
+async function servedModule(
+  context: Context,
+  { cluster, login }: ProjectFlags,
+  endpoints: Endpoints,
+): Promise<ServedModule> {
   const outline = await askOutline(endpoints);
   const { hash, actions, routes, verifiesTokens, refusesVisitors } = outline;
   // A new tenant has no rows, so no backfill needs the module's code.
@@ -86,8 +92,11 @@ async function servedModule(context: Context, { cluster }: ProjectFlags, endpoin
   const { crons } = exports;
   const canReachOutside = actions.length + routes.length > 0;
   const standIn = signingKey === undefined ? 'your admin token' : 'a token of the drill';
+  // Sign-in trusts only the site's own names, and a tunnel's address is none.
+  const site = outline.origins[0] ?? login?.urls.find((url) => !endpoints.urls.includes(url));
   return {
     release: hash,
+    host: site === undefined ? undefined : new URL(site).host,
     reach: [
       `The drill runs the cluster's release ${hash} in a new tenant, which it deletes afterwards. It deploys nothing.`,
       ...(canReachOutside ? reachOf(outline, isCrons(crons) ? Object.keys(crons.jobs) : []) : []),

@@ -22,6 +22,8 @@ export interface ServedModule {
   readonly audience: string | undefined;
   /** Whether the cluster refuses callers without a token in a new tenant. */
   readonly refusesVisitors: boolean;
+  /** The `Host` header of the users' requests, if the application does not know the site by the endpoints' names. */
+  readonly host?: string | undefined;
   /** Whether the nodes verify the signatures of tokens. */
   readonly verifiesTokens: boolean;
   /** Gives a tenant the module's tables and cron jobs. Rejects if another release has come into force since. */

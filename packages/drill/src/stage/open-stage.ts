@@ -25,7 +25,7 @@ export interface StageOptions {
 
 /** A tenant that has the application's tables. */
 interface Installed
-  extends Pick<ServedModule, 'release' | 'signingKey' | 'audience' | 'refusesVisitors' | 'verifiesTokens'> {
+  extends Pick<ServedModule, 'release' | 'host' | 'signingKey' | 'audience' | 'refusesVisitors' | 'verifiesTokens'> {
   readonly tenantId: number;
   readonly insight: () => Insight | null;
   readonly remove: () => Promise<void>;
@@ -114,7 +114,7 @@ async function inNewTenant(
 
 function stageOf(installed: Installed, client: Database, options: StageOptions): ApplicationStage {
   const { project, cluster, rig, onProgress, stuckMs } = options;
-  const { tenantId, release, signingKey, audience, verifiesTokens, refusesVisitors } = installed;
+  const { tenantId, release, host, signingKey, audience, verifiesTokens, refusesVisitors } = installed;
   const { access = {} } = cluster;
   const sign = (holder: Holder): string => {
     if (verifiesTokens && signingKey === undefined) throw new Error(noKey);
@@ -133,7 +133,7 @@ function stageOf(installed: Installed, client: Database, options: StageOptions):
       return cluster.endpoints;
     },
     access,
-    headers: { 'kimberlite-tenant': String(tenantId) },
+    headers: { 'kimberlite-tenant': String(tenantId), ...(host !== undefined && { host }) },
     visitorToken: refusesVisitors ? standIn : undefined,
     token: async (holder) => sign(holder),
     async settle() {

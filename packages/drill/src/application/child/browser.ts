@@ -1,5 +1,6 @@
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
+import { isIP } from 'node:net';
 import type { Target } from '../channel.ts';
 import type { CallOutcome } from '../record.ts';
 import { headersOf } from './mocks.ts';
@@ -78,8 +79,10 @@ export class Browser {
   private complete(outgoing: Outgoing, origin: string, target: Target): Outgoing {
     const headers = new Headers(outgoing.headers);
     if (this.cookies.size > 0 && !headers.has('cookie')) headers.set('cookie', [...this.cookies.values()].join('; '));
+    const { host } = target.headers;
+    const site = host === undefined ? origin : `${new URL(origin).protocol}//${host}`;
     // better-auth requires an origin beside a cookie.
-    if (headers.has('cookie') && !headers.has('origin') && outgoing.method !== 'GET') headers.set('origin', origin);
+    if (headers.has('cookie') && !headers.has('origin') && outgoing.method !== 'GET') headers.set('origin', site);
     for (const [name, value] of Object.entries(target.headers)) headers.set(name, value);
     if (outgoing.body.length > 0) headers.set('content-length', String(outgoing.body.length));
     return { ...outgoing, headers };
@@ -108,7 +111,10 @@ async function exchange(
   connectMs: number,
 ): Promise<Answer> {
   const isTls = origin.startsWith('https');
+  const name = new URL(origin).hostname.replace(/^\[|\]$/g, '');
   const request = (isTls ? tlsRequest : plainRequest)(origin, {
+    // The certificate is the node's own, whatever the `Host` header says.
+    servername: isIP(name) === 0 ? name : '',
     ...tls,
     method,
     path,
