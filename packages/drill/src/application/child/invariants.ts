@@ -7,6 +7,8 @@ import { Activity, callSites, fault, threw, watched } from './faults.ts';
 
 /** The rows of one read are in memory together. */
 const rowsMax = 1_000_000;
+/** The largest page, because a node may group or sort the table again for each. */
+const pageSize = 10_000;
 const shownMax = 3;
 /** Attempts at a check that may not be skipped. */
 const attemptsMax = 3;
@@ -123,7 +125,7 @@ async function readAll({ client, tenantId }: Reader, table: string, query: objec
   for await (const row of client
     .tenant(tenantId)
     .table(table)
-    .scan({ ...query, at })) {
+    .scan({ ...query, at }, { pageSize })) {
     if (rows.push(row) > rowsMax)
       throw new RangeError(`the query has over ${rowsMax} rows; read them in parts with where, or use aggregates`);
   }
