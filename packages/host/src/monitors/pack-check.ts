@@ -16,7 +16,7 @@ const messages: Readonly<Partial<Record<Completeness, string>>> = {
     'part of the stored state is missing or damaged, and no peer has supplied it; start the nodes that are down; if that does not help, restore the newest backup',
 };
 
-/** The longest that the first check yields to a start. */
+/** The longest that the first check yields to a start whose replay has ended or stalled. */
 const postponedUsMax = 3_000_000;
 
 const isStarting = <State>({ status, execution, applied, commit }: Replica<State>): boolean =>
@@ -32,6 +32,7 @@ export class PackCheck {
   /** A pack has vanished or shrunk while the replica ran, and the state has not been found complete since. */
   private isChanged = false;
   private postponedUntilUs: number | null = null;
+  private replayedOp = 0;
 
   constructor(options: PackCheckOptions) {
     this.options = options;
@@ -45,6 +46,13 @@ export class PackCheck {
     const mayWait = this.isFirst && replica.checkpoint > 0 && replica.group.voters.length > 1;
     if (mayWait && isStarting(replica)) this.postponedUntilUs ??= replica.now + postponedUsMax;
     else this.start();
+  }
+
+  private startIfDue<State>(replica: Replica<State>, untilUs: number): void {
+    const replayedOp = Math.min(replica.applied, replica.execution.replayUntil);
+    if (replayedOp > this.replayedOp) this.postponedUntilUs = replica.now + postponedUsMax;
+    else if (replica.now >= untilUs || !isStarting(replica)) this.start();
+    this.replayedOp = replayedOp;
   }
 
   private start(): void {
@@ -67,7 +75,7 @@ export class PackCheck {
   /** Counts what a walk of the base has found as damage. Call it before the replica handles the event. */
   observe<State>(replica: Replica<State>, event: Event): void {
     const { fetch } = replica.segments;
-    if (this.postponedUntilUs !== null && (replica.now >= this.postponedUntilUs || !isStarting(replica))) this.start();
+    if (this.postponedUntilUs !== null) this.startIfDue(replica, this.postponedUntilUs);
     if (this.isChanged) this.stopIfLost(replica);
     if (event.type !== 'missing-segments-listed' || fetch.walk?.id !== event.walk || !fetch.walk.isOfBase) return;
     for (const name of event.missing) this.options.scrub.segmentLost(name);
