@@ -1,6 +1,5 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { runCli } from './program.ts';
 import { line, processTerminal } from './terminal.ts';
 
 export type { ExecRow, QueryDocument, StatusDocument } from '@kimberlite/tooling';
@@ -17,6 +16,8 @@ function outliveTerminals(): void {
 /** Runs the CLI and sets `process.exitCode`. `argv` holds the arguments after the program name. */
 export async function main(argv: readonly string[]): Promise<void> {
   outliveTerminals();
+  if (argv[0] === 'start') await (await import('./precompile-replica.ts')).precompileReplica();
+  const { runCli } = await import('./program.ts');
   const terminal = processTerminal();
   const code = await runCli(argv, {
     terminal,

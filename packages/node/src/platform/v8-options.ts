@@ -9,6 +9,9 @@ const fewerCollections = '--heap-growing-percent=300';
 /** After one burst, V8 would allocate the records of all later requests in the old generation, although they die young. */
 const youngRequests = '--no-allocation-site-pretenuring';
 
+/** V8 would discard the code of view changes and of the primary on a backup, and compile it again while writes wait. */
+const keptCode = '--no-flush-bytecode';
+
 /**
  * Options by V8's major version. The others compile a function after fewer calls: most of the request path runs once per op,
  * so by default it is interpreted for thousands of ops. Version 11 gets only baseline code early, because its one optimizer is
@@ -16,9 +19,9 @@ const youngRequests = '--no-allocation-site-pretenuring';
  * does not know, so later versions keep their defaults.
  */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
-  11: [fewerCollections, youngRequests, '--always-sparkplug'],
-  12: [fewerCollections],
-  13: [fewerCollections, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
+  11: [fewerCollections, keptCode, youngRequests, '--always-sparkplug'],
+  12: [fewerCollections, keptCode],
+  13: [fewerCollections, keptCode, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
 };
 
 export const v8Options = (v8Version: string): readonly string[] =>

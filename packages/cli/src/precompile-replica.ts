@@ -1,0 +1,13 @@
+import { setFlagsFromString } from 'node:v8';
+
+/**
+ * Loads the host, the replica and the log with all their functions compiled. V8 otherwise compiles a function at its first call, and
+ * a backup first calls about 300 of them when it takes over, while writes wait. Call it before anything imports those packages.
+ */
+export async function precompileReplica(): Promise<void> {
+  // The large dependencies, with auth's zod, stay lazy: most of their code never runs.
+  await Promise.all([import('@kimberlite/kernel'), import('@kimberlite/wire/client'), import('@kimberlite/auth')]);
+  setFlagsFromString('--no-lazy');
+  await import('@kimberlite/host');
+  setFlagsFromString('--lazy');
+}
