@@ -113,6 +113,8 @@ export async function kimberliteOnHosts({ lab, root, directory, nodes }) {
   return {
     ...unitControls(hosts, 'kimberlite'),
     db,
+    connect: (given) => connect({ endpoints, ...access, ...given }),
+    statuses: async () => (await clusterStatus(endpoints, access)).replicas,
     follows: ['watch', 'live query'],
     follow,
     write: () => table.insert({ id: ++id }),
@@ -212,6 +214,8 @@ export async function etcdOnHosts({ lab, directory }) {
     follows: ['watch'],
     follow,
     write,
+    transact: async (body) =>
+      JSON.parse((await clients[0].send({ ':path': '/v3/kv/txn' }, JSON.stringify(body))).answer),
     steady: () => waitFor('all etcd members to follow one leader', settled, { timeoutMs }),
     transfer: async (leader) => {
       const next = (await statusOf(clients[(leader + 1) % clients.length])).header.member_id;

@@ -2,15 +2,13 @@
 //   write()             one acknowledged write
 //   steady()            waits until all members are up and agree, and returns the primary
 //   end(member, signal), restart(member), transfer(primary), close()
-import { execFile } from 'node:child_process';
+// For cold-start.mjs, Kimberlite also has db, connect(options) and statuses(), and etcd has transact(body).
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import { startEtcd } from './etcd-cluster.mjs';
 
 const timeoutMs = 30_000;
-const run = promisify(execFile);
 
 /** Runs the build in the checkout `root` with its own SDK. `prepare` may edit the cluster's configuration files. */
 export async function kimberliteSystem({ root, directory, nodes, prepare }) {
@@ -43,12 +41,16 @@ export async function kimberliteSystem({ root, directory, nodes, prepare }) {
   const table = db.tenant(1).table('rows');
   let id = 0;
   return {
+    db,
+    connect: (given) => connect({ endpoints: cluster.endpoints, ...given }),
+    statuses: () => cluster.statuses(),
     write: () => table.insert({ id: ++id }),
     steady: async () => (await standing()).primary,
     view: async () => (await standing()).view,
     end: (member, signal) => cluster.signal(member, signal),
     restart: (member) => cluster.start(member),
-    transfer: () => run(process.execPath, [bin, 'transfer', '--endpoints', cluster.endpoints.join(',')]),
+    transfer: (primary) =>
+      fetch(`${cluster.adminUrl(primary)}/transfer`, { method: 'POST', headers: { 'x-kimberlite-action': '1' } }),
     close,
   };
 }
@@ -76,11 +78,12 @@ export async function etcdSystem({ directory }) {
   return {
     write: () => post(++count % endpoints.length, 'kv/put', { key: btoa(`row ${count}`), value: btoa('x') }),
     steady: () => waitFor('all etcd members to follow one leader', settled, { timeoutMs }),
+    transact: (body) => post(0, 'kv/txn', body),
     end: etcd.end,
     restart: etcd.restart,
     transfer: async (leader) => {
       const next = (await statuses())[(leader + 1) % endpoints.length].header.member_id;
-      await run('etcdctl', ['--endpoints', endpoints[leader], 'move-leader', BigInt(next).toString(16)]);
+      await post(leader, 'maintenance/transfer-leadership', { targetID: next });
     },
     close: etcd.stop,
   };
