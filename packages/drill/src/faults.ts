@@ -38,6 +38,8 @@ export interface Injected {
   readonly replicas: readonly number[];
   /** When the fault was injected. */
   readonly at: number;
+  /** Set if the scenario disturbed the cluster before `at`. */
+  readonly disturbedAt?: number;
   readonly repair: () => Promise<void>;
   /** Whether the write gap also covers the repair and the time right after it. */
   readonly measuresRepair?: boolean;
@@ -146,7 +148,7 @@ export const pauseThenKill: Inject = async (stage, round) => {
   const paused = await pausePrimary({ ...stage, pauseMs: stage.pauseMs ?? 0 }, round);
   await paused.repair();
   await acknowledgedMore(stage, 100);
-  return killPrimary(stage, round);
+  return { ...(await killPrimary(stage, round)), disturbedAt: paused.at };
 };
 
 /** Attempts to stop the primary, which may lose its role just before each. */

@@ -4,7 +4,7 @@ import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync
 import { availableParallelism } from 'node:os';
 import { join, resolve as resolvePath } from 'node:path';
 import type { ClusterAccess } from './cluster-access.ts';
-import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
+import { compareHashes, type HashesAtOp, isDiverged, SeenHashes } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { askMetric, askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import { type Credentials, createCredentials, createToken } from './rig/credentials.ts';
@@ -269,12 +269,17 @@ export class ProcessCluster implements StruckCluster {
    */
   async settled(timeoutMs = 60_000): Promise<HashesAtOp> {
     let last: (NodeStatus | undefined)[] = [];
+    let seen: SeenHashes | undefined;
     try {
       return await waitFor(
         'all nodes to be normal and to apply every op',
         async () => {
           last = await this.statuses();
-          return compareHashes(last);
+          const idle = compareHashes(last);
+          const normal = last.flatMap((row) => (row?.status === 'normal' ? [row] : []));
+          if (idle !== undefined || this.options.isolated === undefined || normal.length < last.length) return idle;
+          // An application's users and timers may never leave the cluster idle.
+          return (seen ??= new SeenHashes(Math.max(...normal.map(({ op }) => op)))).add(normal);
         },
         this.waitOptions(timeoutMs),
       );

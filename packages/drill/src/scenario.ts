@@ -104,6 +104,8 @@ export interface Fault {
   readonly replicas: readonly number[];
   /** When the fault was injected, on the clock of `performance.now()`. */
   readonly startedAt: number;
+  /** When an earlier step began that users also notice, such as the pause in `kill-primary`. */
+  readonly disturbedAt?: number;
   /** When the repair had finished, on the same clock. */
   readonly endedAt: number;
   /** The observations that show that the fault took effect. */
@@ -321,7 +323,7 @@ async function runRound(
   mixed?.start();
   stored?.start();
   await acknowledgedMore(stage, acknowledgedMin);
-  const { kind, replicas, at, repair, measuresRepair = false, evidence } = await inject();
+  const { kind, replicas, at, disturbedAt, repair, measuresRepair = false, evidence } = await inject();
   say(`${kind} hit replica ${replicas.join(', ')}`);
   await Promise.all([acknowledgedMore(stage, acknowledgedMin), users?.actDuringFault()]);
   const repairBeganAt = performance.now();
@@ -332,5 +334,13 @@ async function runRound(
   const observed = await evidence();
   await users?.actAfterRepair();
   await Promise.all([load.stop(), mixed?.stop(), stored?.stop()]);
-  return { kind, replicas, startedAt: at, endedAt, evidence: observed, writeGapMs };
+  return {
+    kind,
+    replicas,
+    startedAt: at,
+    endedAt,
+    evidence: observed,
+    writeGapMs,
+    ...(users && disturbedAt !== undefined && { disturbedAt }),
+  };
 }

@@ -7,6 +7,7 @@ export interface FaultSpan {
   readonly kind: string;
   readonly replicas: readonly number[];
   readonly startedAt: number;
+  readonly disturbedAt?: number;
   readonly endedAt: number;
 }
 
@@ -188,11 +189,12 @@ export const explanationsOf = (
   invariants.flatMap((invariant) => {
     const { name, place, violation } = invariant;
     if (violation === null) return [];
+    const spans = faults.map((fault) => ({ ...fault, startedAt: fault.disturbedAt ?? fault.startedAt }));
     return {
       title: `"${name}" failed (${place})`,
       message: violation.message,
-      when: whenOf(invariant, violation, faults),
-      steps: stepsOf(violation, faults, startedAt),
+      when: whenOf(invariant, violation, spans),
+      steps: stepsOf(violation, spans, startedAt),
     };
   });
 
