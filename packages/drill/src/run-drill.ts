@@ -85,7 +85,7 @@ export async function runDrill(
     const isEmpty = error instanceof WorkloadError && (!existsSync(directory) || readdirSync(directory).length === 0);
     keep = out !== undefined || !isEmpty;
     const logs = isEmpty ? '' : `\nData and node logs: ${directory}`;
-    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}${logs}`);
+    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}${logs}`, { cause: error });
   } finally {
     if (!keep) rmSync(directory, { recursive: true, force: true });
   }

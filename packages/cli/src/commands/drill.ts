@@ -104,7 +104,7 @@ export function addDrill(program: Command, context: Context): void {
   addClusterOptions(command);
   addDrillRestore(command, context, bin);
   examples(command, [
-    ['test your application through failovers', 'kimberlite drill --workload drill/workload.ts --report drill.html'],
+    ['test your application through failovers', 'kimberlite drill --workload drill.ts --report drill.html'],
     ['kill the primary three times', 'kimberlite drill kill-primary'],
     [
       'plot it, and fail if writes stall for a second',
@@ -217,7 +217,10 @@ async function act(
     line(err, colors.yellow(ownClusterAdvice(names)));
   }
   const onVerdict = (text: string, passed: boolean): void => {
-    if (flags.json !== true) line(out, (passed ? colors.green : colors.red)(text));
+    if (flags.json === true) return;
+    const paint = passed ? colors.green : colors.red;
+    // An application's report is long, so only its verdict and problems stand out.
+    line(out, project === undefined ? paint(text) : text.replace(/^(?:\S| {2}[!>] ).*/gm, (each) => paint(each)));
   };
   const controls = { reporter: terminalReporter(terminal), onVerdict, ...signals };
   const { reports, isWritten } = await runDrills(plan, controls).finally(release);
@@ -250,7 +253,7 @@ function listenForStop({ terminal }: Context, names: readonly DrillName[], { com
     onKill: () => (command === undefined ? abort.abort() : process.exit(1)),
   });
   // With --duration, stdin is left alone: reading a terminal would suspend a background job.
-  const input = isManual && duration === undefined ? process.stdin : null;
+  const input = isManual && duration === undefined ? process.stdin.resume() : null;
   input?.on('data', (chunk: Buffer) => chunk.includes('\n') && finish.abort()).on('error', () => undefined);
   if (isManual) line(terminal.err, `observe: press ${input === null ? '' : 'Enter or '}Ctrl-C to end with a verdict`);
   const release = (): void => {

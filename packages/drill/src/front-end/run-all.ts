@@ -2,6 +2,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describeReport, DrillError, type DrillReport, type PageSection } from '../index.ts';
 import { fail, type Reporter, reportOf, UsageFailure } from '@kimberlite/tooling';
+import { WorkloadError } from '../application/record.ts';
+import { withoutSecrets } from '../application-report/secrets.ts';
 import { planApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { aboutOf, type DrillFlags, type DrillName } from './flags.ts';
@@ -56,7 +58,8 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
         };
   const sections: PageSection[] = [];
   const reports: DrillResults['reports'][number][] = [];
-  let unwritten: string | null = null;
+  // An earlier PASS must not outlive a run that is killed, because the application may have changed.
+  let unwritten = (application && file?.write(names.map(notRun))) ?? null;
   try {
     for (const name of names) {
       const directory = out !== undefined && flags.all === true ? join(out, name) : out;
@@ -73,17 +76,19 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
         signal,
         finish,
       };
-      const { section, failure } = await attempt(controls, name, run, testedBy(name));
+      const { section, failure, isModuleFaulty } = await attempt(controls, name, run, testedBy(name));
       sections.push(section);
       reports.push({ ...documentOf(section), tested: testedBy(name) });
       // After each scenario, so that a run that is killed leaves the results so far.
       unwritten = file?.write([...sections, ...names.slice(sections.length).map(notRun)]) ?? null;
       if (failure !== null && (flags.all !== true || signal.aborted)) throw failure;
       if (failure !== null) reporter.note(reportOf(failure).message);
-      if (hosts === undefined || reports.at(-1)?.verdict === 'pass' || reports.length === names.length) continue;
-      reporter.note(
-        `a live cluster gets no more faults after a failure; not run: ${names.slice(reports.length).join(', ')}`,
-      );
+      const hasFailedLive = hosts !== undefined && reports.at(-1)?.verdict !== 'pass';
+      if (!(hasFailedLive || isModuleFaulty) || reports.length === names.length) continue;
+      const reason = isModuleFaulty
+        ? 'the workload module is faulty'
+        : 'a live cluster gets no more faults after a failure';
+      reporter.note(`${reason}; not run: ${names.slice(reports.length).join(', ')}`);
       break;
     }
   } finally {
@@ -105,7 +110,7 @@ async function attempt(
   name: DrillName,
   run: DrillRun,
   tested: Tested,
-): Promise<{ readonly section: PageSection; readonly failure: unknown }> {
+): Promise<{ readonly section: PageSection; readonly failure: unknown; readonly isModuleFaulty: boolean }> {
   const about = aboutOf(name, run.flags);
   try {
     const { report, timeline, kept } = await runOne(name, run);
@@ -114,15 +119,22 @@ async function attempt(
     const text = `${describeReport(report, where)}\n${describeTested(tested)}`;
     onVerdict(text, report.verdict === 'pass');
     if (kept !== null) reporter.note(kept);
-    return { section: { type: 'ran', about, report, timeline }, failure: null };
+    const isModuleFaulty = typeof report.application?.moduleError === 'string';
+    return { section: { type: 'ran', about, report, timeline }, failure: null, isModuleFaulty };
   } catch (error) {
     const failure = failureOf(error, run);
-    return { section: { type: 'no-verdict', about, scenario: name, reason: reportOf(failure).message }, failure };
+    const isModuleFaulty = error instanceof DrillError && error.cause instanceof WorkloadError;
+    return {
+      section: { type: 'no-verdict', about, scenario: name, reason: reportOf(failure).message },
+      failure,
+      isModuleFaulty,
+    };
   }
 }
 
-function failureOf(error: unknown, { signal, endpoints }: DrillRun): unknown {
-  if (!signal.aborted) return error instanceof DrillError ? fail('DrillFailed', error.message) : error;
+function failureOf(error: unknown, { signal, endpoints, application }: DrillRun): unknown {
+  const shown = (text: string): string => (application === undefined ? text : withoutSecrets(text));
+  if (!signal.aborted) return error instanceof DrillError ? fail('DrillFailed', shown(error.message)) : error;
   const rest = endpoints === undefined ? 'its nodes are stopped' : 'the cluster is left running';
   return fail('Interrupted', `The drill was interrupted; ${rest}.`);
 }
