@@ -7,7 +7,7 @@ import { pack } from './own-package.ts';
 /** What the manual's steps for deploying, backing up and restoring write into a project. */
 const secrets = ['.env', '*.token', '*.key', '*-key.pem', '/cluster/', '/restored/', '/archive/', '/backup/'];
 /** npm leaves `.gitignore` out of a tarball, so the template cannot hold it. */
-const ignored = [...secrets, 'node_modules/', 'dist/', '.kimberlite/', '*.local'];
+const ignored = [...secrets, 'node_modules/', 'dist/', '.kimberlite/', '*.local', '/drill.html'];
 
 /** The directory's name, reduced to what npm accepts. */
 const packageNameOf = (directory: string): string =>
