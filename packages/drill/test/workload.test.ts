@@ -25,7 +25,7 @@ describe('a live query', () => {
     return { ledger, world, query, push };
   }
 
-  test('stands still only while a fresh call differs', async () => {
+  test('stands still while a fresh call differs', async () => {
     const { ledger, world, query, push } = follow();
     await query.compare();
     Object.assign(world, { now: 9000, fresh: () => 'b' });
@@ -42,6 +42,16 @@ describe('a live query', () => {
       problems: [],
       live: [{ longestStandstill: { startedAt: 9000, endedAt: 9700 } }],
     });
+  });
+
+  test('stands still while a fresh call waits for a failover', async () => {
+    const { ledger, world, query, push } = follow();
+    world.now = 1000;
+    const comparing = query.compare();
+    world.now = 1600;
+    push('b', 6);
+    await comparing;
+    expect(ledger.summary().live).toMatchObject([{ longestStandstill: { startedAt: 1000, endedAt: 1600 } }]);
   });
 
   test('fails for going back, and for ending out of date', async () => {

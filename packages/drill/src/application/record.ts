@@ -46,7 +46,7 @@ export interface CallTotals extends Pick<UserCall, 'kind' | 'name'> {
   readonly firstFailure: UserCall | null;
 }
 
-/** A time in which a live query kept a result that differed from a fresh call's. It may have begun a quarter of a second earlier. */
+/** A time in which a live query kept its result, while a fresh call gave another or none. It may have begun a quarter of a second earlier. */
 export interface Standstill {
   readonly user: number;
   readonly startedAt: number;

@@ -42,6 +42,8 @@ export class FollowedQuery {
   private readonly unsubscribe: () => void;
   private position = 0;
   private outdatedAt: number | null = null;
+  /** When the first fresh call began that neither an answer nor a live result has followed. */
+  private askedAt: number | null = null;
   private isClosed = false;
 
   constructor(drill: FollowedQuery['drill'], source: Source) {
@@ -79,12 +81,14 @@ export class FollowedQuery {
     const { live, callFresh } = this.source;
     const before = live.getSnapshot();
     this.isComparing = true;
+    this.askedAt ??= this.drill.now();
     const fresh = await callFresh().then(
       (value): Result => ({ value }),
       (error: KimberliteError) => (answerCodes.includes(error.code) ? asResult(error) : null),
     );
     this.isComparing = false;
     this.seenAt = this.drill.now();
+    if (fresh !== null) this.endWait();
     const isCurrent = fresh !== null && isDeepStrictEqual(fresh, resultOf(live.getSnapshot()));
     if (isCurrent) this.endStandstill();
     // A result that arrived during the call may be the newer one.
@@ -135,7 +139,14 @@ export class FollowedQuery {
     this.position = snapshot.position;
   }
 
+  /** While the cluster answers no fresh call, as in a failover, the page is frozen too. */
+  private endWait(): void {
+    if (this.askedAt !== null && this.drill.now() - this.askedAt > quietMs) this.outdatedAt ??= this.askedAt;
+    this.askedAt = null;
+  }
+
   private endStandstill(): void {
+    this.endWait();
     if (this.outdatedAt === null) return;
     this.record({
       type: 'stood-still',
