@@ -87,6 +87,18 @@ test('finds the call and the repeat that a message names, however long ago they 
   expect(report.application.invariants[0]?.violation).toMatchObject({ calls: named, repeats: named });
 });
 
+test("shows a failover between a row's first and last calls, and takes no count for an id", () => {
+  const calls = Array.from({ length: 20 }, (_, index) => call(index * 100, { input: '{"id":7}', position: index }));
+  const invariant = violated('{"roomId":7,"guests":102}; {"roomId":103}', 20_000, [...others, ...calls]);
+  const { report } = reported({ invariants: [{ ...invariant, isFinal: true }] });
+  const text = describeReport({
+    ...report,
+    application: { ...report.application, failovers: [{ at: 950, primary: 2 }] },
+  });
+  expect(text).toMatch(/0.00 s +#1 .*0.95 s +failover +node 2 .*1.90 s +#6 /s);
+  expect(text).not.toContain('{"room":');
+});
+
 test('lists the worst of 500 functions first, and keeps all in the page and the JSON', () => {
   const totals = Array.from({ length: 500 }, (_, index) =>
     totalsOf(call(0, { name: `f${index}`, endedAt: index }), index === 20 ? 3 : 0),

@@ -16,7 +16,7 @@ test('a new project passes `npm run drill`, and fails it with the mistake that t
   const drill = (out: string) => project.runIn(app, 'npm', 'run', 'drill', '--', '--seed=1', `--out=../${out}`);
   const page = () => readFileSync(join(app, 'drill.html'), 'utf8');
 
-  expect(await drill('correct')).toMatch(/PASS after 3 faults.*every vote counts once +1 +held at the end/s);
+  expect(await drill('correct')).toMatch(/PASS after 2 faults.*every vote counts once +1 +held at the end/s);
   expect(page()).toContain('<title>PASS');
 
   const module = join(app, 'server/app.ts');

@@ -10,6 +10,7 @@ import {
 } from '@kimberlite/drill';
 import {
   allowedScenarios,
+  applicationRounds,
   applicationScenario,
   checkApplication,
   chooseScenarios,
@@ -127,7 +128,7 @@ function addLoadOptions(command: Command): void {
   command
     .option(
       '--rounds <n>',
-      `inject the fault this many times (default: ${roundsDefault}, or 1 for observe)`,
+      `inject the fault this many times (default: ${roundsDefault}, or ${applicationRounds} for an application on a scratch cluster, or 1 for observe)`,
       wholeNumber('--rounds', 1, 10_000),
     )
     .option(

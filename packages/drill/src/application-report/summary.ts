@@ -19,6 +19,8 @@ export interface ApplicationReport
   extends Pick<ApplicationRecord, 'file' | 'release' | 'users' | 'seed' | 'moduleError' | 'warnings'> {
   /** When the load began. Like the times of calls and faults, it is on the clock of `performance.now()`. */
   readonly startedAt: number;
+  /** When the drill saw each new view. A fault may cause several, and `kill-primary` causes one before its kill. */
+  readonly failovers: readonly { readonly at: number; readonly primary: number }[];
   readonly calls: readonly CallReport[];
   readonly live: readonly (LiveTotals & { readonly stoodStillMs: number })[];
   readonly work: readonly WorkTotals[];
@@ -44,7 +46,7 @@ function summarise(record: ApplicationRecord, startedAt: number): ApplicationRep
     return { ...rest, violation: violation && { ...violation, ...traceOf(violation, invariant, work.repeats) } };
   });
   return {
-    ...{ file, release, users, seed, moduleError, startedAt },
+    ...{ file, release, users, seed, moduleError, startedAt, failovers: [] },
     calls: record.totals.map(callReport).sort((a, b) => b.failed - a.failed || b.longestWaitMs - a.longestWaitMs),
     live: record.live
       .map((query) => ({ ...query, stoodStillMs: durationOf(query.longestStandstill) }))

@@ -123,22 +123,52 @@ export function tablesOf({ invariants, calls, live, work }: ApplicationReport): 
 export const describeRun = ({ file, users, seed, release }: ApplicationReport): string =>
   listed(file, counted(users, 'user'), `seed ${seed}`, `release ${release}`);
 
-/** A long drill may have many between the first related call and the violation. */
-const faultsShownMax = 3;
+/** A long drill may have many faults and failovers between the first related call and the violation. */
+const eventsShownMax = 4;
+/** The drill polls for views, so a new primary may answer calls before it is seen. */
+const sightingDelayMs = 250;
+
+interface ClusterEvent {
+  readonly at: number;
+  readonly actor: string;
+  readonly what: string;
+}
+
+/** The faults and failovers until a time, in order. */
+function eventsUntil(
+  until: number,
+  { failovers, startedAt: origin }: ApplicationReport,
+  faults: readonly FaultSpan[],
+): ClusterEvent[] {
+  const ofFaults = faults.map(({ kind, replicas, startedAt, endedAt }, index) => ({
+    at: startedAt,
+    actor: `fault ${index + 1}`,
+    what: `${kind}${replicas.length === 0 ? '' : ` on node ${replicas.join(', ')}`}, until ${seconds(endedAt - origin)}`,
+  }));
+  const ofFailovers = failovers.map(({ at, primary }) => ({
+    at,
+    actor: 'failover',
+    what: `node ${primary} is the primary, and runs mutations with its own module variables`,
+  }));
+  return [
+    ...ofFaults.filter(({ at }) => at <= until),
+    ...ofFailovers.filter(({ at }) => at <= until + sightingDelayMs),
+  ].sort((a, b) => a.at - b.at);
+}
 
 const outcomeOf = ({ outcome, code, result }: UserCall): string =>
   [outcome.replace('-', ' '), code, result === code ? '' : result].filter(Boolean).join(' ');
 
 type Traced = NonNullable<InvariantReport['violation']>;
 
-function stepsOf({ calls, repeats, failedBy }: Traced, faults: readonly FaultSpan[], origin: number): Step[] {
+function stepsOf({ calls, repeats, failedBy }: Traced, events: readonly ClusterEvent[], origin: number): Step[] {
   const ofCalls = calls.map((call, index) => ({
     at: call.startedAt,
     actor: `#${index + 1} user ${call.user}`,
     what: `${call.name} ${call.input}`.trim(),
     outcome: outcomeOf(call),
     notes: listed(
-      call.position !== undefined && `position ${call.position}`,
+      (call.position ?? 0) > 0 && `position ${call.position}`,
       milliseconds(call.endedAt - call.startedAt),
       call.overlaps.length > 0 && `overlaps ${call.overlaps.map((other) => `#${other + 1}`).join(' ')}`,
     ),
@@ -152,15 +182,13 @@ function stepsOf({ calls, repeats, failedBy }: Traced, faults: readonly FaultSpa
     notes: '',
     mark: isRelated ? ('related' as const) : ('none' as const),
   }));
-  const ofFaults = faults.map(({ kind, replicas, startedAt, endedAt }, index) => ({
-    at: startedAt,
-    actor: `fault ${index + 1}`,
-    what: `${kind}${replicas.length === 0 ? '' : ` on node ${replicas.join(', ')}`}, until ${seconds(endedAt - origin)}`,
-    outcome: '',
-    notes: '',
-    mark: 'none' as const,
-  }));
-  return [...ofCalls, ...ofRepeats, ...ofFaults.filter(({ at }) => at <= failedBy).slice(-faultsShownMax)]
+  // Events after the last call are the least likely to explain it.
+  const lastAt = calls.at(-1)?.endedAt ?? failedBy;
+  const end = Math.max(eventsShownMax, events.findLastIndex(({ at }) => at <= lastAt + sightingDelayMs) + 1);
+  const ofEvents = events
+    .slice(end - eventsShownMax, end)
+    .map((event) => ({ ...event, outcome: '', notes: '', mark: 'none' as const }));
+  return [...ofCalls, ...ofRepeats, ...ofEvents]
     .sort((a, b) => a.at - b.at)
     .map(({ at, ...step }) => ({ time: at < origin ? 'start' : seconds(at - origin), ...step }));
 }
@@ -168,33 +196,28 @@ function stepsOf({ calls, repeats, failedBy }: Traced, faults: readonly FaultSpa
 function whenOf(
   { isFinal, heldAt }: InvariantReport,
   { position, failedBy }: Traced,
-  faults: readonly FaultSpan[],
+  last: ClusterEvent | undefined,
 ): string {
   if (isFinal) return `It is checked only at the end, and failed at position ${position}.`;
-  const index = faults.findLastIndex(({ startedAt }) => startedAt <= failedBy);
-  const fault = faults[index];
+  const event = last?.actor === 'failover' ? 'a failover' : `${last?.actor} began`;
   const relation =
-    fault === undefined
-      ? 'before any recorded fault'
-      : `${seconds(failedBy - fault.startedAt)} after fault ${index + 1} began`;
+    last === undefined ? 'before any recorded fault' : `${seconds(Math.max(0, failedBy - last.at))} after ${event}`;
   const held = heldAt === null ? 'was never seen to hold' : `held at position ${heldAt}`;
   return `It ${held}, and was first seen to fail at position ${position}, ${relation}.`;
 }
 
 /** One for each invariant that failed, the earliest first. */
-export const explanationsOf = (
-  { invariants, startedAt }: ApplicationReport,
-  faults: readonly FaultSpan[],
-): Explanation[] =>
-  invariants.flatMap((invariant) => {
+export const explanationsOf = (application: ApplicationReport, faults: readonly FaultSpan[]): Explanation[] =>
+  application.invariants.flatMap((invariant) => {
     const { name, place, violation } = invariant;
     if (violation === null) return [];
     const spans = faults.map((fault) => ({ ...fault, startedAt: fault.disturbedAt ?? fault.startedAt }));
+    const events = eventsUntil(violation.failedBy, application, spans);
     return {
       title: `"${name}" failed (${place})`,
       message: violation.message,
-      when: whenOf(invariant, violation, spans),
-      steps: stepsOf(violation, spans, startedAt),
+      when: whenOf(invariant, violation, events.findLast(({ actor }) => actor !== 'failover') ?? events.at(-1)),
+      steps: stepsOf(violation, events, application.startedAt),
     };
   });
 

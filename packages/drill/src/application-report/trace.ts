@@ -32,9 +32,17 @@ function valuesOf(text: string): Set<string> {
   return new Set([...pairs, ...words]);
 }
 
-/** The items that share the most with `clue`. The fewer items have a value, the more it counts. Later items win ties. */
+/** The values of a message's first finding. Beside an id, another number is usually a count, and matches only with its key. */
+function cluesOf(message: string): Set<string> {
+  const [first = ''] = message.split(/(?<=[}\]]); /);
+  const ids = Array.from(first.matchAll(/(?:"id|Id|_id)":(\d*)/g), ([, number]) => number);
+  const isCount = (value: string): boolean => ids.length > 0 && /^\d+$/.test(value) && !ids.includes(value);
+  return new Set([...valuesOf(first)].filter((value) => !isCount(value)));
+}
+
+/** The items that share the most with `clue`. The fewer items have a value, the more it counts. Of many, the first and last stay. */
 function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => string): T[] {
-  const wanted = valuesOf(clue);
+  const wanted = cluesOf(clue);
   const shared = items.map((item) => ({
     item,
     values: [...valuesOf(textOf(item))].filter((each) => wanted.has(each)),
@@ -42,13 +50,12 @@ function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => st
   const counts = new Map<string, number>();
   for (const value of shared.flatMap(({ values }) => values)) counts.set(value, (counts.get(value) ?? 0) + 1);
   const weightOf = (value: string): number => Math.log((items.length + 1) / (counts.get(value) ?? 1));
-  const ranked = shared
+  const scored = shared
     .filter(({ values }) => values.length > 0)
-    .map(({ item, values }) => ({ item, score: values.reduce((sum, value) => sum + weightOf(value), 0) }))
-    .reverse()
-    .sort((a, b) => b.score - a.score);
-  const scoreMin = (ranked[0]?.score ?? 0) * scoreShareMin;
-  return ranked.slice(0, relatedMax).flatMap(({ item, score }) => (score >= scoreMin ? [item] : []));
+    .map(({ item, values }) => ({ item, score: values.reduce((sum, value) => sum + weightOf(value), 0) }));
+  const scoreMin = scored.reduce((best, { score }) => Math.max(best, score), 0) * scoreShareMin;
+  const best = scored.filter(({ score }) => score >= scoreMin).map(({ item }) => item);
+  return best.filter((_, index) => index < relatedMax / 2 || index >= best.length - relatedMax / 2);
 }
 
 const mayWrite = ({ kind, name, position, outcome }: UserCall): boolean =>

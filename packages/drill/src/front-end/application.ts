@@ -23,6 +23,8 @@ export interface ApplicationFlags {
 export const rateBesideApplication = 200;
 /** Each round has two failovers, which also move the application's code to another process. */
 export const applicationScenario = 'kill-primary';
+/** On a scratch cluster. The primary role then returns to a node that had it before, and the drill stays short. */
+export const applicationRounds = 2;
 
 const builtIn = ({ workload }: ApplicationFlags): WorkloadName | undefined =>
   workloads.find((name) => name === workload);

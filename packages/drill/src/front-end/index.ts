@@ -1,5 +1,11 @@
 // Choosing, checking and running the scenarios of `kimberlite drill`.
-export { applicationScenario, checkApplication, hasApplication, rateBesideApplication } from './application.ts';
+export {
+  applicationRounds,
+  applicationScenario,
+  checkApplication,
+  hasApplication,
+  rateBesideApplication,
+} from './application.ts';
 export type { DrillEnvironment } from './environment.ts';
 export { chooseScenarios, type DrillFlags, type DrillName, runnableScenarios, scenarioHelp } from './flags.ts';
 export { allowedScenarios, describeHostPlan, faultsOf, requireHealth } from './hosts.ts';

@@ -12,7 +12,7 @@ import {
 import { isHostScenario } from '../hosts/host-scenarios.ts';
 import { runDrillOnHosts, whenHealthy } from '../hosts/run-on-hosts.ts';
 import type { DrillApplication } from '../scenario.ts';
-import { ownWorkload } from './application.ts';
+import { applicationRounds, ownWorkload } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';
@@ -65,6 +65,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
   const cluster = {
     bin,
     nodes: nodesFor(name, flags),
+    ...(run.application && { rounds: flags.rounds ?? applicationRounds }),
     ...given({ out: run.out, from: run.from, secure: flags.secure, fileSystem: flags.fileSystem }),
     ...given({ dataBytes: bytesOf(flags.dataMib), cacheBytes: bytesOf(flags.cacheMib) }),
   };

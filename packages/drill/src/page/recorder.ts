@@ -24,7 +24,7 @@ export interface Measured {
 
 /** Attaches to one drill as its observer, and afterwards adds the objective and the timeline to its report. */
 export class Recorder {
-  private readonly options: MeasureOptions & Pick<RoundsOptions, 'observe'>;
+  private readonly options: MeasureOptions & Pick<RoundsOptions, 'observe' | 'application'>;
   private stage: Stage | null = null;
   private watch: NodeWatch | null = null;
 
@@ -33,10 +33,10 @@ export class Recorder {
   }
 
   readonly observe = (stage: Stage): Observer => {
-    const { rate, record, observe } = this.options;
+    const { rate, record, observe, application } = this.options;
     this.stage = stage;
     if (rate !== undefined) stage.load.limitRate(rate);
-    if (record === true) this.watchNodes(stage);
+    if (record === true || application !== undefined) this.watchNodes(stage);
     const other = observe?.(stage);
     return {
       stop: async () => {
@@ -57,7 +57,15 @@ export class Recorder {
     if (stage === null) return { report: given, timeline: null };
     const { maxGapMs, record } = this.options;
     const { history, spans } = stage.load;
-    const report = maxGapMs === undefined ? given : checkObjective(given, stage.load, maxGapMs);
+    const failovers = (watch?.views ?? []).map(({ at, primary }) => ({ at, primary }));
+    // The trace of a violation shares the time axis of the plots.
+    const application = given.application && {
+      ...given.application,
+      failovers,
+      startedAt: spans[0]?.from ?? given.application.startedAt,
+    };
+    const seen = application === undefined ? given : { ...given, application };
+    const report = maxGapMs === undefined ? seen : checkObjective(seen, stage.load, maxGapMs);
     if (record !== true || watch === null) return { report, timeline: null };
     return { report, timeline: buildTimeline({ history, spans, changes: watch.changes, views: watch.views }) };
   }
