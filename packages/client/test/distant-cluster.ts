@@ -41,6 +41,8 @@ export class DistantCluster {
   noiseMs = (_replica: number): number => 0;
   /** If set, every replica advertises `front`, where this picks the replica for each connection. */
   balancer: (() => number) | null = null;
+  /** A dial to any other URL gets no answer. */
+  isReachable = (_url: string): boolean => true;
   token = { reveal: () => ({}), identityChanges: 0 };
   readonly links = new Map<number, { readonly replica: number; lastMs: number }>();
   readonly dials: string[] = [];
@@ -154,6 +156,7 @@ export class DistantCluster {
 
   private dial(connection: number, url: string): void {
     this.dials.push(url);
+    if (!this.isReachable(url)) return;
     const replica = Number(url.split('replica=')[1] ?? this.balancer?.() ?? url[5]);
     this.links.set(connection, { replica, lastMs: 0 });
     if (this.conditions[replica] === 'down') this.cut(connection);

@@ -139,6 +139,19 @@ it.each([false, true])(
   },
 );
 
+it.each([0, 1, 2])('a client with a tunnel to each node uses the others when primary %i goes silent', (primary) => {
+  const cluster = new DistantCluster([20, 20, 20], 1, ['ws://0.tunnel', 'ws://1.tunnel', 'ws://2.tunnel']);
+  cluster.isReachable = (url) => url.includes('tunnel') && cluster.conditions[Number(url[5])] !== 'frozen';
+  cluster.view = primary;
+  const { write } = cluster.connect();
+  write();
+  cluster.set(primary, 'frozen');
+  cluster.view += 1;
+  const beganMs = cluster.nowMs;
+  write();
+  expect(cluster.nowMs - beganMs).toBeLessThan(1_500);
+});
+
 it('a client that was idle does not wait for the silent primary when the view change is late', () => {
   const cluster = new DistantCluster([1, 1, 1]);
   const { issue } = cluster.connect();

@@ -2,7 +2,8 @@ import { Connections } from './connections.ts';
 import { type ClientTiming, defaultTiming } from './limits.ts';
 import type { Dialect } from './dialect.ts';
 import { PendingCalls } from './pending-calls.ts';
-import { ReconnectPolicy } from './reconnect-policy.ts';
+import type { ReconnectPolicy } from './reconnect-policy.ts';
+import { TunnelPolicy } from './tunnel-policy.ts';
 import { Refusals } from './refusals.ts';
 import { RequestsInFlight } from './requests-in-flight.ts';
 import type { ReturnedSizes } from './returned-sizes.ts';
@@ -43,7 +44,7 @@ export function createSessionState(
 ): SessionState {
   const timing = { ...defaultTiming, ...options.timing };
   const { endpoints, random, forwarding, requiresTls } = options;
-  const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
+  const policy = new TunnelPolicy(endpoints, timing, random, forwarding, requiresTls);
   const flight = new RequestsInFlight(timing, { hasher: options.hasher, ...dialect });
   const links = new Connections(options, policy, timing, flight, emit);
   const calls = new PendingCalls(emit, sizes, dialect.compactBytes);

@@ -14,7 +14,8 @@ import { withMissingFeature } from './missing-feature.ts';
 import { check, Nearest } from './nearest.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
-import { ReconnectPolicy } from './reconnect-policy.ts';
+import type { ReconnectPolicy } from './reconnect-policy.ts';
+import { TunnelPolicy } from './tunnel-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
 import { HeldCalls } from './watch-held-calls.ts';
 import { WatchLink as Link } from './watch-link.ts';
@@ -80,7 +81,7 @@ export class Watches {
     // Start at a random endpoint, to spread watchers over the replicas.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
-    this.#policy = new ReconnectPolicy(
+    this.#policy = new TunnelPolicy(
       [...endpoints.slice(first), ...endpoints.slice(0, first)],
       this.#timing,
       random,

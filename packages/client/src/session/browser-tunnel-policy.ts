@@ -1,0 +1,1 @@
+export { ReconnectPolicy as TunnelPolicy } from './reconnect-policy.ts';
