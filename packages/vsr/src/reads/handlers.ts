@@ -1,4 +1,5 @@
 import { queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
+import { hasLargeUncommitted } from '../core/large-prepares.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { awaitRest } from '../core/shares.ts';
@@ -8,7 +9,6 @@ import { branchState } from '../execution/branch.ts';
 import { hearsOthers } from '../failure-detection/reachability.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
-import { hasLargeUncommitted } from '../replication/resend.ts';
 import { whyNotServing } from '../requests/serving.ts';
 import { advanceRunning, answer, startDeferred, startFresh } from './answers.ts';
 import { addBackupRead, isBackupRead, suspendBackupReads } from './backup-reads.ts';

@@ -1,4 +1,5 @@
 import { op as toOp, type Prepare, view as toView } from '@kimberlite/base';
+import { isLarge } from '../core/large-prepares.ts';
 import { otherReplicas } from '../core/role.ts';
 import { send } from '../core/send.ts';
 import { backedOff } from '../core/timers.ts';
@@ -7,20 +8,8 @@ import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { mayResendTo, neverSent, sentAgain } from '../retransmission/policy.ts';
 
-/** From this size, a needless copy of a prepare takes a noticeable share of a slow link. */
-const largeBytesMin = 65_536;
 /** How long a backup gets to store a large prepare, from its arrival. It answers the heartbeats that follow the prepare at once. */
 const largeStoreMs = 500;
-
-const isLarge = ({ bytes }: Prepare): boolean => bytes.length >= largeBytesMin;
-
-export function hasLargeUncommitted<S>(r: Replica<S>): boolean {
-  for (let op = r.commit + 1; op <= r.head; op++) {
-    const prepare = bodyAt(r, op);
-    if (prepare !== null && isLarge(prepare)) return true;
-  }
-  return false;
-}
 
 export function resendPrepares<S>(r: Replica<S>): void {
   if (r.detector.silent) return;
