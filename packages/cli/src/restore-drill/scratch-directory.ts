@@ -29,8 +29,12 @@ export async function withScratchDirectory<T>(parent: string, work: (path: strin
     return await work(path);
   } finally {
     process.off('exit', remove);
-    shell.kill();
-    remove();
+    // Removing a large copy takes time, in which the drill can still be killed.
+    try {
+      remove();
+    } finally {
+      shell.kill();
+    }
   }
 }
 
