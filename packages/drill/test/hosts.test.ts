@@ -1,4 +1,4 @@
-import type { DrillHosts } from '@kimberlite/tooling';
+import { type DrillHosts, statesTrouble } from '@kimberlite/tooling';
 import { expect, test } from 'vitest';
 import type { Stage } from '../src/faults.ts';
 import { allowedScenarios, chooseScenarios, describeHostPlan, type DrillFlags } from '../src/front-end/index.ts';
@@ -50,6 +50,11 @@ test.for([
 test('the wait for health ends with what is wrong', async () => {
   const hosts = { troubles: async () => ['the node on db-1 does not answer'] };
   await expect(awaitHealth(hosts, 'now', { timeoutMs: 0 })).rejects.toThrow('not healthy now: the node on db-1 does');
+});
+
+test('the wait for health fails for states that differ, even if the node then rebuilds its own', async () => {
+  const troubles = [`${statesTrouble}. States differ at op 64`];
+  await expect(awaitHealth({ troubles: async () => troubles.splice(0) }, 'now', {})).rejects.toThrow('at op 64');
 });
 
 test('a fault is withdrawn if a node fails or the primary moves while it is armed', async () => {

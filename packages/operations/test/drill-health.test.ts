@@ -21,6 +21,7 @@ const statusWith = (last: object, more: object = {}) =>
   ({
     primary: 0,
     problem: null,
+    canLose: 1,
     states: { verdict: 'agree' },
     replicas: voters.map((replica) => ({ replica, ...row, ...(replica === 2 && last) })),
     ...more,
@@ -32,7 +33,14 @@ test.for([
   ['the node on db-2 does not answer', statusWith({ reachable: false })],
   ['the node on db-2 has not caught up', statusWith({ health: { ...health, isCaughtUp: false } })],
   ['the node on db-2 has no contact with db-1', statusWith({ health: { ...health, contacts: [0] } })],
-  ["the nodes' states differ", statusWith({}, { states: { verdict: 'differ' } })],
+  ['the cluster can lose 0 of its 3 nodes, not 1', statusWith({}, { canLose: 0 })],
+  [
+    'a comparison of states has failed. States may differ: replica 2 in quarantine',
+    statusWith(
+      { status: 'quarantined' },
+      { states: { verdict: 'differ', replicas: [{ replica: 2, result: 'quarantined' }] } },
+    ),
+  ],
 ] as const)('before a fault, a drill finds "%s"', ([expected, status]) => {
   expect(troublesOf(status, nodes).join()).toBe(expected);
 });

@@ -1,4 +1,11 @@
-import { type ArmedFault, type DrillHosts, type DrillNode, faultSecondsMax, isNetworkFault } from '@kimberlite/tooling';
+import {
+  type ArmedFault,
+  type DrillHosts,
+  type DrillNode,
+  faultSecondsMax,
+  isNetworkFault,
+  statesTrouble,
+} from '@kimberlite/tooling';
 import { answering, demand, newProcesses, viewChanged, viewChanges } from '../evidence.ts';
 import {
   acknowledgedMore,
@@ -28,7 +35,11 @@ export async function awaitHealth(
   options: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
 ): Promise<void> {
   let troubles: readonly string[] = [];
-  const look = async () => (troubles = await hosts.troubles()).length === 0 || undefined;
+  const look = async (): Promise<true | undefined> => {
+    troubles = await hosts.troubles();
+    if (troubles.some((trouble) => trouble.startsWith(statesTrouble))) throw new Error(statesTrouble);
+    return troubles.length === 0 || undefined;
+  };
   await waitFor('a healthy cluster', look, { timeoutMs: recoverMsMax, everyMs: 500, ...options }).catch(
     (error: unknown) => {
       options.signal?.throwIfAborted();

@@ -1,10 +1,14 @@
-import type { DrillNode, StatusDocument } from '@kimberlite/tooling';
+import { quorumsOf } from '@kimberlite/base';
+import { type DrillNode, statesTrouble, type StatusDocument } from '@kimberlite/tooling';
+import { describeAgreement } from '@kimberlite/wire';
 import { rowOf, troubleOf, votersOf } from '../cluster/quorum.ts';
 import { specName } from '../cluster/spec.ts';
 
 /** Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered. */
 export function troublesOf(status: StatusDocument | string, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
   if (typeof status === 'string') return [`no node answers (${status})`];
+  if (status.states.verdict === 'differ')
+    return [`${statesTrouble}. ${describeAgreement(status.states).replace(/\.$/, '')}`];
   const voters = votersOf(status)
     .toSorted((a, b) => a - b)
     .join(', ');
@@ -16,8 +20,13 @@ export function troublesOf(status: StatusDocument | string, nodes: readonly Omit
   });
   if (troubles.length > 0) return troubles;
   if (status.problem !== null) return [status.problem];
-  if (status.states.verdict === 'differ') return ["the nodes' states differ"];
-  return missingLinks(status, nodes);
+  const links = missingLinks(status, nodes);
+  if (links.length > 0) return links;
+  // The primary also discounts a node whose own row looks healthy, such as one that lacks data or whose clock disagrees.
+  const spare = nodes.length - quorumsOf(nodes.length).viewChange;
+  return status.canLose < spare
+    ? [`the cluster can lose ${status.canLose} of its ${nodes.length} nodes, not ${spare}`]
+    : [];
 }
 
 /** The primary works without the links between backups, but its successor needs them. */

@@ -42,6 +42,9 @@ export interface DrillNode {
   readonly zone: string | undefined;
 }
 
+/** Begins the one trouble that a drill must not wait out: a diverged node rebuilds its state, and would then compare as equal. */
+export const statesTrouble = 'a comparison of states has failed';
+
 export interface DrillHosts {
   /** The voters, ordered by replica. */
   readonly nodes: readonly DrillNode[];
