@@ -92,7 +92,8 @@ export function traceOf(
 
   const earlier = allRepeats.filter((repeat) => repeat.at <= failedBy);
   const relatedRepeats = relatedTo(message, earlier, ({ input, runId }) => `${input} ${runId}`);
-  const repeats = relatedRepeats.length > 0 ? relatedRepeats : earlier.slice(-latestMax);
+  // Unrelated repeats would only distract from a call that is known to have caused it.
+  const repeats = relatedRepeats.length + atViolation.length > 0 ? relatedRepeats : earlier.slice(-latestMax);
   return {
     failedBy,
     calls: calls.map((call) => ({
