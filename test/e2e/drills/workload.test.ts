@@ -125,7 +125,7 @@ test('users call functions and routes, and a violation is narrowed to its write'
 test('a single check reads every page, and runs neither setup nor final invariants', async () => {
   const file = write(
     moduleWith(`setup: assert.fail, finalInvariants: { final: assert.fail },
-    invariants: { few: async ({ rows }) => (await rows('debits')).slice(2400) }`),
+    invariants: { few: async ({ rows }) => (await rows('debits')).slice(10_400) }`),
   );
   const workload = await WorkloadProcess.load(file, { directory });
   onTestFinished(() => workload.close());
@@ -133,7 +133,7 @@ test('a single check reads every page, and runs neither setup nor final invarian
   await db
     .tenant(full.tenantId)
     .table('debits')
-    .load(Array.from({ length: 2500 }, () => ({})));
+    .load(Array.from({ length: 10_500 }, () => ({})));
   expect(await workload.checkInvariants(full)).toMatchObject([
     { violation: { message: expect.stringContaining('and 97 more') } },
     { checks: 0 },
