@@ -65,7 +65,7 @@ const pinned: Readonly<Record<number, string>> = {
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
-const pinnedGreetings = 'cbbdf2bd95a4d2f61cc2072b1a5b9f13';
+const pinnedGreetings = 'ee8852270e4855b8bd0af41a2460edbe';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));

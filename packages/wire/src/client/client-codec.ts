@@ -35,8 +35,9 @@ function clientWeight(message: ClientMessage): number {
   return fieldsBytesMax + ('body' in carrier ? carrier.body.length : 0);
 }
 
-/** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it needs no fields. */
-const isClientHandshake = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
+/** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, unless it is a ping. */
+const isClientHandshake = (message: ClientMessage): boolean =>
+  message.type === 'hello' || (message.type === 'status' && !message.isPing);
 
 export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec =>
   codecOf(serverMessageSchema, options, parse, gatherQueries);

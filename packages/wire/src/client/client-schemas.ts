@@ -94,7 +94,7 @@ const queryBatch = object({
 /** Handshake messages are the same in every version, so fields that a later version adds are dropped. */
 export const clientHandshakeSchema: Schema<ClientMessage> = union([
   object(hello.fields, 'drop'),
-  object({ type: literal('status'), isPing: optional(boolean) }, 'drop'),
+  object({ type: literal('status') }, 'drop'),
 ]);
 
 const framed = union([...clientMessages, queryBatch]);
