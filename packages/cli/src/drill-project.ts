@@ -89,9 +89,12 @@ async function servedModule(
   const schema = schemaOf({ exports: { ...exports, tables: exports['tables'] ?? [] } });
   const directory = cluster === undefined ? undefined : await openDirectory(context, cluster);
   const [signingKey] = readable(directory ? [directory.file(fileNames.signingKey)] : [], readSigningKey);
+  if (refusesVisitors && signingKey === undefined)
+    throw new UsageFailure(
+      `The drill's new tenant would be closed to visitors, so its users could not even sign in. Pass --cluster a directory with ${fileNames.signingKey}, or add "all" to the nodes' publicTenants, which opens every tenant's public functions.`,
+    );
   const { crons } = exports;
   const canReachOutside = actions.length + routes.length > 0;
-  const standIn = signingKey === undefined ? 'your admin token' : 'a token of the drill';
   // Sign-in trusts only the site's own names, and a tunnel's address is none.
   const site = outline.origins[0] ?? login?.urls.find((url) => !endpoints.urls.includes(url));
   return {
@@ -101,7 +104,7 @@ async function servedModule(
       `The drill runs the cluster's release ${hash} in a new tenant, which it deletes afterwards. It deploys nothing.`,
       ...(canReachOutside ? reachOf(outline, isCrons(crons) ? Object.keys(crons.jobs) : []) : []),
       ...(refusesVisitors
-        ? [`The tenant is closed to visitors, so users who have not signed in send ${standIn}.`]
+        ? ['The tenant is closed to visitors, so users who have not signed in act as the user "drill visitor".']
         : []),
     ],
     canReachOutside,

@@ -142,25 +142,26 @@ test('it repeats started actions as a failover would, and names the work that fa
   });
 }, 120_000);
 
-test.each([true, false])(
-  'a running cluster keeps its release and tenants (with its signing key: %s)',
-  async (hasKey) => {
-    const { cluster } = rig;
-    writeFileSync(join(directory, 'server/app.ts'), 'a change that has not been deployed');
-    const flags = hasKey ? { cluster: 'scratch/credentials' } : {};
-    const project = await drillProject(context, flags, { urls: cluster.endpoints, ...cluster.access });
-    const reach = project.served.reach.join('\n');
-    for (const name of ['careless', 'POST /about', 'nightly', 'PAY_KEY']) expect(reach).toContain(name);
-    expect(reach).not.toContain('its value');
+test('a running cluster keeps its release and tenants', async () => {
+  const { cluster } = rig;
+  writeFileSync(join(directory, 'server/app.ts'), 'a change that has not been deployed');
+  const flags = { cluster: 'scratch/credentials' };
+  const project = await drillProject(context, flags, { urls: cluster.endpoints, ...cluster.access });
+  const reach = project.served.reach.join('\n');
+  for (const name of ['careless', 'POST /about', 'nightly', 'PAY_KEY']) expect(reach).toContain(name);
+  expect(reach).not.toContain('its value');
 
-    const stage = await openStage({ project, cluster });
-    expect(stage.release).toBe(scratch.release);
-    expect(JSON.parse(await send(stage, 'POST /about'))).toMatchObject({ tenantId: stage.tenantId, paid: 0 });
-    if (!hasKey) await expect(stage.token({ subject: 'ada' })).rejects.toThrow('pass --cluster');
-    await stage.settle();
-    expect(stage.work()).toMatchObject({ problems: [], totals: [{ name: 'kimberlite.cron:nightly' }] });
-    await stage.close();
-    const { rows } = await (await rig.connect()).query({ tenantId: 0, table: '$tenants' });
-    expect(rows).toMatchObject([{ tenantId: scratch.tenantId }]);
-  },
-);
+  const stage = await openStage({ project, cluster });
+  expect(stage.release).toBe(scratch.release);
+  expect(JSON.parse(await send(stage, 'POST /about'))).toMatchObject({ tenantId: stage.tenantId, paid: 0 });
+  await stage.settle();
+  expect(stage.work()).toMatchObject({ problems: [], totals: [{ name: 'kimberlite.cron:nightly' }] });
+  await stage.close();
+  const { rows } = await (await rig.connect()).query({ tenantId: 0, table: '$tenants' });
+  expect(rows).toMatchObject([{ tenantId: scratch.tenantId }]);
+});
+
+test("without the signing key, users never borrow the operator's token", async () => {
+  const { endpoints: urls, access } = rig.cluster;
+  await expect(drillProject(context, {}, { urls, ...access })).rejects.toThrow('closed to visitors');
+});

@@ -121,7 +121,7 @@ function stageOf(installed: Installed, client: Database, options: StageOptions):
     return project.sign(signingKey, { ...holder, tenantId, ...(audience !== undefined && { audience }) });
   };
   let signed: string | undefined;
-  const standIn = signingKey === undefined ? access.token : () => (signed ??= sign({ subject: 'drill visitor' }));
+  const standIn = (): string => (signed ??= sign({ subject: 'drill visitor' }));
   const watch = new WorkWatch(client, tenantId);
   let settled: WorkRecord | undefined;
   const work = (): WorkRecord => settled ?? watch.ledger.record(watch.awaitedUs, installed.insight());
