@@ -43,6 +43,20 @@ export interface Answer {
   readonly body: Buffer<ArrayBuffer>;
 }
 
+/**
+ * The path and query to send. The header `Kimberlite-Tenant` alone would not keep a request from real users' data: the HTTP API
+ * ignores it, and `?tenantId=` can override it.
+ */
+export function pathInTenant({ pathname, search, searchParams }: URL, { tenantId }: Target): string {
+  if (pathname === '/v1/exec' || pathname === '/v1/query')
+    throw new TypeError(`${pathname} can reach data outside the drill's tenant; call a function or a route`);
+  const named = searchParams.get('tenantId');
+  if (Number(named) > 0 && Number(named) !== tenantId)
+    throw new TypeError(`?tenantId=${named} leads outside the drill's tenant; remove the parameter`);
+  if (named !== null || !pathname.startsWith('/v1/call/')) return pathname + search;
+  return `${pathname}${search}${search === '' ? '?' : '&'}tenantId=${tenantId}`;
+}
+
 /** One user's cookies, and its choice of a node. It acts as a browser does when one name leads to all nodes. */
 export class Browser {
   readonly cookies = new Map<string, string>();

@@ -3,7 +3,7 @@ import { encodeInput } from '@kimberlite/client/internal';
 import type { User } from '@kimberlite/client/workload';
 import type { UserCall } from '../record.ts';
 import { Accounts } from './accounts.ts';
-import { type Answer, Browser, RequestError } from './browser.ts';
+import { type Answer, Browser, pathInTenant, RequestError } from './browser.ts';
 import { connectTo, describe, type Drill, show, type TokenSource } from './context.ts';
 import { Activity, callSites, fault, placeOf } from './faults.ts';
 import { FollowedQuery } from './followed-query.ts';
@@ -229,7 +229,7 @@ export class RunningUser {
       search && show(Object.fromEntries(searchParams)),
       showBody({ headers, body }),
     ];
-    const outgoing = { method, path: pathname + search, headers, body, signal: init.signal ?? undefined };
+    const outgoing = { method, path: pathInTenant(parsed, target), headers, body, signal: init.signal ?? undefined };
     return this.recorded(
       { kind: 'route', name, input: isPrivate ? '' : parts.filter(Boolean).join(' ') },
       async () => checkAnswer(name, await this.browser.send(target, outgoing)),
