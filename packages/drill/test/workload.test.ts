@@ -54,6 +54,15 @@ describe('a live query', () => {
     expect(ledger.summary().live).toMatchObject([{ longestStandstill: { startedAt: 1000, endedAt: 1600 } }]);
   });
 
+  test('stands still through an outage in which fresh calls fail', async () => {
+    const { ledger, world, query } = follow();
+    world.fresh = () => Promise.reject({ code: 'ConnectFailed' });
+    for (world.now = 1000; world.now < 12_000; world.now += 1000) await query.compare();
+    world.fresh = () => 'a';
+    await query.compare();
+    expect(ledger.summary().live).toMatchObject([{ longestStandstill: { startedAt: 1000, endedAt: 12_000 } }]);
+  });
+
   test('fails for going back, and for ending out of date', async () => {
     const { ledger, world, query, push } = follow();
     push([{ n: 1 }], 4);
@@ -97,6 +106,24 @@ test('the record counts every call, and keeps a bounded number', () => {
   expect(failedCalls).toHaveLength(kept.failedCalls);
   expect(invariants[0].callsBefore).toHaveLength(kept.recentCalls);
   expect(problems.slice(1)).toEqual(['no call of other routes has succeeded: E200']);
+});
+
+test('a function that worked, and then only throws, fails the drill', () => {
+  const ledger = newLedger();
+  const problemsAfter = (count: number, outcome: string, code?: string): readonly string[] => {
+    const call = { kind: 'function', name: 'book', outcome, code, result: 'no rooms', startedAt: 0, endedAt: 1 };
+    for (let n = 0; n < count; n++) ledger.add({ type: 'call', call });
+    return ledger.summary().problems;
+  };
+  problemsAfter(1, 'ok');
+  // A fault causes these two.
+  expect(problemsAfter(20, 'unknown', 'FunctionFailed')).toEqual([]);
+  expect(problemsAfter(20, 'not-applied', 'Timeout')).toEqual([]);
+  expect(problemsAfter(9, 'not-applied', 'FunctionFailed')).toEqual([]);
+  expect(problemsAfter(1, 'not-applied', 'FunctionFailed')).toEqual([
+    'book has stopped working: its last 10 calls ended with FunctionFailed no rooms',
+  ]);
+  expect(problemsAfter(1, 'ok')).toEqual([]);
 });
 
 const step = (): void => {};

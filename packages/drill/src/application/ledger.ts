@@ -44,6 +44,8 @@ export class Ledger {
   private readonly steps = { ok: 0, writes: 0, writesOk: 0 };
   private readonly stepPlace: string;
   private readonly totals = new Map<string, Counts>();
+  /** The calls in which a query or mutation has thrown since it last answered. */
+  private readonly throwing = new Map<string, { readonly calls: number; readonly last: UserCall }>();
   private readonly recent: UserCall[] = [];
   private readonly failedCalls: UserCall[] = [];
   private readonly live = new Map<string, Mutable<LiveTotals>>();
@@ -80,6 +82,9 @@ export class Ledger {
       count(hasFailed ? totals.failures : totals.refusals, code);
       this.lastUnsuccessful = call;
     }
+    if (!hasFailed) this.throwing.delete(call.name);
+    else if (code === 'FunctionFailed' && outcome === 'not-applied' && totals.outcomes.ok > 0)
+      this.throwing.set(call.name, { calls: (this.throwing.get(call.name)?.calls ?? 0) + 1, last: call });
     if (hasFailed) totals.firstFailure ??= call;
     if (hasFailed && this.failedCalls.length < kept.failedCalls) this.failedCalls.push(call);
     if (this.recent.push(call) > kept.recentCalls) this.recent.shift();
@@ -186,6 +191,11 @@ export class Ledger {
         ),
         ...this.liveProblems.values(),
         ...unsuccessful.filter(isBroken).map(neverSucceeded),
+        ...[...this.throwing.values()]
+          .filter(({ calls }) => calls >= conclusiveCalls)
+          .map(
+            ({ calls, last }) => `${last.name} has stopped working: its last ${calls} calls ended with ${endOf(last)}`,
+          ),
       ],
       warnings: [
         ...(invariants.length === 0
