@@ -274,7 +274,7 @@ async function drillOn(stage: LoadedStage, scenario: CustomScenario, options: Ro
     backupReads: probes.reduce((sum, probe) => sum + probe.backupReads, 0),
     kinds,
   };
-  return users ? withApplicationReport(report, users.record(), startedAt) : report;
+  return users ? withApplicationReport(report, users.record(), startedAt, users.env) : report;
 }
 
 const readFinal = async ({ load }: Stage): Promise<FinalState> => ({

@@ -35,7 +35,7 @@ const others = Array.from({ length: 2000 }, (_, index) =>
   call(index * 10, { input: `{"room":${100 + index}}`, position: index * 10 }),
 );
 
-function reported(fields: Partial<ApplicationRecord>) {
+function reported(fields: Partial<ApplicationRecord>, env = {}) {
   const fault = { kind: 'kill', replicas: [1], evidence: '', writeGapMs: 9 };
   const cluster = {
     ...{ scenario: 'kill-primary', verdict: 'pass' as const, problems: [], linearizable: true, stateHash: 'ab' },
@@ -48,7 +48,7 @@ function reported(fields: Partial<ApplicationRecord>) {
     ...{ totals: [], failedCalls: [], live: [], invariants: [], problems: [], warnings: [] },
     ...fields,
   };
-  const report = withApplicationReport(cluster, record, 0);
+  const report = withApplicationReport(cluster, record, 0, env);
   const page = renderPage({ settings: [], sections: [{ type: 'ran', about: '', report, timeline: null }] });
   return { report, page, text: describeReport(report), json: JSON.stringify(report) };
 }
@@ -108,6 +108,14 @@ test('lists the worst of 500 functions first, and keeps all in the page and the 
   expect(text.split('\n').length).toBeLessThan(30);
   expect(page).toMatch(/<summary>485 more<.*>f0</s);
   expect(report.application.calls).toHaveLength(500);
+});
+
+test("hides the secrets of the workload's env", () => {
+  const env = { PAY_KEY: 'sk_s3cr3t', CHAT_WEBHOOK: 'http://localhost/s3cr3t?wait', PAY_URL: 'http://localhost/pay' };
+  const leads = ['it sent POST http://localhost/s3cr3t again', `it sent POST ${env.PAY_URL} again`];
+  const { text, page, json } = reported({ problems: ['sk_s3cr3t has expired'], work: { ...work, leads } }, env);
+  expect(text + page + json).not.toContain('s3cr3t');
+  expect(text).toContain(env.PAY_URL);
 });
 
 test("keeps users' text as text, and their secrets out of every form", () => {

@@ -21,15 +21,25 @@ const patterns = [
 const secretCharactersMin = 8;
 const hidden = '[hidden]';
 
+const secretVariable = /key|secret|token|password|credential|webhook/i;
+
+const isDistinctive = (secret: string): boolean => secret.length >= secretCharactersMin && /[^a-z]/.test(secret);
+
+/** A webhook's URL is its secret, and reports quote URLs without their query. */
+const secretsOf = (env: Readonly<Record<string, string>>): string[] =>
+  Object.entries(env)
+    .flatMap(([variable, value]) => (secretVariable.test(variable) ? [value, value.replace(/\?.*/s, '')] : []))
+    .filter(isDistinctive);
+
 function mapTexts<T>(value: T, change: (text: string) => string): T {
   return JSON.parse(JSON.stringify(value), (_, each: unknown) => (typeof each === 'string' ? change(each) : each)) as T;
 }
 
 /** Copies JSON data without tokens, and without the values whose names mark them as secrets, wherever else they appear. */
-export function withoutSecrets<T>(data: T): T {
-  const found = new Set<string>();
+export function withoutSecrets<T>(data: T, env: Readonly<Record<string, string>> = {}): T {
+  const found = new Set(secretsOf(env));
   const hide = (_: string, kept: string, secret: string): string => {
-    if (secret.length >= secretCharactersMin && /[^a-z]/.test(secret)) found.add(secret);
+    if (isDistinctive(secret)) found.add(secret);
     return kept + hidden;
   };
   const named = mapTexts(data, (text) => patterns.reduce((rest, each) => rest.replace(each, hide), redactTokens(text)));

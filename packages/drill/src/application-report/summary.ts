@@ -62,11 +62,12 @@ export function withApplicationReport<R extends { verdict: 'pass' | 'fail'; prob
   report: R,
   record: ApplicationRecord,
   startedAt: number,
+  env: Readonly<Record<string, string>>,
 ): R & { readonly application: ApplicationReport } {
   const problems = [...new Set([...record.problems, ...report.problems])];
   return {
     ...report,
-    ...withoutSecrets({ problems, application: summarise(record, startedAt) }),
+    ...withoutSecrets({ problems, application: summarise(record, startedAt) }, env),
     verdict: problems.length > 0 || record.moduleError !== null ? 'fail' : report.verdict,
   };
 }
