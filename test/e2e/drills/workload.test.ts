@@ -116,7 +116,7 @@ test('users call functions and routes, and a violation is narrowed to its write'
   const steps = totals.refuse.refusals.No;
   expect(totals['POST /status/:id'].outcomes).toEqual({ ok: steps, refused: steps, unknown: steps, 'not-applied': 0 });
   expect(record.live).toMatchObject([
-    { name: 'me', followers: 2, wasCompared: true, longestStandstill: null },
+    { name: 'me', followers: 2, wasCompared: true, stale: 0 },
     { name: 'count', followers: 2, wasCompared: true, stale: 0 },
   ]);
   expect(JSON.stringify(record)).not.toContain('hunter2');
