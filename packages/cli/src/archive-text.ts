@@ -1,7 +1,7 @@
 import type { StatusDocument } from '@kimberlite/tooling';
+import { secondsText } from './restore-drill/seconds-text.ts';
 
 const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
-export const secondsText = (ms: number): string => `${ms === 0 ? 0 : (ms / 1000).toFixed(ms < 1000 ? 3 : 1)} s`;
 
 /** A line for each archive. A node that was down has missed reports, so the one that knows most archivers is believed. */
 export function describeArchives({ replicas }: StatusDocument): readonly string[] {

@@ -2,7 +2,7 @@ import type { HashComparison, Restored } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
 import type { CheckedSection } from '@kimberlite/drill/front-end';
 import { reportOf } from '@kimberlite/tooling';
-import { secondsText } from '../archive-text.ts';
+import { secondsText } from './seconds-text.ts';
 
 const checkNames = [
   'restore',

@@ -8,6 +8,7 @@ import {
   rehearseRestore,
   reportRestoreDrill,
   type Restored,
+  type StoreAccess,
   verifyArchive,
   withBackup,
 } from '@kimberlite/backup';
@@ -15,12 +16,11 @@ import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import type { LoadedMachine } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
 import { counted, type Endpoints, fail, type Reporter, reportOf, statusOf } from '@kimberlite/tooling';
-import { secondsText } from '../archive-text.ts';
-import type { BackupLocation } from '../backup-location.ts';
 import { Findings } from './findings.ts';
 import { judgeFreshness } from './freshness.ts';
 import { checkInvariants, type Invariants } from './invariants.ts';
 import { requireSpace, withScratchDirectory } from './scratch-directory.ts';
+import { secondsText } from './seconds-text.ts';
 
 const nodes = 3;
 /** The log files and the reserve of a node without data. */
@@ -31,7 +31,9 @@ const startMsMax = 1_800_000;
 const rereadMs = 500;
 const problemsShownMax = 10;
 
-export interface RestoreDrillOptions extends BackupLocation {
+export interface RestoreDrillOptions {
+  readonly location: string;
+  readonly access: StoreAccess;
   /** The `kimberlite.js` that starts the nodes. */
   readonly bin: string;
   /** The live cluster. */
