@@ -84,8 +84,8 @@ export function traceOf(
   const checks = [...atViolation, ...races.slice(-latestMax)].flatMap(
     ({ user, startedAt }) => before.findLast((call) => call.user === user && call.endedAt <= startedAt) ?? [],
   );
-  const latest =
-    isFinal && related.size > 0 ? [] : before.filter(mayWrite).slice(related.size > 0 ? -latestMax : -relatedMax);
+  const writes = before.filter((call) => mayWrite(call) && (call.position ?? 0) <= position);
+  const latest = isFinal && related.size > 0 ? [] : writes.slice(related.size > 0 ? -latestMax : -relatedMax);
   const calls = [...new Set([...atViolation, ...related, ...checks, ...latest])].sort(
     (a, b) => a.startedAt - b.startedAt,
   );
