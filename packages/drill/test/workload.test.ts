@@ -126,6 +126,18 @@ test('a function that worked, and then only throws, fails the drill', () => {
   expect(problemsAfter(1, 'ok')).toEqual([]);
 });
 
+test('so does a route that then only answers 500', () => {
+  const ledger = newLedger();
+  const problemsAfter = (outcome: string, code?: string): readonly string[] => {
+    const call = { kind: 'route', name: 'GET /rooms', outcome, code, result: '', startedAt: 0, endedAt: 1 };
+    for (let n = 0; n < 10; n++) ledger.add({ type: 'call', call });
+    return ledger.summary().problems;
+  };
+  problemsAfter('ok');
+  expect(problemsAfter('unknown', '503')).toEqual([]);
+  expect(problemsAfter('unknown', '500')).toEqual(['GET /rooms has stopped working: its last 10 calls ended with 500']);
+});
+
 const step = (): void => {};
 
 test.each([

@@ -28,6 +28,9 @@ const lengthOf = (span: Standstill | null): number => (span === null ? -1 : span
 const isWrite = ({ kind, name, position }: UserCall): boolean =>
   kind === 'route' ? !/^(GET|HEAD|OPTIONS) /.test(name) : position !== undefined;
 
+const hasThrown = ({ kind, code, outcome }: UserCall): boolean =>
+  kind === 'route' ? code === '500' : code === 'FunctionFailed' && outcome === 'not-applied';
+
 function count(counts: Map<string, number>, code: string): void {
   const key = counts.has(code) || counts.size < kept.codes ? code : 'others';
   counts.set(key, (counts.get(key) ?? 0) + 1);
@@ -44,7 +47,7 @@ export class Ledger {
   private readonly steps = { ok: 0, writes: 0, writesOk: 0 };
   private readonly stepPlace: string;
   private readonly totals = new Map<string, Counts>();
-  /** The calls in which a query or mutation has thrown since it last answered. */
+  /** The calls in which a query, mutation or route has thrown since it last answered. */
   private readonly throwing = new Map<string, { readonly calls: number; readonly last: UserCall }>();
   private readonly recent: UserCall[] = [];
   private readonly failedCalls: UserCall[] = [];
@@ -83,7 +86,7 @@ export class Ledger {
       this.lastUnsuccessful = call;
     }
     if (!hasFailed) this.throwing.delete(call.name);
-    else if (code === 'FunctionFailed' && outcome === 'not-applied' && totals.outcomes.ok > 0)
+    else if (hasThrown(call) && totals.outcomes.ok > 0)
       this.throwing.set(call.name, { calls: (this.throwing.get(call.name)?.calls ?? 0) + 1, last: call });
     if (hasFailed) totals.firstFailure ??= call;
     if (hasFailed && this.failedCalls.length < kept.failedCalls) this.failedCalls.push(call);
