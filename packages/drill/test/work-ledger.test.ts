@@ -79,3 +79,12 @@ test("only URLs in the workload's env allow a host", () => {
   const env = { KEY: 'sk:1', NAME: 'a.example', MAIL: 'smtp://user:word@Mail.example:25', PAY: 'http://[fd00::1]/pay' };
   expect(hostsIn(env)).toEqual(['mail.example', 'fd00::1']);
 });
+
+test('the count of finished actions is a lower bound where they are only polled', () => {
+  const ledger = new WorkLedger();
+  ledger.observe([action], [timer], nowUs);
+  const bounded = (insight: Insight | null) =>
+    ledger.record(nowUs, insight).totals.flatMap(({ kind, isLowerBound }) => (isLowerBound ? kind : []));
+  expect(bounded(null)).toEqual(['action']);
+  expect(bounded(cancelsNothing)).toEqual([]);
+});

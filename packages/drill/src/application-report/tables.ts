@@ -102,7 +102,8 @@ export function tablesOf({ invariants, calls, live, work }: ApplicationReport): 
       rows: work.map((each) => ({
         cells: [
           `${each.kind} ${each.name}`,
-          ...[each.finished, each.repeats].map(whole),
+          `${each.isLowerBound ? 'at least ' : ''}${whole(each.finished)}`,
+          whole(each.repeats),
           listed(
             ...countsOf({
               FAILED: each.failed,

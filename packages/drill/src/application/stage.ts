@@ -73,8 +73,9 @@ export interface ApplicationStage {
 export interface WorkTotals {
   readonly kind: 'action' | 'timer';
   readonly name: string;
-  /** On a running cluster, an action that ends between two polls is not counted. */
   readonly finished: number;
+  /** Whether more may have finished. On a running cluster, an action that starts and succeeds between two polls leaves no trace. */
+  readonly isLowerBound: boolean;
   readonly failed: number;
   /** Overdue, or still retrying, when the drill stopped waiting. */
   readonly stuck: number;

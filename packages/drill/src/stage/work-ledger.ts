@@ -116,13 +116,17 @@ export class WorkLedger {
   /** Unfinished work counts as stuck if it was due by `dueByUs`. */
   record(dueByUs: number, insight: Insight | null): WorkRecord {
     const runs = insight?.runs ?? [];
-    const totals = new Map<string, Pick<WorkTotals, 'kind' | 'name'> & Record<Fate | 'repeats', number>>();
+    const totals = new Map<
+      string,
+      Pick<WorkTotals, 'kind' | 'name' | 'isLowerBound'> & Record<Fate | 'repeats', number>
+    >();
     const totalsOf = (kind: Kind, given: string) => {
       const name = kind === 'timer' && totals.size >= namesMax && !totals.has(kind + given) ? '*' : given;
       const found = totals.get(kind + name) ?? {
         kind,
         name,
         finished: 0,
+        isLowerBound: kind === 'action' && insight === null,
         failed: 0,
         stuck: 0,
         lost: 0,
