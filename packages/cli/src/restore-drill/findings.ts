@@ -116,8 +116,7 @@ export function sectionOf({
     value: ms === null ? 'unknown' : secondsText(ms),
     isBad: checks.some(({ name, result }) => names.includes(name) && result === 'fail'),
   });
-  const about =
-    'The archive is restored into a scratch cluster with due work held, and compared with the live cluster.';
+  const about = 'The archive is restored into a scratch cluster with due work held, and compared with the live cluster';
   return {
     type: 'checked',
     scenario: 'restore',
