@@ -3,6 +3,7 @@
 //   npm run bench -- [--workloads NAME,NAME] [--against COMMIT|DIR|none] [--peers] [--rounds 16] [--seconds 1] [--warm-up 20]
 //     [--secure] [--to-backup] [--small] [--directory DIR] [--json]
 //
+//   cost                   The loads of `npm run bench -- cost`, without a cluster; one alone is `cost-orders`, for example
 //   wholesale              The transactions of TPC-C as functions, from 32 callers
 //   transfers-many         Two increments in a transaction, from 1,000 callers on ten connections
 //   transfers-connections  The same with a connection for each caller
@@ -20,8 +21,10 @@
 // --to-backup  The HTTP workloads send their requests to a backup instead of the primary.
 // --small      Uses few rows and callers, to try the command. Its figures mean nothing.
 //
-// Figures are medians over the rounds. `ratio` divides this build's rate by the row's, round by round. Columns that end in `Us`
-// are a process's CPU microseconds per call; `app` runs the routes. Exits with 1 if a call or a check of the data fails.
+// Rates, latencies and memory are medians over the rounds. `ratio` divides this build's rate by the row's, round by round. Columns
+// that end in `Us` are a process's CPU microseconds per call over all rounds, and those in `ThreadUs` count only its main thread: the
+// replica's. `app` runs the routes; for PostgreSQL it is the Node server. Add rounds if a load that writes has no `checkpoints`.
+// Exits with 1 if a call or a check of the data fails.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,6 +32,9 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildCommit } from '../compat/release/build-commit.mjs';
 import { readArguments } from '../e2e/fuzz/processes.mjs';
+import { compareCosts, costDefaults, plainSystems } from './cost/compare-costs.mjs';
+import { loads as costLoads } from './cost/loads.mjs';
+import { refuse } from './refuse.mjs';
 import { compareInRounds, startClient } from './rounds.mjs';
 import { requireFromWorkingDirectory } from './servers.mjs';
 
@@ -45,7 +51,7 @@ import { requireFromWorkingDirectory } from './servers.mjs';
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const releases = readFileSync(join(repository, 'test/compat/release/releases.ts'), 'utf8').match(/\b[\da-f]{40}\b/g);
 const options = readArguments({
-  workloads: 'wholesale,transfers,list,add',
+  workloads: 'cost,wholesale,transfers,list,add',
   against: releases.at(-1),
   peers: false,
   rounds: 16,
@@ -112,33 +118,43 @@ const peerNeeds = {
 
 if (!(options.rounds >= 1 && options.seconds > 0 && options.warmUp >= 0))
   refuse('--rounds must be at least 1, --seconds above 0, and --warm-up at least 0');
-const chosen = chooseSuites(options.workloads.split(','));
+const workloads = findWorkloads(options.workloads.split(','));
+const chosen = chooseSuites(workloads);
 for (const peer of new Set(chosen.flatMap(({ peers }) => peers))) requirePeer(peer);
 const builds = [{ name: 'this build', checkout: repository }];
 if (options.against !== 'none') builds.push(otherBuild(options.against));
 
-const report = [];
+const [costs, report] = [[], []];
 try {
+  for (const load of Object.keys(costLoads)) if (workloads.includes(`cost-${load}`)) await measureCost(load);
   for (const suite of chosen) await measure(suite);
 } finally {
-  const columns = 'workload system perSecond ratio range p50Ms p99Ms clientUs primaryUs backup1Us backup2Us appUs';
-  if (options.json) process.stdout.write(`${JSON.stringify(report)}\n`);
-  else console.table(report, columns.split(' '));
+  if (options.json) process.stdout.write(`${JSON.stringify([...costs, ...report])}\n`);
+  else {
+    printTable(costs, 'us runUs storeUs ofFirst error typical');
+    printTable(report, 'perSecond ratio range p50Ms p99Ms clientUs primaryUs backup1Us backup2Us appUs');
+    printTable(report, 'primaryThreadUs backup1ThreadUs appThreadUs checkpoints primaryMiB backup1MiB appMiB');
+  }
 }
 
-/** @type {(problem: string) => never} */
-function refuse(problem) {
-  process.stderr.write(`${problem}\n`);
-  process.exit(2);
+function printTable(rows, figures) {
+  if (rows.length > 0) console.table(rows, ['workload', 'system', ...figures.split(' ')]);
 }
 
-/** @type {(words: string[]) => Suite[]} */
-function chooseSuites(words) {
-  const known = suites.flatMap(({ loads }) => Object.keys(loads));
-  const names = words.flatMap((word) => {
+/** @type {(words: string[]) => string[]} */
+function findWorkloads(words) {
+  const known = [
+    ...Object.keys(costLoads).map((load) => `cost-${load}`),
+    ...suites.flatMap(({ loads }) => Object.keys(loads)),
+  ];
+  return words.flatMap((word) => {
     const found = known.filter((name) => name === word || name.startsWith(`${word}-`));
     return found.length > 0 ? found : refuse(`unknown workload ${word}; known: ${known.join(', ')}`);
   });
+}
+
+/** @type {(names: string[]) => Suite[]} */
+function chooseSuites(names) {
   return suites.flatMap((suite) => {
     const loads = Object.entries(suite.loads).filter(([name]) => names.includes(name));
     if (loads.length === 0) return [];
@@ -173,6 +189,14 @@ function otherBuild(against) {
   if (kept === undefined) process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
   const name = found.stdout.slice(0, 7);
   return { name, checkout: buildCommit(found.stdout.trim(), resolve(directory, name)) };
+}
+
+/** @type {(load: string) => Promise<void>} */
+async function measureCost(load) {
+  const systems = [...builds, ...plainSystems.map((name) => ({ name }))];
+  const size = options.small ? { runs: 1, turns: 2, warmUp: 0, rows: sized(costDefaults.rows) } : { runs: 2 };
+  const rows = await compareCosts(load, systems, { ...costDefaults, ...size });
+  costs.push(...rows.map((row) => ({ workload: `cost-${load}`, ...row })));
 }
 
 /**

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 
 const names =
-  `compare actions apply-rate beside-etcd beside-release cache cold-start contention failover fan-out growth idle join machine migration
-  move pgexercises profile queries reads relations search secure slow-links soak start tenants transfers watchers wholesale`.split(
+  `compare actions apply-rate beside-etcd beside-release cache cold-start contention cost failover fan-out growth idle join machine migration
+  move new-primary pgexercises profile queries reads relations search secure slow-links soak start tenants transfers watchers wholesale`.split(
     /\s+/,
   );
 

@@ -4,10 +4,11 @@
 //   npm run bench -- profile --read some.cpuprofile
 import { mkdtempSync, readFileSync, rmSync, existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
+import { printProfile } from './print-profile.mjs';
 import { timedRun } from './timed-run.mjs';
 
 const options = readArguments({
@@ -77,41 +78,6 @@ async function run() {
   }
 }
 
-/** Functions by their own time, and packages by the sum of theirs. */
 function printTop(title, file) {
-  const { nodes, samples, timeDeltas } = JSON.parse(readFileSync(file, 'utf8'));
-  const byId = new Map(nodes.map((node) => [node.id, node]));
-  const own = new Map();
-  const rooms = new Map();
-  let total = 0;
-  samples.forEach((id, i) => {
-    const { functionName, url, lineNumber } = byId.get(id).callFrame;
-    const us = timeDeltas[i] ?? 0;
-    total += us;
-    const where = url === '' ? '' : ` ${basename(url)}:${lineNumber + 1}`;
-    add(own, `${functionName === '' ? '(anonymous)' : functionName}${where}`, us);
-    add(rooms, roomOf(url, functionName), us);
-  });
-  const share = (us) => `${((100 * us) / total).toFixed(1).padStart(5)} %`;
-  say(`\n${title}: ${(total / 1e6).toFixed(1)} s sampled`);
-  for (const [name, us] of sorted(own).slice(0, options.top)) say(`  ${share(us)}  ${name}`);
-  say('  by package:');
-  for (const [name, us] of sorted(rooms).slice(0, 14)) say(`  ${share(us)}  ${name}`);
-}
-
-function add(map, name, us) {
-  map.set(name, (map.get(name) ?? 0) + us);
-}
-
-function sorted(map) {
-  return [...map].sort((a, b) => b[1] - a[1]);
-}
-
-function roomOf(url, functionName) {
-  if (url === '') return functionName;
-  if (url.startsWith('node:')) return 'node itself';
-  const room = /packages\/([a-z]+)\//.exec(url);
-  if (room !== null) return `@kimberlite/${room[1]}`;
-  const library = /.*node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url);
-  return library === null ? url : library[1];
+  printProfile(title, JSON.parse(readFileSync(file, 'utf8')), options);
 }

@@ -10,7 +10,7 @@
 //
 // --beside  Another built checkout, whose nodes and SDK are measured in alternating rounds.
 //
-// Figures are medians over the rounds. `primaryUs` is per read of the whole cluster, and `primaryRatio` divides the first row's by
+// Rates are medians over the rounds. `primaryUs` is per read of the whole cluster, and `primaryRatio` divides the first row's by
 // this row's. Exits with 1 if a call fails.
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';

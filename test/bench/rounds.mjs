@@ -6,8 +6,16 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { median } from '../e2e/fuzz/processes.mjs';
 
+/** CPU times are means over all calls, because a median would leave out the rounds with a checkpoint. */
+function summarize(figure, runs) {
+  const total = (read) => runs.reduce((sum, run) => sum + read(run), 0);
+  if (figure === 'checkpoints') return total((run) => run.checkpoints);
+  if (!figure.endsWith('Us')) return median(runs.map((run) => run[figure]));
+  return total((run) => run[figure] * run.perSecond) / total((run) => run.perSecond);
+}
+
 /**
- * Measures each system once per round, in reverse order every other round. Returns a row per system with the median of each figure.
+ * Measures each system once per round, in reverse order every other round. Returns a row per system with a summary of each figure.
  * `ratio` divides the first system's `perSecond` by this one's, round by round.
  */
 export async function compareInRounds(systems, rounds, measure) {
@@ -21,18 +29,18 @@ export async function compareInRounds(systems, rounds, measure) {
   }
   const rounded = (number) => Number(number.toFixed(2));
   return [...runs].map(([{ name }, own]) => {
-    const medians = Object.keys(own[0]).map((figure) => [figure, rounded(median(own.map((run) => run[figure])))]);
+    const summary = Object.keys(own[0]).map((figure) => [figure, rounded(summarize(figure, own))]);
     const ratios = own.map(({ perSecond }, round) => runs.get(systems[0])[round].perSecond / perSecond);
     const range = `${rounded(Math.min(...ratios))}–${rounded(Math.max(...ratios))}`;
-    return { system: name, ...Object.fromEntries(medians), ratio: rounded(median(ratios)), range };
+    return { system: name, ...Object.fromEntries(summary), ratio: rounded(median(ratios)), range };
   });
 }
 
 /** Runs a script of this folder, which starts one system in a new directory and answers each message. */
-export function startClient(name, script, options) {
+export function startClient(name, script, options, execArgv = process.execArgv) {
   const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-bench-'));
   const settings = JSON.stringify({ ...options, directory });
-  const child = fork(fileURLToPath(new URL(script, import.meta.url)), [settings]);
+  const child = fork(fileURLToPath(new URL(script, import.meta.url)), [settings], { execArgv });
   const kill = () => child.kill();
   process.on('SIGINT', kill).on('SIGTERM', kill);
   const exited = once(child, 'exit').then(() => []);

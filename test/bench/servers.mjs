@@ -64,16 +64,24 @@ export async function startKimberlite({
   cluster.startAll();
   await cluster.converged(patient.timeoutMs);
   const signalAll = (signal) => {
-    for (const { replica } of cluster.members) process.kill(cluster.pid(replica), signal);
+    for (const pid of cluster.members.flatMap(({ replica }) => cluster.pid(replica) ?? [])) process.kill(pid, signal);
   };
+  let checkpointOp = 0;
   return {
     cluster,
+    /** Whether the primary has finished a checkpoint since the last call, as a figure of a round. */
+    async countCheckpoints() {
+      const before = checkpointOp;
+      checkpointOp = (await cluster.status(await cluster.primary()))?.checkpoint ?? before;
+      return { checkpoints: Number(checkpointOp !== before) };
+    },
     connect: () => connect({ endpoints: cluster.endpoints, ...cluster.access }),
     // Idle nodes audit their memory and finish checkpoints, which would slow the system that is being measured.
     pause: () => signalAll('SIGSTOP'),
     async resume() {
       signalAll('SIGCONT');
-      await cluster.converged(patient.timeoutMs);
+      const areAllUp = cluster.members.every(({ replica }) => cluster.pid(replica) !== undefined);
+      await (areAllUp ? cluster.converged(patient.timeoutMs) : cluster.primary());
     },
   };
 }

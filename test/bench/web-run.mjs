@@ -15,6 +15,7 @@ import { host, range, servedProcesses, startKimberlite, startPostgres, untilNewe
  * @property {(load: Load) => Promise<URL[]>} urls The callers are divided among them.
  * @property {() => Promise<import('@kimberlite/client').Database>} [connect]
  * @property {{ token: string, ca: string }} [access] For a secure cluster.
+ * @property {() => Promise<{ checkpoints: number }>} [countCheckpoints]
  * @property {() => Promise<number>} count The number of posts.
  * @property {() => Promise<import('./cpu-time.mjs').Processes>} processes
  */
@@ -38,7 +39,7 @@ for await (const [message] of messages) {
 
 /** @returns {Promise<System>} */
 async function kimberlite() {
-  const { cluster, connect } = await startKimberlite({ functions: 'web-functions.mjs', ...options });
+  const { cluster, connect, countCheckpoints } = await startKimberlite({ functions: 'web-functions.mjs', ...options });
   await untilNewestProtocol(cluster);
   const db = await connect();
   await db.createTenant({ tenantId: 1, name: 'web' });
@@ -49,6 +50,7 @@ async function kimberlite() {
   for (let i = 0; i < postsPerAuthor; i++) await table.insertMany(range(authors).map((author) => ({ author, body })));
   return {
     connect,
+    countCheckpoints,
     async urls({ prefix, request }) {
       const replica = ((await cluster.primary()) + Number(options.toBackup)) % cluster.members.length;
       const members = options.toAll ? cluster.members : [cluster.member(replica)];
@@ -96,7 +98,7 @@ async function measure(load) {
   }
   const figures = await closedLoop(call, { callers, ...load }, system.processes);
   for (const { close } of connections) close();
-  return figures;
+  return { ...figures, ...(await system.countCheckpoints?.()) };
 }
 
 /** @type {(load: Load) => Promise<Record<string, number>>} */

@@ -1,4 +1,4 @@
-// The client of one system in wholesale.mjs. It answers each message of its parent: a load to measure, or 'check'.
+// The client of one system in wholesale.mjs. It answers each message of its parent: a load to measure, 'killPrimary' or 'check'.
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
 import { closedLoop } from './closed-loop.mjs';
@@ -15,14 +15,18 @@ const upTo = (max) => 1 + Math.floor(Math.random() * max);
 /** TPC-C's non-uniform choice. */
 const skewed = (span, max) => (((upTo(span) - 1) | (upTo(max) - 1)) % max) + 1;
 
-const { call, sum, processes, pause, resume } = await systems[options.system](options);
+const { call, sum, processes, countCheckpoints, killPrimary, pause, resume } = await systems[options.system](options);
 const failures = {};
 let orders = 0;
 for await (const [message] of messages) {
   await resume?.();
-  const answer = await (message === 'check' ? check() : closedLoop(callNext, message, processes));
+  const answer = await (typeof message === 'string' ? { check, killPrimary }[message]() : measure(message));
   pause?.();
   process.send(answer);
+}
+
+async function measure(load) {
+  return { ...(await closedLoop(callNext, load, processes)), ...(await countCheckpoints?.()) };
 }
 
 function nextCall() {

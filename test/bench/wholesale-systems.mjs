@@ -1,5 +1,6 @@
 // The systems of wholesale.mjs. Each starts and loads its tables. It returns `call(name, input)`, `sum(table, column)`, `processes()` and,
-// for Kimberlite, `pause()` and `resume()`. Key columns: w warehouse, d district, c customer, o order, i item, n serial number.
+// for Kimberlite, `countCheckpoints()`, `killPrimary()`, `pause()` and `resume()`.
+// Key columns: w warehouse, d district, c customer, o order, i item, n serial number.
 import { readFileSync } from 'node:fs';
 import { clusterProcesses } from './cpu-time.mjs';
 import { range, servedProcesses, startKimberlite, startPostgres } from './servers.mjs';
@@ -40,7 +41,7 @@ function tables({ items, customers }) {
 }
 
 async function kimberlite(options) {
-  const { cluster, connect, pause, resume } = await startKimberlite({
+  const { cluster, connect, countCheckpoints, pause, resume } = await startKimberlite({
     functions: 'wholesale-functions.mjs',
     ...options,
   });
@@ -66,6 +67,11 @@ async function kimberlite(options) {
     sum: async (name, column) =>
       Number((await tenant.table(name).query({ aggregates: { total: { sum: column } } })).rows[0].total),
     processes: () => clusterProcesses(cluster),
+    countCheckpoints,
+    async killPrimary() {
+      await cluster.signal(await cluster.primary(), 'SIGKILL');
+      return cluster.primary();
+    },
     pause,
     resume,
   };

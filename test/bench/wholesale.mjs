@@ -12,7 +12,7 @@
 // --customers  Per district; a warehouse has ten.
 //
 // Each system is loaded and warmed up once, with a client process of its own. Then they alternate, and Kimberlite's nodes are
-// paused while they wait. Figures are medians over the rounds. `ratio` divides the first row's throughput by this row's. Exits
+// paused while they wait. Rates are medians over the rounds. `ratio` divides the first row's throughput by this row's. Exits
 // with 1 if a call fails or the tables disagree afterwards.
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
