@@ -10,7 +10,8 @@ import { readEntity, readVersion1Outcome } from '../checkpoint/flat/decode.ts';
 import { newPartialState, type PartialState } from '../checkpoint/flat/partial-state.ts';
 import { noteId } from '../commands/rows/generated-columns.ts';
 import { digestLog, dropChangeLog, ownLog } from '../commands/rows/record-change.ts';
-import { entriesOf, record, removeRow, storeRow } from '../commands/rows/write-row.ts';
+import { entryMoves } from '../commands/rows/entry-moves.ts';
+import { record, removeRow, storeRow } from '../commands/rows/write-row.ts';
 import { removeTable } from '../commands/schema/apply-schema.ts';
 import { raisePosition } from '../commands/schema/arrival.ts';
 import { parentKeys, relinkParents } from '../commands/schema/links.ts';
@@ -99,10 +100,11 @@ function storeCopiedRow(draft: Draft, own: TableState, reader: PackedReader, end
   const key = rowKey(own, record.view());
   if (key.length > keyBytesMax) return false;
   const row = record.seal(own.seed, key);
-  const entries = entriesOf(draft, own, key, row);
-  for (const entry of entries) if (entry !== null && entry.length - key.length > keyBytesMax) return false;
+  const old = own.rows.get(key) ?? null;
+  const moves = entryMoves(draft, own, key, old, row);
+  if (moves.some(({ parts }) => parts !== null && parts.length > keyBytesMax)) return false;
   if (typeof projectionsGrowth(draft, own, key, row) !== 'number') return false;
-  storeRow(draft, own, key, row, own.rows.get(key) ?? null, entries);
+  storeRow(draft, own, key, row, old, moves);
   return true;
 }
 

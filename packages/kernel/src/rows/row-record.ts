@@ -23,6 +23,9 @@ export type RowMap = ByteMap<RowView>;
 export const readRow = (memory: Memory, at: number): RowView =>
   new RowView(memory, valueAt(memory.data, at), keyLengthAt(memory.data, at));
 
+/** The offset of a sealed or stored row's record in its memory. */
+export const recordAt = ({ from, keyLength }: RowView): number => from - valueLengthBytes - keyLength - keyOffset;
+
 /**
  * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged run, so
  * damage to the primary's memory would otherwise spread to them. Once `bytesLeft` is negative, rows go unchecked.

@@ -7,6 +7,7 @@ import { isCommandSpent, spend, workProblem } from '../../draft/write-limits.ts'
 import type { Violation } from '../../rejections/build-problem.ts';
 import { checksTooExpensive, constraintViolation } from '../../rejections/reject-constraint.ts';
 import { cellAt } from '../../rows/columns.ts';
+import { hasSameCells } from '../../rows/same-cells.ts';
 import { shownKeyOf } from '../../rows/shown-key.ts';
 import { linkedTable, parentKeyOf, parentOf } from '../../schema/relations.ts';
 import { asAltered, isViolation, rekeyProblem } from '../../schema/rewrite.ts';
@@ -47,6 +48,7 @@ function referenceProblem(draft: Draft, table: TableState, reference: StoredRefe
 
 function referencesProblem(draft: Draft, table: TableState, key: string, row: RowView, old: RowView | null): Failure {
   for (const reference of allReferences(table)) {
+    if (old !== null && hasSameCells(old, row, reference.places)) continue;
     const parentKey = parentKeyOf(table, reference, row);
     if (parentKey === null || (old !== null && parentKey === parentKeyOf(table, reference, old))) continue;
     if (parentKey === key && reference.table === table.name) continue;

@@ -3,23 +3,19 @@ import type { KernelError, Row } from '@kimberlite/language';
 import { groupOverheadBytes, overheads, rowBytesMax, textWorkMax } from '@kimberlite/language';
 import { Digest, type RowView, zeroDigest } from '@kimberlite/language/packed';
 import { parseFields } from '@kimberlite/language/shapes';
-import { foldingOf } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
 import { moveExpiry } from '../../draft/expiry.ts';
 import { surcharge } from '../../draft/write-limits.ts';
-import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../../indexes/index-entry.ts';
-import { deleteEntry, noRun, runOf } from '../../indexes/index-runs.ts';
 import { moveInProjections, projectionsGrowth } from '../../indexes/projection.ts';
 import { hasTextIndex, moveWords, removeWords, textWorkProblem, wordChanges } from '../../indexes/text-index.ts';
 import { rowTooLarge } from '../../rejections/reject-row.ts';
 import { tooMuchText } from '../../rejections/reject-search.ts';
-import { RowRecord } from '../../rows/row-record.ts';
+import { recordAt, RowRecord } from '../../rows/row-record.ts';
 import { noteChangedRow } from '../../schema/journal.ts';
 import { changeCopies, isCopied } from '../../schema/rewrite.ts';
-import { includes } from '../../state/derived.ts';
 import type { TableState } from '../../state/state.ts';
-import { addEntry } from '../../storage/pages/entry-map.ts';
 import { constraintProblem, isConstrained } from './enforce.ts';
+import { entryBytes, entryMoves, moveEntries, movesGrowth, movesProblem } from './entry-moves.ts';
 import { recordChange } from './record-change.ts';
 import { RowCells } from './row-cells.ts';
 
@@ -28,8 +24,9 @@ import { RowCells } from './row-cells.ts';
 
 type Failure = KernelError | undefined;
 
-/** The new row, and the hash of the old one. */
+/** The new row. */
 export const record = new RowRecord();
+const newHash = new Digest();
 const oldHash = new Digest();
 const ownCells = new RowCells();
 
@@ -39,76 +36,6 @@ export const isError = (found: object): found is KernelError => 'code' in found;
 export interface Existing {
   readonly key: string;
   readonly old: RowView;
-}
-
-/** A row's entry in each index of its table; null for a text index and where a build has not reached the row. Empty if there is no row. */
-type Entries = readonly (string | null)[];
-
-const noEntries: Entries = [];
-
-function newEntries(
-  draft: Draft,
-  table: TableState,
-  key: string,
-  row: RowView,
-  old: RowView | null,
-): Entries | KernelError {
-  const entries: (string | null)[] = [];
-  for (const indexKey of table.indexes) {
-    const index = draft.indexOf(indexKey);
-    if (index.search || !includes(index, key, draft.position)) {
-      entries.push(null);
-      continue;
-    }
-    const parts = entryParts(table, index, row);
-    const foldsFully = index.ignoreCase && foldingOf(draft.version) === 'full';
-    const failure =
-      entryProblem(table, index, parts, key, row) ?? (foldsFully ? spellingProblem(table, index, row, old) : undefined);
-    if (failure !== undefined) return failure;
-    entries.push(parts + key);
-  }
-  return entries;
-}
-
-export function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
-  if (row === null || table.indexes.length === 0) return noEntries;
-  return table.indexes.map((indexKey) => {
-    const index = draft.indexOf(indexKey);
-    return !index.search && includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
-  });
-}
-
-const entryBytes = ({ accounting }: Draft, entry: string | null): number =>
-  entry === null ? 0 : entry.length + overheads[accounting].entryBytes;
-
-function entriesBytes(draft: Draft, entries: Entries): number {
-  let bytes = 0;
-  for (let i = 0; i < entries.length; i++) bytes += entryBytes(draft, entries[i] as string | null);
-  return bytes;
-}
-
-function moveEntries(
-  draft: Draft,
-  table: TableState,
-  from: Entries,
-  to: Entries,
-  key: string,
-  old: RowView | null,
-): void {
-  for (let i = 0; i < table.indexes.length; i++) {
-    const oldEntry = from[i] ?? null;
-    const newEntry = to[i] ?? null;
-    if (oldEntry === newEntry && draft.work.size === 0) continue;
-    const found = draft.indexOf(table.indexes[i] as string);
-    // A written row leaves its run, even if its entry stays the same.
-    const run = old === null || oldEntry === null ? noRun : runOf(found, key, old.version);
-    if (oldEntry === newEntry && run === noRun) continue;
-    const index = draft.ownIndex(found);
-    if (oldEntry !== null) deleteEntry(index, run, oldEntry, draft.edit);
-    if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
-    index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
-    draft.counters.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
-  }
 }
 
 /** Subtracts a stored row's hash from the sums, and returns that hash. */
@@ -133,8 +60,9 @@ const growthOf = ({ accounting }: Draft, row: RowView, old: RowView | null): num
 /** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the quotas and the budget. */
 export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
   const row = record.seal(table.seed, key);
-  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row, old);
-  if (entries !== noEntries && isError(entries)) return entries;
+  const moves = entryMoves(draft, table, key, old, row);
+  const refused = moves.length > 0 ? movesProblem(draft, table, key, old, row, moves) : undefined;
+  if (refused !== undefined) return refused;
   const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
   if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
   const broken = isConstrained(table) ? constraintProblem(draft, table, key, row, old) : undefined;
@@ -143,8 +71,7 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   if (tooMany !== undefined) return tooMany;
   const groupsGrowth = table.projections.length > 0 ? projectionsGrowth(draft, table, key, row) : 0;
   if (typeof groupsGrowth !== 'number') return groupsGrowth;
-  const former = entriesOf(draft, table, key, old);
-  const growth = growthOf(draft, row, old) + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const growth = growthOf(draft, row, old) + movesGrowth(draft, key, moves);
   const hasText = hasTextIndex(draft, table);
   const tooCostly = hasText && !isExempt ? textWorkProblem(draft, table) : undefined;
   if (tooCostly !== undefined) return tooCostly;
@@ -156,52 +83,52 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
     : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
   if (full !== undefined) return full;
   draft.context.mutationWriter?.put(table.name, key, row, old);
-  storeRow(draft, table, key, row, old, entries, former, words);
+  storeRow(draft, table, key, row, old, moves, words);
   return undefined;
 }
 
-/** Stores the row that is sealed in `record`, without any check. */
+/** Stores a sealed row, without any check. */
 export function storeRow(
   draft: Draft,
   table: TableState,
   key: string,
   row: RowView,
   old: RowView | null,
-  entries = entriesOf(draft, table, key, row),
-  former = entriesOf(draft, table, key, old),
+  moves = entryMoves(draft, table, key, old, row),
   words = wordChanges(draft, table, key, old, row),
 ): void {
   const rowGrowth = growthOf(draft, row, old);
-  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const growth = rowGrowth + movesGrowth(draft, key, moves);
   const own = draft.ownTable(table);
   own.rowBytes += rowGrowth;
   draft.counters.changedBytes += row.countedBytes(draft.accounting) + own.projections.length * groupOverheadBytes;
   const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
-  own.digest.add(record.hash);
-  draft.digest.add(record.hash);
-  moveEntries(draft, own, former, entries, key, old);
+  const afterHash = newHash.read(row.memory.data, row.to);
+  own.digest.add(afterHash);
+  draft.digest.add(afterHash);
+  if (moves.length > 0) moveEntries(draft, key, old, moves);
   if (words !== null) moveWords(draft, own, words);
   if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.context.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
-  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash }, words?.work);
-  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash }, words?.work);
+  own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit);
 }
 
 /** Returns the work in text indexes, which the caller must count. */
 export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): number {
   draft.context.mutationWriter?.remove(table.name, key, old);
   const own = draft.ownTable(table);
-  const entries = entriesOf(draft, own, key, old);
+  const moves = entryMoves(draft, own, key, old, null);
   const rowBytes = old.countedBytes(draft.accounting);
   own.rowBytes -= rowBytes;
   draft.counters.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
-  moveEntries(draft, own, entries, noEntries, key, old);
+  moveEntries(draft, key, old, moves);
   const work = removeWords(draft, own, key, old);
   if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.context.timerMoved = true;
-  draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
+  draft.count(own.tenantId, movesGrowth(draft, key, moves) - rowBytes, -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
   recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest }, work);
