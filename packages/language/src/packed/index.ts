@@ -5,5 +5,6 @@ export * from './packed-fields.ts';
 export * from './packed-json.ts';
 export * from './packed.ts';
 export * from './record.ts';
+export * from './row-reader.ts';
 export * from './row-view.ts';
 export * from './varints.ts';

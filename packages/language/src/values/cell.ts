@@ -21,7 +21,8 @@ export function showCell(type: ColumnType, cell: Cell): Value {
 export const keptValue = (type: ColumnType, cell: Cell): Value =>
   cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(type, cell);
 
-const unstoredValue = ({ original, default: given = null }: Column): Value =>
+/** What a row shows in a column that was added after it was written. */
+export const unstoredValue = ({ original, default: given = null }: Column): Value =>
   original === undefined ? given : original;
 
 /** Converts a stored row to an object keyed by column name. */

@@ -8,7 +8,8 @@ import {
   decodeUtf8,
   type Hasher,
 } from '@kimberlite/base';
-import { longText } from '@kimberlite/base/internal';
+import { longText, objectLiterals } from '@kimberlite/base/internal';
+import { compileLiteral } from './compile-literal.ts';
 
 // Native checksums and text decoding. They give the same results as the portable ones in base (a test compares them),
 // and are many times faster. Measured on Node 20 with 100 bytes: crypto.hash 0.5 µs, createHash 1.1 µs.
@@ -50,8 +51,9 @@ export const nodeDecodeText: DecodeText = (bytes, start, end) => {
   }
 };
 
-/** Makes this process read the long texts of rows with `nodeDecodeText`. */
+/** Makes this process read the long texts of rows with `nodeDecodeText`, and build their objects with literals. */
 export function decodeNatively(): void {
+  objectLiterals.compile = compileLiteral;
   longText.decode = nodeDecodeText;
   longText.bytesMin = decodedAtOnceMin;
 }

@@ -1,0 +1,105 @@
+import { type MakeObject, objectLiterals } from '@kimberlite/base/internal';
+import { parseCanonicalJson } from '../values/canonical-json.ts';
+import { unstoredValue } from '../values/cell.ts';
+import type { Column, Row } from '../values/value.ts';
+import { cellEnd } from './packed.ts';
+import { readCell, type RowView } from './row-view.ts';
+
+/** Rows that are built member by member first. Compiling a literal costs about as much as they do. */
+const rowsBeforeLiteral = 64;
+
+/** Builds rows that have the same names. */
+export class RowMaker {
+  private readonly names: readonly string[];
+  private literal: MakeObject | null = null;
+  private made = 0;
+
+  constructor(names: readonly string[]) {
+    this.names = names;
+  }
+
+  make(values: readonly unknown[]): Row {
+    const { literal, names } = this;
+    if (literal !== null) return literal(values) as Row;
+    if (++this.made === rowsBeforeLiteral) this.literal = objectLiterals.compile(names);
+    const row: Record<string, unknown> = {};
+    for (let i = 0; i < names.length; i++) row[names[i] as string] = values[i];
+    return row as Row;
+  }
+}
+
+/** The timestamp columns that are shown in another form than microseconds. */
+export interface ShownTimes {
+  readonly names: readonly string[];
+  readonly convert: (timeUs: number | bigint) => unknown;
+}
+
+interface ShownColumn {
+  readonly column: Column;
+  readonly place: number;
+  /** Among the members of the result. */
+  readonly index: number;
+  readonly isJson: boolean;
+  readonly convert: ShownTimes['convert'] | null;
+}
+
+/** A handler may change the bytes that it gets, which must not reach the schema. */
+function defaultOf(column: Column): unknown {
+  const value = unstoredValue(column);
+  return value instanceof Uint8Array ? new Uint8Array(value) : value;
+}
+
+const namedPlaces = (columns: readonly Column[]): number[] =>
+  columns.map((_, place) => place).filter((place) => columns[place]?.name !== '');
+
+/** Turns stored rows into objects as `showRow` does, in one pass over their bytes. */
+export class RowReader {
+  readonly columns: readonly Column[];
+  readonly times: ShownTimes | undefined;
+  /** In the order of their places. */
+  private readonly shown: readonly ShownColumn[];
+  private readonly maker: RowMaker;
+
+  /** `places` are the columns to show, in the order of the result's members. */
+  constructor(columns: readonly Column[], places: readonly number[] = namedPlaces(columns), times?: ShownTimes) {
+    const shown = places.map((place, index): ShownColumn => {
+      const column = columns[place] as Column;
+      const convert = times?.names.includes(column.name) === true ? times.convert : null;
+      return { column, place, index, isJson: column.type === 'json', convert };
+    });
+    this.columns = columns;
+    this.times = times;
+    this.maker = new RowMaker(shown.map(({ column }) => column.name));
+    this.shown = shown.sort((a, b) => a.place - b.place);
+  }
+
+  read(row: RowView): Row {
+    const { shown } = this;
+    const { memory, to } = row;
+    const values = new Array<unknown>(shown.length);
+    let at = row.locate(0) < 0 ? to : row.cellsAt;
+    for (let i = 0, passed = 0; i < shown.length; i++) {
+      const { column, place, index, isJson, convert } = shown[i] as ShownColumn;
+      for (; passed < place && at < to; passed++) at = cellEnd(memory.data, at);
+      let value = at < to ? readCell(memory, at) : defaultOf(column);
+      if (convert !== null && value !== null) value = convert(value as number | bigint);
+      else if (isJson && value !== null && at < to) value = parseCanonicalJson(value as string);
+      values[index] = value;
+    }
+    return this.maker.make(values);
+  }
+}
+
+/** The cache starts anew after this many readers, so that its size does not grow with the number of tenants. */
+const readersMax = 2_048;
+let cache = { readers: /* @__PURE__ */ new WeakMap<readonly Column[], RowReader>(), size: 0 };
+
+/** The reader of a table's whole rows. A table gets a new list of columns whenever it is altered. */
+export function rowReaderOf(columns: readonly Column[], times?: ShownTimes): RowReader {
+  const known = cache.readers.get(columns);
+  if (known !== undefined && known.times === times) return known;
+  if (known === undefined && ++cache.size > readersMax) cache = { readers: new WeakMap(), size: 1 };
+  const reader = new RowReader(columns, undefined, times);
+  cache.readers.set(columns, reader);
+  return reader;
+}
