@@ -76,8 +76,8 @@ export const segments: readonly Canary[] = [
     patches: [
       kernel('if (old !== null && (!isUpsert ||', 'if (old !== null && wasCached && (!isUpsert ||'),
       kernel(
-        'const old = table.rows.get(key) ?? null;',
-        'const wasCached = table.rows.isCached(key), old = table.rows.get(key) ?? null;',
+        'const old = findExisting(',
+        'const wasCached = table.rows.isCached(key), old = findExisting(',
         'function insertRow(',
       ),
     ],

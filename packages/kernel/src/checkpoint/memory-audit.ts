@@ -9,6 +9,7 @@ import { fitsRowCount, rowEntries } from '../indexes/index-entry.ts';
 import { mapOf, runOf } from '../indexes/index-runs.ts';
 import { isDropped } from '../rows/columns.ts';
 import { digestEntity, type Part, part, rowSeed } from '../rows/entry-hash.ts';
+import { packingOf } from '../rows/packing.ts';
 import { readRow } from '../rows/row-record.ts';
 import { copiedBytes } from '../schema/rewrite.ts';
 import { includes } from '../state/derived.ts';
@@ -200,6 +201,7 @@ function tableProblem(state: KernelState, key: string, table: TableState): strin
       (column, place) =>
         (isDropped(column) || places.get(column.name) === place) && inKey[place] === keyPlaces.includes(place),
     ) &&
+    columns.every((column, place) => table.packings[place] === packingOf(column)) &&
     table.indexes.every((index) => state.indexes.get(index)?.table === table.name) &&
     (timer === undefined || state.timers.get(timer) === key) &&
     (turn === undefined || state.turns.get(turn) === table.tenantId);

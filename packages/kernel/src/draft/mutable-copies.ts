@@ -40,6 +40,7 @@ export const copyTable = (table: TableState, edit: Edit): TableState => ({
   omitted: table.omitted,
   keyPlaces: table.keyPlaces,
   inKey: table.inKey,
+  packings: table.packings,
   generated: table.generated,
   lastId: table.lastId,
   created: table.created,

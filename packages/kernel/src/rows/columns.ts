@@ -20,6 +20,11 @@ export interface TableColumns {
   readonly keyPlaces: readonly number[];
   /** True for each place that is in the primary key. */
   readonly inKey: readonly boolean[];
+  /**
+   * By place, the result of `packingOf`.
+   * @internal
+   */
+  readonly packings: readonly number[];
   /** The columns with `generated`. */
   readonly generated: readonly Column[];
 }

@@ -2,8 +2,9 @@ import { assert } from '@kimberlite/base';
 import type { Cell, Column, ColumnType, Value } from '@kimberlite/language';
 import { Digest, namedKey } from '@kimberlite/language/packed';
 import { isNullable, showCell, toCell } from '@kimberlite/language/values';
-import { isDropped } from '../rows/columns.ts';
+import { isDropped, type TableColumns } from '../rows/columns.ts';
 import { rowSeed } from '../rows/entry-hash.ts';
+import { packingOf } from '../rows/packing.ts';
 import { emptyEntries } from '../storage/pages/entry-map.ts';
 import type { TableState } from './state.ts';
 
@@ -34,10 +35,7 @@ function keptColumn(column: Column, omitted: Cell | undefined, unstored: Cell | 
 }
 
 /** Derives from the columns the lookups that reads and writes use. */
-export function columnLayout(
-  columns: readonly Column[],
-  keyPlaces: readonly number[],
-): Pick<TableState, 'columns' | 'places' | 'defaults' | 'omitted' | 'keyPlaces' | 'inKey' | 'generated'> {
+export function columnLayout(columns: readonly Column[], keyPlaces: readonly number[]): TableColumns {
   const places = new Map<string, number>();
   for (const [place, column] of columns.entries()) if (!isDropped(column)) places.set(column.name, place);
   const omitted = columns.map((column) => defaultCell(column.type, column.default, isNullable(column)));
@@ -51,6 +49,7 @@ export function columnLayout(
     omitted,
     keyPlaces,
     inKey: columns.map((_, i) => keyPlaces.includes(i)),
+    packings: columns.map(packingOf),
     generated: columns.filter(({ generated }) => generated !== undefined),
   };
 }

@@ -87,7 +87,10 @@ export class PackedWriter {
   }
 
   private reserve(bytes: number): void {
-    if (this.length + bytes + hashSlackBytes <= this.bytes.length) return;
+    if (this.length + bytes + hashSlackBytes > this.bytes.length) this.grow(bytes);
+  }
+
+  private grow(bytes: number): void {
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + bytes + 64));
     grown.set(this.bytes.subarray(0, this.length));
     this.data = new DataView(grown.buffer);
@@ -208,12 +211,22 @@ export class PackedWriter {
     }
   }
 
+  /**
+   * The same as `cell` for a safe integer.
+   * @internal
+   */
+  intCell(value: number): void {
+    this.reserve(9);
+    const { data, length } = this;
+    const low = value | 0;
+    data.setUint8(length, tags.safeInt);
+    data.setInt32(length + 1, low === value ? low >> 31 : Math.floor(value / 0x1_0000_0000));
+    data.setInt32(length + 5, low);
+    this.length = length + 9;
+  }
+
   private number(value: number): void {
-    if (Number.isSafeInteger(value)) {
-      this.u8(3);
-      this.i64(value);
-      return;
-    }
+    if (Number.isSafeInteger(value)) return this.intCell(value);
     assert(Number.isFinite(value), 'stored floats are finite');
     this.u8(5);
     this.reserve(8);

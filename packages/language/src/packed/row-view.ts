@@ -45,6 +45,11 @@ export class RowView implements StoredRow {
     return this.keyLength + valueLengthBytes + this.to - this.from + rowBytes + expiryBytes;
   }
 
+  /** @internal */
+  get isValid(): boolean {
+    return this.memory.stamp === this.stamp;
+  }
+
   get cellCount(): number {
     let count = 0;
     for (let at = this.cellsAt; at < this.to; at = cellEnd(this.memory.data, at)) count++;

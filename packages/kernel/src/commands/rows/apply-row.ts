@@ -16,14 +16,15 @@ import {
   type StoredRow,
   type Update,
   type Upsert,
+  type Value,
 } from '@kimberlite/language';
-import { keyPart, type PackedFields, type RowView } from '@kimberlite/language/packed';
+import { keyPart, type PackedFields, readCell, type RowView, tags } from '@kimberlite/language/packed';
 import { columnRules, isInt64, kindOf, normalInt, parseDecimal, toCell } from '@kimberlite/language/values';
 import { DecimalSum } from '../../aggregates/decimal-sum.ts';
 import type { Draft } from '../../draft/draft.ts';
 import { expiryOf } from '../../draft/expiry.ts';
 import { surcharge, workProblem } from '../../draft/write-limits.ts';
-import { keyPartAt, rowKey } from '../../indexes/index-entry.ts';
+import { keyPartAt } from '../../indexes/index-entry.ts';
 import { hasTextIndex, textWorkProblem } from '../../indexes/text-index.ts';
 import {
   duplicateKey,
@@ -36,13 +37,15 @@ import {
 import { jsonHasNoOrder } from '../../rejections/reject-schema.ts';
 import { keyColumnAssigned, notAddable, sumOverflows, wrongDuration } from '../../rejections/reject-write.ts';
 import { cellAt, keyNames } from '../../rows/columns.ts';
+import { wordBit } from '../../rows/packing.ts';
 import { shownKey, shownKeyOf } from '../../rows/shown-key.ts';
 import type { TableState } from '../../state/state.ts';
 import { Cascade } from './cascade.ts';
+import { findExisting, type FoundRows } from './found-rows.ts';
 import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
 import { guardFailure } from './guard.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
-import { FieldReader, RowCells } from './row-cells.ts';
+import { exactKey, FieldReader, RowCells } from './row-cells.ts';
 import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
 
 // The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
@@ -66,7 +69,14 @@ class CheckedAssignments {
   private count = 0;
 
   /** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */
-  check(table: TableState, { set, add, min, max }: Assignments<PackedFields>, takesKey = false): Failure {
+  check(
+    table: TableState,
+    given: Assignments<PackedFields>,
+    takesKey = false,
+    set = given.set,
+    add = given.add,
+  ): Failure {
+    const { min, max } = given;
     this.count = 0;
     return (
       this.cells.fillSet(table, set, takesKey) ??
@@ -81,24 +91,37 @@ class CheckedAssignments {
     for (let i = 0; i < names.length; i++) {
       const place = places[i] as number;
       if (place < 0) return operands.unknownColumn(table, i);
-      const column = table.columns[place] as Column;
-      const { name, type } = column;
-      if (table.inKey[place]) return keyColumnAssigned(operator, name);
-      const { addend } = columnRules[type];
-      if (operator === 'add' && addend === null) return notAddable(table, name, type);
-      if (type === 'json') return jsonHasNoOrder(table, name, operator);
-      const isDuration = operator === 'add' && addend === 'duration';
-      const value = operands.value(i);
-      const operand = toCell(isDuration ? 'int' : type, value);
-      if (operand === undefined) {
-        return isDuration ? wrongDuration(table, name, kindOf(value)) : wrongValueType(table, column, value);
+      if (table.inKey[place]) return keyColumnAssigned(operator, names[i] as string);
+      const at = operands.starts[i] as number;
+      if (((table.packings[place] as number) & wordBit) !== 0 && fields.bytes[at] === tags.safeInt) {
+        this.push(operator, place, readCell(fields, at));
+        continue;
       }
-      const operation = (this.operations[this.count++] ??= { operator, place, operand });
-      operation.operator = operator;
-      operation.place = place;
-      operation.operand = operand;
+      const failure = this.convertOperand(table, operator, place, operands.value(i));
+      if (failure !== undefined) return failure;
     }
     return undefined;
+  }
+
+  private convertOperand(table: TableState, operator: Operator, place: number, value: Value): Failure {
+    const column = table.columns[place] as Column;
+    const { name, type } = column;
+    const { addend } = columnRules[type];
+    if (operator === 'add' && addend === null) return notAddable(table, name, type);
+    if (type === 'json') return jsonHasNoOrder(table, name, operator);
+    const isDuration = operator === 'add' && addend === 'duration';
+    const operand = toCell(isDuration ? 'int' : type, value);
+    if (operand === undefined)
+      return isDuration ? wrongDuration(table, name, kindOf(value)) : wrongValueType(table, column, value);
+    this.push(operator, place, operand);
+    return undefined;
+  }
+
+  private push(operator: Operator, place: number, operand: Cell): void {
+    const operation = (this.operations[this.count++] ??= { operator, place, operand });
+    operation.operator = operator;
+    operation.place = place;
+    operation.operand = operand;
   }
 
   /** Completes `cells` for this row. */
@@ -160,10 +183,9 @@ function writeAndReturn(
 }
 
 /** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
-function findMerged(table: TableState, row: PackedFields): Existing | undefined {
+function findMerged(table: TableState, row: PackedFields, found: FoundRows | null): Existing | undefined {
   const key = keyCells.keyOf(table, row, 0, true);
-  const old = typeof key === 'string' && key.length <= keyBytesMax ? table.rows.get(key) : undefined;
-  return old && { key: key as string, old };
+  return typeof key === 'string' && key.length <= keyBytesMax ? findExisting(table, key, found) : undefined;
 }
 
 function mergeRow(
@@ -190,27 +212,27 @@ export function insertRow(
   fields: PackedFields,
   command: Insert<PackedFields> | Upsert<PackedFields> | InsertMany<PackedFields>,
   returned: Returned,
+  found: FoundRows | null = null,
 ): Failure {
-  const merged = command.type === 'Upsert' && command.merge === true ? findMerged(table, fields) : undefined;
+  const merged = command.type === 'Upsert' && command.merge === true ? findMerged(table, fields, found) : undefined;
   if (merged !== undefined) return mergeRow(draft, table, merged, command as Upsert<PackedFields>, returned);
   const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft);
   if (invalid !== undefined) return invalid;
   newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
-  const row = record.view();
-  const key = rowKey(table, row);
+  const key = newCells.key(table);
   const tooLong = keyProblem(table, key);
   if (tooLong !== undefined) return tooLong;
-  const old = table.rows.get(key) ?? null;
+  const old = findExisting(table, key, found)?.old ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
   // A row that `findMerged` has missed has a generated key.
   if (old !== null && (!isUpsert || command.merge === true))
-    return duplicateKey(table, shownKeyOf(table, row), version);
+    return duplicateKey(table, shownKeyOf(table, record.view()), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
-    return preconditionFailed(table, shownKeyOf(table, row), command.ifVersion, version);
+    return preconditionFailed(table, shownKeyOf(table, record.view()), command.ifVersion, version);
   }
   // `writeRow` would copy the table, and the id must be noted in that same copy.
-  const id = table.lastId === null ? undefined : idOf(table, row);
+  const id = table.lastId === null ? undefined : idOf(table, record.view());
   const own = id === undefined ? table : draft.ownTable(table);
   const failure = writeAndReturn(draft, own, key, old, returned);
   if (failure !== undefined) return failure;
@@ -270,7 +292,7 @@ export function checkedKey(
   fields: PackedFields,
   version: number = protocolVersion,
 ): string | KernelError {
-  const key = keyCells.keyOf(table, fields, version);
+  const key = exactKey(table, fields) ?? keyCells.keyOf(table, fields, version);
   return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
 }
 
@@ -278,42 +300,66 @@ function applyToExisting(
   draft: Draft,
   table: TableState,
   command: Update<PackedFields> | Delete<PackedFields> | Increment<PackedFields>,
+  fields: PackedFields,
+  changes: PackedFields | undefined,
   returned: Returned,
+  found: FoundRows | null,
 ): Failure {
-  const key = checkedKey(table, command.key, draft.version);
+  const key = checkedKey(table, fields, draft.version);
   if (typeof key !== 'string') return key;
-  const old = table.rows.get(key);
-  if (old === undefined) return rowNotFound(table, shownKey(table, command.key));
+  const existing = findExisting(table, key, found);
+  if (existing === undefined) return rowNotFound(table, shownKey(table, fields));
+  const { old } = existing;
   const { ifVersion } = command;
   if (ifVersion !== undefined && ifVersion !== old.version) {
     return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
   }
   if (command.type === 'Delete') {
-    if (table.referrers.length > 0) return deleteReferenced(draft, table, { key, old }, returned);
-    return deleteRow(draft, table, { key, old }, returned, null);
+    if (table.referrers.length === 0) return deleteRow(draft, table, existing, returned, null);
+    found?.clear();
+    return deleteReferenced(draft, table, existing, returned);
   }
-  const where = command.type === 'Increment' ? command.where : undefined;
-  return (
-    assignments.check(table, command, draft.rules.updateMayRepeatKey) ??
-    (where && guardFailure(draft, table, old, where)) ??
-    updateRow(draft, table, { key, old }, command, returned)
-  );
+  const takesKey = draft.rules.updateMayRepeatKey;
+  const failure =
+    command.type === 'Update'
+      ? assignments.check(table, command, takesKey, changes)
+      : (assignments.check(table, command, takesKey, command.set, changes) ??
+        (command.where && guardFailure(draft, table, old, command.where)));
+  return failure ?? updateRow(draft, table, existing, command, returned);
+}
+
+export type RowWrite = RowCommand<PackedFields> | Increment<PackedFields>;
+
+/**
+ * Writes one row, or returns the rejection and changes nothing. `fields` is the row or its key, and `changes` is an Update's `set` or
+ * an Increment's `add`. They take the place of those in `form`, so that the calls of a handler can share one form.
+ */
+export function applyRow(
+  draft: Draft,
+  table: TableState,
+  form: RowWrite,
+  fields: PackedFields,
+  changes: PackedFields | undefined,
+  found: FoundRows | null,
+): Failure {
+  const isWhole = form.type === 'Insert' || form.type === 'Upsert';
+  const returning = form.returning ?? (isWhole && lacksId(table, fields) ? keyNames(table) : undefined);
+  const returned = returning === undefined ? null : returnedRows(table, returning);
+  if (returned !== null && isError(returned)) return returned;
+  const failure = isWhole
+    ? insertRow(draft, table, fields, form, returned, found)
+    : applyToExisting(draft, table, form, fields, changes, returned, found);
+  if (failure === undefined && returned !== null)
+    draft.context.result = { row: returned.rows[0] as Row, ...draft.context.result };
+  return failure;
 }
 
 /** Applies one command, or returns its rejection and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand<PackedFields> | Increment<PackedFields>): Failure {
+export function applyRowCommand(draft: Draft, command: RowWrite, found: FoundRows | null = null): Failure {
   const { tenantId, table: name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
-  const isWhole = command.type === 'Insert' || command.type === 'Upsert';
-  const generatesId = isWhole && lacksId(table, command.row);
-  const returned = returnedRows(table, command.returning ?? (generatesId ? keyNames(table) : undefined));
-  if (returned !== null && isError(returned)) return returned;
-  const failure = isWhole
-    ? insertRow(draft, table, command.row, command, returned)
-    : applyToExisting(draft, table, command, returned);
-  if (failure === undefined && returned !== null)
-    draft.context.result = { row: returned.rows[0] as Row, ...draft.context.result };
-  return failure;
+  const fields = command.type === 'Insert' || command.type === 'Upsert' ? command.row : command.key;
+  return applyRow(draft, table, command, fields, undefined, found);
 }

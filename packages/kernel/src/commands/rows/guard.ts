@@ -9,9 +9,9 @@ import { decodesCells, leavesOf, type OneOf, type Predicate, type Test } from '.
 import type { Draft } from '../../draft/draft.ts';
 import { spend, workProblem } from '../../draft/write-limits.ts';
 import { columnsDiffer } from '../../rejections/reject-row.ts';
+import { isStoredForm } from '../../rows/packing.ts';
 import { shownKeyOf } from '../../rows/shown-key.ts';
 import type { TableState } from '../../state/state.ts';
-import { isStoredForm } from './row-cells.ts';
 
 // The `where` of an Increment or a precondition, which tests one row.
 

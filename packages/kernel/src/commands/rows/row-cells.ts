@@ -1,7 +1,6 @@
 import { type Cell, type Column, columnPlacesMax, type KernelError, type Value } from '@kimberlite/language';
 import {
   cellEnd,
-  isJsonTag,
   keyPart,
   packedEnd,
   PackedFields,
@@ -11,7 +10,7 @@ import {
   tags,
   writeJsonCell,
 } from '@kimberlite/language/packed';
-import { columnRules, soughtCell } from '@kimberlite/language/values';
+import { soughtCell } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
 import {
   keyColumnMissing,
@@ -21,8 +20,9 @@ import {
   wrongValueType,
 } from '../../rejections/reject-row.ts';
 import { columnNotFound } from '../../rejections/reject-schema.ts';
-import { columnNames, isDropped } from '../../rows/columns.ts';
+import { columnNames } from '../../rows/columns.ts';
 import { KeyBuilder } from '../../rows/key-builder.ts';
+import { droppedBit, jsonBit, staysPacked, wordBit } from '../../rows/packing.ts';
 import type { TableState } from '../../state/state.ts';
 import { generatedCell } from './generated-columns.ts';
 
@@ -31,30 +31,6 @@ import { generatedCell } from './generated-columns.ts';
 // mistakes is reported, so it is replicated behaviour.
 
 type Failure = KernelError | undefined;
-
-/** Whether a packed value with this tag is a cell of the column as it stands. */
-export function isStoredForm({ type, nullable }: Column, tag: number): boolean {
-  if (tag === tags.null) return nullable;
-  const { cell, isVerbatim } = columnRules[type];
-  if (!isVerbatim) return false;
-  switch (cell) {
-    case 'text':
-    case 'decimal':
-      return tag === tags.text;
-    case 'integer':
-      return tag === tags.safeInt || tag === tags.largeInt;
-    case 'float':
-      return tag === tags.safeInt || tag === tags.float;
-    case 'bool':
-      return tag === tags.false || tag === tags.true;
-    case 'bytes':
-      return tag === tags.bytes;
-  }
-}
-
-/** Whether a packed value can be written to the column without being decoded. */
-const staysPacked = (column: Column, tag: number): boolean =>
-  isStoredForm(column, tag) || (column.type === 'json' && tag !== tags.null && isJsonTag(tag));
 
 const noFields = new PackedFields([], new Uint8Array(0), new DataView(new ArrayBuffer(0)), 0);
 const noPlaces: readonly number[] = [];
@@ -92,6 +68,25 @@ const given = new FieldReader();
 const indexes = new Int32Array(columnPlacesMax);
 const keys = new KeyBuilder();
 
+function addKeyPart({ columns, packings }: TableState, place: number, packed: PackedFields, at: number): void {
+  if (((packings[place] as number) & wordBit) !== 0) keys.addWord(packed, at);
+  else keys.addCell(columns[place] as Column, packed, at);
+}
+
+/** Encodes the usual key, whose fields are the primary key's cells in order. Any other needs `RowCells.keyOf`. */
+export function exactKey(table: TableState, fields: PackedFields): string | undefined {
+  const { keyPlaces, packings } = table;
+  const places = fields.list.placesIn(table);
+  if (places.length !== keyPlaces.length) return undefined;
+  keys.begin();
+  for (let i = 0, at = fields.from; i < places.length; i++, at = cellEnd(fields.data, at)) {
+    const place = keyPlaces[i] as number;
+    if (places[i] !== place || !staysPacked(packings[place] as number, fields, at)) return undefined;
+    addKeyPart(table, place, fields, at);
+  }
+  return keys.finish();
+}
+
 /** The checked cells of a row, a key or an update, by place. They are valid until this object is filled again. */
 export class RowCells {
   /** Of each cell that is still packed; otherwise -1. */
@@ -122,12 +117,15 @@ export class RowCells {
 
   /** `soughtIn` is the protocol version if the cell is only looked up, and 0 if it is stored. */
   private take(table: TableState, place: number, index: number, soughtIn = 0): Failure {
-    const column = table.columns[place] as Column;
     const at = given.starts[index] as number;
-    if (staysPacked(column, this.packed.data.getUint8(at))) {
-      this.offsets[place] = at;
-      return undefined;
-    }
+    if (!staysPacked(table.packings[place] as number, this.packed, at))
+      return this.convert(table, place, index, soughtIn);
+    this.offsets[place] = at;
+    return undefined;
+  }
+
+  private convert(table: TableState, place: number, index: number, soughtIn: number): Failure {
+    const column = table.columns[place] as Column;
     const value = given.value(index);
     if (value === null && !column.nullable) return notNullViolation(table, column.name);
     const cell = value === null ? null : soughtCell(column.type, value, soughtIn);
@@ -176,7 +174,6 @@ export class RowCells {
   keyOf(table: TableState, fields: PackedFields, version: number, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;
-    keys.begin();
     for (let i = 0; i < keyPlaces.length; i++) {
       const place = keyPlaces[i] as number;
       const column = columns[place] as Column;
@@ -189,11 +186,21 @@ export class RowCells {
           ? undefined
           : this.take(table, place, index, version);
       if (failure !== undefined) return failure;
-      const at = this.offsets[place] as number;
-      if (at < 0) keys.add(keyPart(column.type, false, this.cells[place] as Cell));
-      else keys.addCell(column, this.packed, at);
     }
-    return isRow || given.names.length === keyPlaces.length ? keys.finish() : surplusInKey(table);
+    return isRow || given.names.length === keyPlaces.length ? this.key(table) : surplusInKey(table);
+  }
+
+  /** The key of the row that has been checked. */
+  key(table: TableState): string {
+    const { keyPlaces, columns, omitted } = table;
+    keys.begin();
+    for (let i = 0; i < keyPlaces.length; i++) {
+      const place = keyPlaces[i] as number;
+      const at = this.offsets[place] as number;
+      if (at >= 0) addKeyPart(table, place, this.packed, at);
+      else keys.add(keyPart((columns[place] as Column).type, false, (this.cells[place] ?? omitted[place]) as Cell));
+    }
+    return keys.finish();
   }
 
   set(place: number, cell: Cell): void {
@@ -201,22 +208,57 @@ export class RowCells {
   }
 
   /** Writes the cells of a row. With `old`, the other columns keep their values, and dropped columns lose theirs. */
-  write(writer: PackedWriter, { columns, defaults, omitted }: TableState, old: RowView | null): void {
-    const { packed, offsets, cells } = this;
-    for (let place = 0; place < columns.length; place++) {
+  write(writer: PackedWriter, table: TableState, old: RowView | null): void {
+    if (old === null) this.writeNew(writer, table);
+    else this.writeOver(writer, table, old);
+  }
+
+  /** Fields that are in the order of their columns are copied as one range. */
+  private writeNew(writer: PackedWriter, { packings, omitted }: TableState): void {
+    const { offsets } = this;
+    const { data } = this.packed;
+    let from = 0;
+    let to = 0;
+    for (let place = 0; place < packings.length; place++) {
       const at = offsets[place] as number;
-      const cell = cells[place];
-      if (at >= 0) {
-        const isJson = (columns[place] as Column).type === 'json' && packed.bytes[at] !== tags.null;
-        if (isJson) writeJsonCell(writer, packed, at);
-        else writer.range(packed.data, at, cellEnd(packed.data, at));
-      } else if (cell !== undefined) writer.cell(cell);
-      else {
-        const oldAt = old === null || isDropped(columns[place] as Column) ? -1 : old.locate(place);
-        if (old !== null && oldAt >= 0) writer.range(old.memory.data, oldAt, cellEnd(old.memory.data, oldAt));
-        else writer.cell((old === null ? omitted : defaults)[place] as Cell);
+      const packing = packings[place] as number;
+      const isCopied = at >= 0 && (packing & jsonBit) === 0;
+      if (!isCopied || at !== to) {
+        if (from < to) writer.range(data, from, to);
+        from = at;
       }
+      to = isCopied ? cellEnd(data, at) : from;
+      if (!isCopied) this.writeCell(writer, place, packing, omitted);
     }
+    if (from < to) writer.range(data, from, to);
+  }
+
+  /** Adjacent cells that stay are copied as one range. */
+  private writeOver(writer: PackedWriter, { packings, defaults }: TableState, old: RowView): void {
+    const { offsets, cells } = this;
+    const { data } = old.memory;
+    let from = old.locate(0);
+    let at = from;
+    for (let place = 0; place < packings.length; place++) {
+      const packing = packings[place] as number;
+      const end = at < old.to ? cellEnd(data, at) : at;
+      if ((offsets[place] as number) >= 0 || cells[place] !== undefined || end === at || (packing & droppedBit) !== 0) {
+        if (from < at) writer.range(data, from, at);
+        this.writeCell(writer, place, packing, defaults);
+        from = end;
+      }
+      at = end;
+    }
+    if (from < at) writer.range(data, from, at);
+  }
+
+  private writeCell(writer: PackedWriter, place: number, packing: number, absent: TableState['defaults']): void {
+    const { packed } = this;
+    const at = this.offsets[place] as number;
+    const cell = this.cells[place];
+    if (at < 0) writer.cell(cell === undefined ? (absent[place] as Cell) : cell);
+    else if ((packing & jsonBit) !== 0 && packed.bytes[at] !== tags.null) writeJsonCell(writer, packed, at);
+    else writer.range(packed.data, at, cellEnd(packed.data, at));
   }
 }
 

@@ -152,8 +152,19 @@ function scan(draft: Draft, table: TableState, rowsMax: number): Failure {
 }
 
 function finish(draft: Draft, table: TableState, { target, convertsRows, indexes }: Alteration): void {
-  const { columns, places, defaults, omitted, generated, references, checks, rules } = target;
-  const schema = { columns, places, defaults, omitted, generated, references, checks, rules, alteration: null };
+  const { columns, places, defaults, omitted, packings, generated, references, checks, rules } = target;
+  const schema = {
+    columns,
+    places,
+    defaults,
+    omitted,
+    packings,
+    generated,
+    references,
+    checks,
+    rules,
+    alteration: null,
+  };
   const { rows, rowBytes, digest } = convertsRows ? target : table;
   assert(rows.size === table.rows.size, 'a finished copy has every row');
   if (convertsRows) {
