@@ -40,6 +40,8 @@ export {
   PackedFields,
   PackedWriter,
   rowOfFields,
+  type RowReader,
+  rowReaderOf,
   type RowView,
   unpack as unpackStored,
   VarintReader,
@@ -146,7 +148,7 @@ export { beforeRequest } from './draft/write-limits.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
 export { catchUpTenant, PresentQuery, type Reader, type ReadState, type Source, StateReader } from './fork/reader.ts';
 export type { Recording } from './fork/recording.ts';
-export { TableCalls } from './fork/table-calls.ts';
+export { type RowMethod, TableCalls } from './fork/table-calls.ts';
 export { changesOf } from './history/change-log.ts';
 export * from './legacy/released-names.ts';
 export { refounded } from './legacy/version-1-restore.ts';

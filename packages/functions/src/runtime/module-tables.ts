@@ -64,8 +64,12 @@ function renamesOf(log: TableState, table: string): readonly RecordedRename[] {
   return recordedRenames(entries, table);
 }
 
+let modules = 0;
+
 /** How a loaded module sees tables that a newer one may have migrated. */
 export class ModuleTables {
+  /** Lets a cache name the module without keeping it alive. */
+  readonly id = ++modules;
   /** Whether an upsert keeps the columns that its definition lacks. */
   readonly keepsUnknownColumns: boolean;
   /** The exported definitions, which also stand for tables that a handler uses by name. */
@@ -87,6 +91,11 @@ export class ModuleTables {
   /** Whether any table of the tenant has had a rename that the module lacks. */
   lacksRenames(state: ReadState, tenantId: number): boolean {
     return this.renamedTables(state, tenantId).size > 0;
+  }
+
+  /** Whether the module knows these columns by their stored names, and always will. */
+  isCurrent(state: ReadState, table: TableState, given: TableDefinition | undefined): boolean {
+    return this.namesOf(state, table, given) === sameNames && this.current.has(table.columns);
   }
 
   namesOf(state: ReadState, table: TableState, given: TableDefinition | undefined): ColumnNames {

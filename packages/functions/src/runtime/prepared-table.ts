@@ -9,7 +9,17 @@ import {
   toDate,
   untyped,
 } from '@kimberlite/client/internal';
-import { type Column, isName, type Row, TableCalls } from '@kimberlite/kernel';
+import {
+  type Column,
+  isName,
+  type Row,
+  type RowMethod,
+  type RowReader,
+  rowReaderOf,
+  TableCalls,
+  type TableState,
+} from '@kimberlite/kernel';
+import type { Session } from './session.ts';
 
 // What all calls of handlers on one table share. A termination can interrupt any method, so a cache takes only finished entries.
 
@@ -28,12 +38,19 @@ export class PreparedTable {
   readonly name: string;
   readonly mapping: RowMapping;
   readonly calls: TableCalls;
+  /** Null if the name is invalid. */
+  readonly methods: Readonly<Record<'insert' | 'upsert' | 'update' | 'increment' | 'delete', RowMethod>> | null;
   readonly keyColumns: readonly string[];
+  readonly omitsUndefined: boolean;
   /** Null for a table without a definition. */
   readonly layout: ReturnType<typeof layoutOf> | null;
+  /** The columns that a handler gets as Dates. */
+  readonly times: RowReader['times'];
   private readonly timestamps: readonly string[];
   /** A stored table gets a new list of columns whenever it is altered. */
   private readonly matching = new WeakMap<readonly Column[], boolean>();
+  /** The latest result of `plainReader`. */
+  private plain: { readonly moduleId: number; readonly reader: RowReader } | null = null;
 
   constructor(table: string | TableDefinition) {
     const isUntyped = typeof table === 'string';
@@ -42,7 +59,30 @@ export class PreparedTable {
     this.keyColumns = isUntyped ? [] : table.primaryKey;
     this.layout = isUntyped ? null : layoutOf(table);
     this.timestamps = this.layout?.names.filter((name) => this.layout?.types.get(name) === 'timestamp') ?? [];
+    this.times = this.timestamps.length === 0 ? undefined : { names: this.timestamps, convert: toDate };
+    this.omitsUndefined = !isUntyped;
     this.calls = new TableCalls(this.name, this);
+    const method = (type: RowMethod['form']['type']): RowMethod => this.calls.method(type, this.mapping.generatedKey);
+    this.methods = isName(this.name)
+      ? {
+          insert: method('Insert'),
+          upsert: method('Upsert'),
+          update: method('Update'),
+          increment: method('Increment'),
+          delete: method('Delete'),
+        }
+      : null;
+  }
+
+  /** The reader of the stored table's rows, if its columns have the names and types that the module expects. Otherwise null. */
+  plainReader(stored: TableState, { tables, reader }: Session): RowReader | null {
+    const { plain } = this;
+    if (plain !== null && plain.reader.columns === stored.columns && plain.moduleId === tables.id) return plain.reader;
+    const { state } = reader;
+    if (state === undefined || !this.matches(stored) || !tables.isCurrent(state, stored, this.layout?.definition))
+      return null;
+    this.plain = { moduleId: tables.id, reader: rowReaderOf(stored.columns, this.times) };
+    return this.plain.reader;
   }
 
   value(given: unknown, column: string): unknown {

@@ -38,7 +38,7 @@ export class Session {
   private readonly nowMs: () => number;
   /** The time in the methods of `tx` that have returned, and the start of one that has not. */
   private spentMs = 0;
-  private enteredMs: number | null = null;
+  private enteredMs = Number.POSITIVE_INFINITY;
 
   constructor(reader: Reader, recording: Recording | null, nowMs: () => number, tables: ModuleTables) {
     this.tables = tables;
@@ -49,24 +49,32 @@ export class Session {
 
   /** Runs one method of the handler's `tx`. */
   step<T>(method: () => T): T {
-    if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
-    if (this.problem !== null) throw this.problem.error;
-    const enteredMs = this.nowMs();
-    this.enteredMs = enteredMs;
+    const enteredMs = this.enter();
     try {
       return method();
     } catch (error) {
       this.problem ??= { error };
       throw error;
     } finally {
-      this.spentMs += this.nowMs() - enteredMs;
-      this.enteredMs = null;
+      this.leave(enteredMs);
     }
+  }
+
+  /** The parts of `step`, for the methods that are too frequent to make a closure. */
+  enter(): number {
+    if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
+    if (this.problem !== null) throw this.problem.error;
+    return (this.enteredMs = this.nowMs());
+  }
+
+  leave(enteredMs: number): void {
+    this.spentMs += this.nowMs() - enteredMs;
+    this.enteredMs = Number.POSITIVE_INFINITY;
   }
 
   /** The time that the database has taken until `nowMs`, which does not count against the handler. */
   databaseMs(nowMs: number): number {
-    return this.spentMs + (this.enteredMs === null ? 0 : nowMs - this.enteredMs);
+    return this.spentMs + Math.max(0, nowMs - this.enteredMs);
   }
 
   /** The value of a check or a read. */
@@ -86,13 +94,13 @@ export class Session {
 
   /** Whether this run has written to the table. */
   hasWritten(table: string): boolean {
-    return this.recording?.parts.some((part) => 'table' in part && part.table === table) === true;
+    return this.recording?.writes.some((part) => 'table' in part && part.table === table) === true;
   }
 
   /** Whether a result has the `$version` of a row that this run has written, perhaps by a cascade. */
   showsOwnVersion(rows: readonly Row[], asked: true | RelatedQuery): boolean {
     const { recording } = this;
-    if (recording === null || recording.parts.length === 0) return false;
+    if (recording === null || recording.writes.length === 0) return false;
     if (rows.some((row) => row['$version'] === recording.position)) return true;
     return Object.entries(asked === true ? {} : (asked.with ?? {})).some(([name, related]) =>
       this.showsOwnVersion(
@@ -122,10 +130,10 @@ export class Session {
     return this.take(recording.writeParsed(part), true);
   }
 
-  private writable(): Recording {
+  writable(): Recording {
     const { recording } = this;
     if (recording === null) throw new TypeError('a query cannot write; define the function with mutation');
-    if (recording.parts.length === transactionPartsMax) {
+    if (recording.writes.length === transactionPartsMax) {
       throw new RangeError(
         `a mutation may write ${transactionPartsMax} times; use insertMany, updateWhere or deleteWhere`,
       );

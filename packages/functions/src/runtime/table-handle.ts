@@ -23,6 +23,7 @@ import {
   type QueryAnswer,
   rankedLike,
   type Row,
+  type RowMethod,
   rowOfFields,
   validateQuery,
 } from '@kimberlite/kernel';
@@ -52,9 +53,18 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   get(key: object, options?: { readonly select?: readonly string[] }): Row | null {
-    const row = this.#session.step(() => this.#get(key, options?.select));
-    this.#session.ids?.noteRow(row);
-    return row;
+    const session = this.#session;
+    const enteredMs = session.enter();
+    try {
+      const row = this.#get(key, options?.select);
+      session.ids?.noteRow(row);
+      return row;
+    } catch (error) {
+      session.problem ??= { error };
+      throw error;
+    } finally {
+      session.leave(enteredMs);
+    }
   }
 
   query(given: object = {}): Page<Row> {
@@ -75,7 +85,16 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   [performWrite](draft: Draft, options: Options): object {
-    return this.#session.step(() => this.#write(draft, options));
+    const session = this.#session;
+    const enteredMs = session.enter();
+    try {
+      return (options === undefined ? this.#writeDirectly(draft) : null) ?? this.#write(draft, options);
+    } catch (error) {
+      session.problem ??= { error };
+      throw error;
+    } finally {
+      session.leave(enteredMs);
+    }
   }
 
   #get(given: object, select: readonly string[] | undefined): Row | null {
@@ -92,9 +111,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       return rows[0] ?? null;
     }
     session.countRead();
+    const shown = table.plainReader(stored, session);
+    if (shown !== null) return session.take(reader.get(name, key, shown));
     const renamed = this.#renamed(false);
     const row = session.take(reader.get(name, renamed?.fields(rowOfFields(key)) ?? key));
-    if (renamed === null && table.matches(stored)) return row && table.withDates(row);
     this.#expect(mapping.queryTypes(), renamed);
     return row && mapping.output(undefined, this.#checkLoose.bind(this))(renamed?.shown(row) ?? row);
   }
@@ -168,6 +188,32 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     if (tables().some((name) => this.#session.reader.isAltered?.(name))) throw error();
   }
 
+  /** Writes one row without building a command. Null means that nothing has happened, and the call needs `#write`. */
+  #writeDirectly(draft: Draft): object | null {
+    const { methods } = this.#table;
+    if (methods === null) return null;
+    const { type } = draft;
+    if (type === 'Insert') return this.#writeRow(methods.insert, draft['row'], undefined);
+    if (type === 'Update') return this.#writeRow(methods.update, draft['key'], draft['set']);
+    if (type === 'Delete') return this.#writeRow(methods.delete, draft['key'], undefined);
+    if (type === 'Increment' && 'add' in draft) return this.#writeRow(methods.increment, draft['key'], draft['add']);
+    const replacesRow = type === 'Upsert' && unknownColumns(this.#session, this.#table) === null;
+    return replacesRow ? this.#writeRow(methods.upsert, draft['row'], undefined) : null;
+  }
+
+  #writeRow(method: RowMethod, rowOrKey: unknown, givenChanges: unknown): object | null {
+    const session = this.#session;
+    const table = this.#table;
+    const fields = method.fields.pack(rowOrKey);
+    const changes = fields && method.changes?.pack(givenChanges);
+    if (fields === null || changes === null) return null;
+    // Only now, because a getter in the arguments may have written to the table.
+    const stored = session.recording?.table(table.name);
+    if (stored === undefined || table.plainReader(stored, session) === null) return null;
+    const result = session.take(session.writable().writeRow(stored, method.form, fields, changes), true);
+    return result === undefined ? noResult : this.#shownResult(result, method.form.returning);
+  }
+
   #write(draft: Draft, options: Options): object {
     const { mapping } = this.#table;
     const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);
@@ -177,8 +223,11 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     }
     returnGeneratedKey(draft, mapping);
     const result = this.#apply(draft);
-    if (result === undefined) return noResult;
-    const convert = mapping.output(returnedShape(draft['returning']), this.#checkLoose.bind(this));
+    return result === undefined ? noResult : this.#shownResult(result, draft['returning']);
+  }
+
+  #shownResult(result: CommandResult, returning: unknown): object {
+    const convert = this.#table.mapping.output(returnedShape(returning), this.#checkLoose.bind(this));
     if ('row' in result) return { row: convert(result.row) };
     return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
   }

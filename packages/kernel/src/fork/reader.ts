@@ -1,8 +1,15 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { FollowedRelation, KernelError, Query, QueryAnswer, Row } from '@kimberlite/language';
-import { type Fields, namedKey, rowOfFields, tenantKey } from '@kimberlite/language/packed';
+import {
+  type Fields,
+  namedKey,
+  rowOfFields,
+  type RowReader,
+  rowReaderOf,
+  tenantKey,
+} from '@kimberlite/language/packed';
 import { parseFields } from '@kimberlite/language/shapes';
-import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import type { ExpectedTypes } from '@kimberlite/language/values';
 import { checkedKey } from '../commands/rows/apply-row.ts';
 import { SlicedWork, undoneWritesMax } from '../query/plan/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
@@ -27,8 +34,8 @@ export interface Reader {
   typesProblem?(types: ExpectedTypes): KernelError | undefined;
   /** Whether the table has had a setting replaced or removed. It does not count as a read. */
   isAltered?(name: string): boolean;
-  /** The row with this validated primary key, or null. */
-  get(table: string, key: Fields): Result<Row | null, KernelError>;
+  /** The row with this validated primary key, or null. `shown` must be for the table's present columns. */
+  get(table: string, key: Fields, shown?: RowReader): Result<Row | null, KernelError>;
   /** Runs a validated query. */
   query(query: Query): Result<QueryAnswer, KernelError>;
 }
@@ -125,7 +132,7 @@ export class StateReader implements Reader {
     return table !== undefined && !isUnaltered(table);
   }
 
-  get(name: string, fields: Fields): Result<Row | null, KernelError> {
+  get(name: string, fields: Fields, shown?: RowReader): Result<Row | null, KernelError> {
     const { state, tenantId } = this;
     this.sources.push({ table: name, key: rowOfFields(fields) });
     const table = this.table(name);
@@ -134,7 +141,7 @@ export class StateReader implements Reader {
     const key = checkedKey(table, parseFields(name, fields));
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
-    return ok(row === undefined ? null : showRow(table.columns, row));
+    return ok(row === undefined ? null : (shown ?? rowReaderOf(table.columns)).read(row));
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {

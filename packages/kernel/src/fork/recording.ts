@@ -11,13 +11,21 @@ import {
   type TransactionPart,
 } from '@kimberlite/language';
 import { type LoggedMutation, within } from '@kimberlite/language/commands';
-import { type Fields, rowOfFields, type RowView } from '@kimberlite/language/packed';
+import {
+  type Fields,
+  type PackedFields,
+  rowOfFields,
+  type RowReader,
+  rowReaderOf,
+  type RowView,
+} from '@kimberlite/language/packed';
 import { answerDigest } from '@kimberlite/language/queries';
 import { parseCommand, parseFields, plainCommand } from '@kimberlite/language/shapes';
-import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import type { ExpectedTypes } from '@kimberlite/language/values';
 import { handlerOf } from '../apply/transaction.ts';
-import { checkedKey } from '../commands/rows/apply-row.ts';
+import { applyRow, applyRowCommand, checkedKey, type RowWrite } from '../commands/rows/apply-row.ts';
 import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/rows/check-read.ts';
+import { FoundRows } from '../commands/rows/found-rows.ts';
 import type { Draft } from '../draft/draft.ts';
 import { rowChecks } from '../rows/row-record.ts';
 import { typesProblem } from '../schema/expected-types.ts';
@@ -29,13 +37,27 @@ import type { Reader, ReadState } from './reader.ts';
 /** No command has the position 0. */
 const staleRun: LoggedMutation = { position: 0, digest: null, changes: null };
 
+type Part = Parsed<TransactionPart['type']>;
+type Written = Result<CommandResult | undefined, KernelError>;
+
+const noResult: Written = ok(undefined);
+
+/** The command that a call of `applyRow` stands for. */
+function commandOf(form: Part, tenantId: number, fields: PackedFields, changes: PackedFields | undefined): Part {
+  const isWhole = form.type === 'Insert' || form.type === 'Upsert';
+  return { ...form, tenantId, [isWhole ? 'row' : 'key']: fields, [form.type === 'Update' ? 'set' : 'add']: changes };
+}
+
 /** Runs a mutation's reads and writes on a fork, and records what the log needs of them. It must end at the first error. */
 export class Recording implements Reader {
   readonly tenantId: number;
   /** With a `run`, only the results that its guard does not determine. */
   readonly reads: Read[] = [];
-  /** Includes a write that was rejected, so that the log decides whether it is. */
-  readonly parts: Parsed<TransactionPart['type']>[] = [];
+  /**
+   * The type of each of `parts`, and its table if it has one.
+   * @internal
+   */
+  readonly writes: Part[] = [];
   /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
   run: LoggedMutation | undefined;
   /** The rejection of a write. */
@@ -44,6 +66,9 @@ export class Recording implements Reader {
   isWriting = false;
   private readonly draft: Draft;
   private readonly usedBytesBefore: number;
+  /** For each write, the two arguments that its form lacks. Both are undefined for a whole command. */
+  private readonly given: (PackedFields | undefined)[] = [];
+  private readonly found = new FoundRows();
 
   constructor(draft: Draft, tenantId: number, isGuarded = false) {
     this.run = isGuarded ? staleRun : undefined;
@@ -60,6 +85,14 @@ export class Recording implements Reader {
   /** Whether the fork has not completed its run, so that the log would reject it. */
   get isStale(): boolean {
     return this.run === staleRun;
+  }
+
+  /** Builds the commands, which most runs never need. A rejected write is included, so that the log decides whether it is. */
+  get parts(): Part[] {
+    return this.writes.map((write, i) => {
+      const fields = this.given[2 * i];
+      return fields === undefined ? write : commandOf(write, this.tenantId, fields, this.given[2 * i + 1]);
+    });
   }
 
   /** The writes as plain commands. */
@@ -106,7 +139,7 @@ export class Recording implements Reader {
     return table !== undefined && !isUnaltered(table);
   }
 
-  get(name: string, fields: Fields): Result<Row | null, KernelError> {
+  get(name: string, fields: Fields, shown?: RowReader): Result<Row | null, KernelError> {
     const { draft } = this;
     const table = this.table(name);
     if (table === undefined) return err(draft.missingTable(this.tenantId, name));
@@ -117,13 +150,15 @@ export class Recording implements Reader {
     const problem =
       this.run === undefined ? this.addRowRead(table.name, rowOfFields(fields), row) : rowReadProblem(draft, row);
     if (problem !== undefined) return err(problem);
-    return ok(row === undefined ? null : showRow(table.columns, row));
+    if (row === undefined) return ok(null);
+    this.found.add(table, key, row);
+    return ok((shown ?? rowReaderOf(table.columns)).read(row));
   }
 
   private addRowRead(table: string, key: Row, row: RowView | undefined): KernelError | undefined {
     const digest = rowDigest(this.draft, row);
     if (!digest.ok) return digest.error;
-    this.reads.push({ after: this.parts.length, table, key, digest: digest.value });
+    this.reads.push({ after: this.writes.length, table, key, digest: digest.value });
     return undefined;
   }
 
@@ -131,10 +166,10 @@ export class Recording implements Reader {
     rowChecks.bytesLeft = checkedBytesMax.read;
     const found = digestedQuery(this.draft, query, this.run === undefined);
     if (!found.ok) return found;
-    if (this.run === undefined) this.reads.push({ after: this.parts.length, query, digest: found.value.digest });
+    if (this.run === undefined) this.reads.push({ after: this.writes.length, query, digest: found.value.digest });
     else if (rowChecks.bytesLeft < 0) {
       this.draft.context.mutationWriter?.abandon();
-      this.reads.push({ after: this.parts.length, query, digest: answerDigest(found.value.answer) });
+      this.reads.push({ after: this.writes.length, query, digest: answerDigest(found.value.answer) });
     }
     return ok(found.value.answer);
   }
@@ -144,14 +179,37 @@ export class Recording implements Reader {
     return this.writeParsed(parseCommand(part));
   }
 
-  writeParsed(part: Parsed<TransactionPart['type']>): Result<CommandResult | undefined, KernelError> {
-    const { draft } = this;
+  writeParsed(part: Part): Written {
+    const { draft, found } = this;
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
-    const after = this.parts.push(part);
-    const { deferredCount } = draft;
+    const deferredCount = this.beginWrite(part, undefined, undefined);
+    const { apply } = handlerOf(part);
+    if (apply === applyRowCommand) return this.endWrite(deferredCount, applyRowCommand(draft, part as RowWrite, found));
+    found.clear();
+    return this.endWrite(deferredCount, apply(draft, part));
+  }
+
+  /**
+   * Applies a call of a `RowMethod` to one of the tenant's tables.
+   * @internal
+   */
+  writeRow(table: TableState, form: RowWrite, fields: PackedFields, changes: PackedFields | undefined): Written {
+    const deferredCount = this.beginWrite(form, fields, changes);
+    return this.endWrite(deferredCount, applyRow(this.draft, table, form, fields, changes, this.found));
+  }
+
+  /** Returns the number of tests that earlier writes have deferred. */
+  private beginWrite(write: Part, fields: PackedFields | undefined, changes: PackedFields | undefined): number {
+    this.given.push(fields, changes);
+    this.writes.push(write);
     rowChecks.bytesLeft = checkedBytesMax.write;
     this.isWriting = true;
-    const problem = handlerOf(part).apply(draft, part);
+    return this.draft.deferredCount;
+  }
+
+  private endWrite(deferredCount: number, problem: KernelError | undefined): Written {
+    const { draft } = this;
+    const after = this.writes.length;
     draft.attributeDeferred(deferredCount, 'commands', after - 1);
     if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
     if (rowChecks.bytesLeft < 0) draft.context.mutationWriter?.abandon();
@@ -159,7 +217,7 @@ export class Recording implements Reader {
     const { result } = draft.context;
     draft.context.result = undefined;
     if (problem !== undefined) return err(problem);
-    if (result === undefined || ('inserted' in result && !('row' in result))) return ok(undefined);
+    if (result === undefined || ('inserted' in result && !('row' in result))) return noResult;
     // The limits of an op can end a search early, which matters if the run is logged as commands.
     if (this.run === undefined || 'more' in result) this.reads.push({ after, digest: writeDigest(result) });
     return ok(result);

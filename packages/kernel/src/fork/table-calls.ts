@@ -1,27 +1,19 @@
 import { protocolVersion } from '@kimberlite/base';
-import { type Cell, columnsMax, type Parsed, type Value, type WriteCommand } from '@kimberlite/language';
-import { PackedFields, writeScalar } from '@kimberlite/language/packed';
-import {
-  blankWrite,
-  commandMembers,
-  currentRoots,
-  freeSlab,
-  parseGuard,
-  plainCommand,
-  type Step,
-} from '@kimberlite/language/shapes';
-import { checkPart, checkWhere, isName, type Unknowns, valueProblem } from '@kimberlite/language/validation';
-import { isRecord } from '@kimberlite/language/values';
+import { columnsMax, type Parsed, type WriteCommand } from '@kimberlite/language';
+import { PackedFields } from '@kimberlite/language/packed';
+import { blankWrite, commandMembers, currentRoots, plainCommand, type Step } from '@kimberlite/language/shapes';
+import { checkPart, isName, type Unknowns } from '@kimberlite/language/validation';
+import type { RowWrite } from '../commands/rows/apply-row.ts';
+import { type ArgumentRules, FieldPacker, type FieldsMember } from './field-packer.ts';
+import { GuardPacker } from './guard-packer.ts';
 
-/** How a handler's arguments become those of a command. The results must share no object with the handler. */
-export interface ArgumentRules {
-  /** The columns that every key must have. */
-  readonly keyColumns: readonly string[];
-  value(value: unknown, column: string): unknown;
-  guard(where: unknown): unknown;
+/** A way to write one row of a table, with the packers of the arguments that `applyRow` takes. */
+export interface RowMethod {
+  /** The command without its tenant and those arguments. */
+  readonly form: RowWrite;
+  readonly fields: FieldPacker;
+  readonly changes: FieldPacker | null;
 }
-
-const { hasOwnProperty } = Object.prototype;
 
 /**
  * Parses a handler's calls on single rows of one table. The names in a call are its form, which is validated once. Each call then
@@ -32,19 +24,43 @@ export class TableCalls {
   private readonly rules: ArgumentRules;
   /** The cache of forms keeps this object alive, and does not weigh its name. An invalid one may be of any size. */
   private readonly hasValidName: boolean;
+  private readonly packers: Readonly<Record<FieldsMember, FieldPacker>>;
+  private readonly guards: GuardPacker;
 
   constructor(table: string, rules: ArgumentRules) {
     this.table = table;
     this.rules = rules;
     this.hasValidName = isName(table);
+    this.guards = new GuardPacker(table, rules);
+    const anyKey = { id: 1 };
+    const packer = (member: FieldsMember, type: string, key?: object): FieldPacker =>
+      new FieldPacker(member, rules, (fields) => this.isValid({ type, table, key, [member]: fields }));
+    this.packers = {
+      key: packer('key', 'Delete'),
+      // An Insert takes the same rows, and also an empty one, which is left to the full validation.
+      row: packer('row', 'Upsert'),
+      set: packer('set', 'Update', anyKey),
+      add: packer('add', 'Increment', anyKey),
+      min: packer('min', 'Increment', anyKey),
+      max: packer('max', 'Increment', anyKey),
+    };
   }
 
   key(given: unknown): PackedFields | null {
-    const key = this.hasValidName ? this.fields(given, true) : null;
-    if (key === null) return null;
-    const form = currentRoots().keys.to(key.list);
-    form.known ??= this.isValid({ type: 'Delete', table: this.table, key });
-    return form.known === true ? key : null;
+    return this.hasValidName ? this.packers.key.pack(given) : null;
+  }
+
+  /**
+   * What the calls of one method without options share. The table's name must be valid.
+   * @internal
+   */
+  method(type: RowWrite['type'], generatedKey: readonly string[] | undefined): RowMethod {
+    const { key, row, set, add } = this.packers;
+    const isWhole = type === 'Insert' || type === 'Upsert';
+    const form = blankWrite(type, 0, this.table);
+    if (isWhole) form['returning'] = generatedKey;
+    const changes = type === 'Update' ? set : type === 'Increment' ? add : null;
+    return { form: form as unknown as RowWrite, fields: isWhole ? row : key, changes };
   }
 
   /** `given` has the command's members, without its table. */
@@ -75,37 +91,13 @@ export class TableCalls {
 
   private member(name: string, value: unknown, type: unknown): unknown {
     const member = commandMembers.get(name);
-    if (member?.kind === 'fields') return this.fields(value, member.takesNull);
+    if (member?.kind === 'fields') return this.packers[name as FieldsMember].pack(value);
     // The SDK has further rules for an expiry time.
     if (member?.kind === 'value') return name !== 'expiresAt' && member.accepts(value, type) ? value : null;
-    if (member?.kind === 'where') {
-      const where = checkWhere(this.rules.guard(value), protocolVersion, undefined);
-      return where.ok ? parseGuard(this.table, where.value) : null;
-    }
+    if (member?.kind === 'where') return this.guards.pack(value);
     if (member?.kind !== 'constant') return null;
     if (value === true) return value;
     const names: unknown[] | null = Array.isArray(value) && value.length <= columnsMax ? [...value] : null;
     return names?.every((each) => typeof each === 'string') ? names : null;
-  }
-
-  private fields(given: unknown, takesNull: boolean): PackedFields | null {
-    if (!isRecord(given)) return null;
-    const slab = freeSlab();
-    const from = slab.length;
-    let step = currentRoots().columns.to(this);
-    let count = 0;
-    for (const name in given) {
-      if (!hasOwnProperty.call(given, name)) continue;
-      const { length } = slab;
-      const value = this.rules.value(given[name], name);
-      if (valueProblem(value) !== undefined || (value === null && !takesNull)) return null;
-      // A getter may have made a call of its own. Decoding would drop `__proto__`, and so hide it from `isValid`.
-      if (slab.length !== length || ++count > columnsMax || name === '__proto__') return null;
-      if (typeof value === 'object') slab.plain(value as Value);
-      else writeScalar(slab, value as Cell);
-      step = step.to(name);
-    }
-    const list = step.columns();
-    return new PackedFields(list.names, slab.bytes, slab.data, from, list);
   }
 }
