@@ -12,7 +12,7 @@ export type { QueryResult, TableQueryInput } from './calls/call-types.ts';
 export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';
 export { copyInput } from './calls/copy-input.ts';
-export { parseIsoTime, toDate } from './calls/dates.ts';
+export { parseIsoTime, restUsOf, toDate } from './calls/dates.ts';
 export type { LooseValue } from './calls/loose-values.ts';
 export { type RowMapping, returnedShape } from './calls/row-mapping.ts';
 export { dayMs, secondMs, TimeZone } from './calls/time-zone.ts';
@@ -22,7 +22,7 @@ export { commandOptions, type Draft, finishCommand, moveOptions, returnGenerated
 export { actionsPath } from './driver/action-link.ts';
 export type { CallArguments, FunctionTypes, MutationOutcome } from './functions/function-types.ts';
 export { decodeFailure, encodeInput, finishCall } from './functions/results.ts';
-export { bytesOfBase64, decodeValue, encodeValue, withoutMicroseconds } from './functions/values.ts';
+export { bytesOfBase64, decodeValue, encodeMember, encodeValue, withoutMicroseconds } from './functions/values.ts';
 export type { None } from './schema/columns.ts';
 export type { Computing } from './schema/computed-types.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';

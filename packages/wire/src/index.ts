@@ -63,6 +63,7 @@ export type { AccessPolicy, Denial, FunctionCall } from './access/access-policy.
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
 export { relatedQueryDenial } from './access/related-tables.ts';
 export { outcomesVisibleTo, visibleOutcomes } from './access/visible-outcomes.ts';
+export * from './client/call-answer.ts';
 export { encodeQueryCall, hasCallToken, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';

@@ -68,6 +68,9 @@ function tag(value: unknown, depth: number): unknown {
 /** Throws a `TypeError` for a function, a symbol, an instance of another class, or a value that contains itself. */
 export const encodeValue = (value: unknown): string => (value === undefined ? '' : JSON.stringify(tag(value, 0)));
 
+/** The text of a value that lies within `depth` lists and objects. */
+export const encodeMember = (value: unknown, depth: number): string => JSON.stringify(tag(value, depth));
+
 /** The text that release 0.3.0 gave the same value. Nothing inside a string matches, because its quotes are escaped. */
 export const withoutMicroseconds = (text: string): string =>
   text.replaceAll(/(\{"\$":"date","v":-?\d+),"us":\d+\}/g, '$1}');

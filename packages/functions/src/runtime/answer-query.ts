@@ -19,7 +19,8 @@ const catchUpMsMax = 0.5;
 /** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */
 type Start = (state: KernelState, body: Uint8Array, present?: Present<KernelState>) => Uint8Array | RunningQuery | null;
 
-function encode({ position, timestamp }: KernelState, { result }: QueryRun): Uint8Array {
+function encode({ position, timestamp }: KernelState, { result, answer }: QueryRun): Uint8Array {
+  if (answer !== undefined) return answer;
   return encodeQueryAnswer(result.ok ? ok({ rows: [{ json: result.value }], position, timestamp }) : result);
 }
 
@@ -31,6 +32,7 @@ function askedBy(asker: Asker | undefined, state: KernelState, call: QueryCall):
     state,
     call,
     work,
+    takesAnswer: true,
     caller: asker?.caller,
     ranHandler: (tookMs) => asker?.handlers?.ran(call.tenantId, tookMs),
   };
@@ -139,11 +141,13 @@ export function queryStarter(runner: FunctionRunner): Start {
     const startedMs = runner.sandbox.nowMs();
     const members = membersOf(runner, first, present);
     const aheadMs = Math.max(aheadMsMin, (present?.entriesLeft ?? 0) / entriesPerMs);
-    const runs = runQueries(runner, [first, ...members.slice(1).map(({ asked }) => asked)], aheadMs, (i, ms) => {
+    const all = members.map(({ asked }) => asked) as [AskedQuery, ...AskedQuery[]];
+    const runs = runQueries(runner, all, aheadMs, (i, ms) => {
       (members[i] as Member).ownMs += ms;
     });
     const restMs = members.reduce((ms, { ownMs }) => ms - ownMs, runner.sandbox.nowMs() - startedMs);
-    for (const [i, { asked, waiting, ownMs }] of members.entries()) {
+    for (let i = 0; i < members.length; i++) {
+      const { asked, waiting, ownMs } = members[i] as Member;
       const run = runs[i];
       const entries = entriesOf(run === undefined ? ownMs : ownMs + Math.max(0, restMs) / runs.length);
       if (waiting?.workedAhead === undefined) present?.examined(entries);

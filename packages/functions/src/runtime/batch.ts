@@ -23,7 +23,7 @@ export function runBatch(
     const { result, failure }: Ending =
       batch.listed?.includes(name) === false
         ? { result: 'this token does not list the function', failure: 'PermissionDenied' }
-        : run({ ...batch, name, input, isInternal: false });
+        : run({ ...batch, name, input, isInternal: false, answersAt: undefined });
     if (failure === undefined) return result;
     const error = callFailure(batch.tenantId, failure, result);
     return failure === 'PermissionDenied' && batch.caller.role === 'visitor'

@@ -65,20 +65,21 @@ export class PausingReader extends StateReader {
   /** The query at which the handler was left. */
   paused: PresentQuery | null = null;
   /** The queries that were read, if they are kept for later runs. */
-  readonly asked = new Set<PresentQuery>();
+  readonly asked: Set<PresentQuery> | null;
   private readonly known: KnownQueries | null;
   private workLeft: number;
 
   constructor(state: KernelState, tenantId: number, known: KnownQueries | null, workMax: number) {
     super(state, tenantId);
     this.known = known;
+    this.asked = known && new Set();
     this.workLeft = workMax;
   }
 
   override query(query: Query): Answered {
     const run = this.known?.find(this.state, query) ?? new PresentQuery(this.state, query);
     this.sources.push(run.source);
-    if (this.known !== null) this.asked.add(run);
+    this.asked?.add(run);
     const answered = run.answered ?? this.finish(run);
     // The handler may change the rows that it gets.
     return this.known === null || !answered.ok ? answered : ok(copyOf(answered.value) as typeof answered.value);

@@ -23,6 +23,8 @@ export interface AskedQuery {
   /** What the handler gets in place of `callerOf(caller)`. */
   readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
+  /** Whether the run may have an `answer` in place of its result's text. */
+  readonly takesAnswer?: boolean;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
   readonly ranHandler?: ((tookMs: number) => void) | undefined;
 }
@@ -30,6 +32,8 @@ export interface AskedQuery {
 export interface QueryRun {
   /** The result as JSON text. */
   readonly result: Result<string, KernelError>;
+  /** The encoded answer. The text of `result` is then empty. */
+  readonly answer?: Uint8Array | undefined;
   /** What the handler has read. */
   readonly sources: readonly Source[];
 }
@@ -39,7 +43,7 @@ const missesMax = 2;
 /** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
 const workFactorMax = 5;
 
-function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work }: AskedQuery): Call {
+function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work, takesAnswer }: AskedQuery): Call {
   return {
     kind: 'query',
     tenantId,
@@ -52,6 +56,7 @@ function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, w
     listsFields: true,
     listed: caller?.internalTables ?? caller?.tables,
     work,
+    answersAt: takesAnswer === true ? state : undefined,
   };
 }
 
@@ -64,10 +69,10 @@ function finished(
   { meter }: FunctionRunner,
   { call, work }: AskedQuery,
   { tenantId, sources }: PausingReader,
-  { result, failure }: Ending,
+  { result, failure, answer }: Ending,
 ): QueryRun {
   if (call.name !== null) meter?.end(work, failure);
-  return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), sources };
+  return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), answer, sources };
 }
 
 /**
@@ -148,7 +153,7 @@ export class UnfinishedRun {
       this.startRepeating(left);
       return notRun;
     }
-    if (left !== null && this.paused !== null && !reader.asked.has(this.paused)) this.misses += 1;
+    if (left !== null && this.paused !== null && !reader.asked?.has(this.paused)) this.misses += 1;
     this.paused = left;
     this.known.tidy(left);
     if (this.known.bytes <= queryMemoryBytesMax) return notRun;
@@ -198,12 +203,11 @@ export function runQueries(
   const last = runs.at(-1) ?? (runs[0] = runOf(asked[0]));
   last.ending = terminated ?? last.ending;
   last.tookMs = runner.lastRunMs;
-  for (const [i, { query, tookMs, wallMs }] of runs.entries()) {
+  return runs.map(({ query, reader, ending, tookMs, wallMs }, i) => {
     query.ranHandler?.(tookMs);
     spent?.(i, wallMs ?? tookMs);
-  }
-  const [first, ...others] = runs.map(({ query, reader, ending }) =>
-    ending === notRun ? new UnfinishedRun(runner, query, reader.paused) : finished(runner, query, reader, ending),
-  );
-  return [first as StartedRun, ...others];
+    return ending === notRun
+      ? new UnfinishedRun(runner, query, reader.paused)
+      : finished(runner, query, reader, ending);
+  }) as [StartedRun, ...StartedRun[]];
 }

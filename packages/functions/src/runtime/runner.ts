@@ -1,13 +1,14 @@
 import { type Hasher, ok, slowHandlerMs, utf8Length, type SignIn } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
-import { type UsageMeter, Work } from '@kimberlite/wire';
+import { type AnswerMoment, type UsageMeter, Work } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { CallTiming, CallerOrVisitor, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
 import { editionHas } from '../editions.ts';
 import { isAsync } from '../middleware.ts';
+import { writeAnswer } from './answer-writer.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
 import { denialOf, mayCall, timerCaller } from './callers.ts';
@@ -70,12 +71,16 @@ export interface Call {
   readonly work?: Work;
   /** Makes the ids of a mutation's actions follow from the call, instead of from its time. */
   readonly identity?: CallIdentity | undefined;
+  /** Asks for a query's result as an encoded answer, instead of as text. */
+  readonly answersAt?: AnswerMoment | undefined;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
 export interface Ending {
   readonly result: string;
   readonly failure?: CallFailureKind;
+  /** Replaces `result` if the call has `answersAt`, and has succeeded. */
+  readonly answer?: Uint8Array;
   /** The function did not run to its end, so a timer tries again. */
   readonly isTerminated?: true;
 }
@@ -133,7 +138,7 @@ function checkSize(result: string, isOfQuery: boolean): void {
     throw new RangeError(`the result has ${size} ${unit} as JSON, over the limit of ${limit}; return less`);
 }
 
-export function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
+export function encodeReturned(returned: unknown, kind: Call['kind'], answersAt?: AnswerMoment): Ending {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
     // Its next use of `tx` throws, which must not end the process.
     Promise.resolve(returned).catch(() => undefined);
@@ -142,6 +147,8 @@ export function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
   const isRejected = isRejection(returned);
   let result: string;
   try {
+    const answer = answersAt === undefined || isRejected ? null : writeAnswer(returned, answersAt);
+    if (answer !== null) return { result: '', answer };
     result = encodeValue(isRejected ? { code: returned.code, details: returned.details } : returned);
   } catch (error) {
     throw new TypeError(`the result cannot be sent: ${(error as Error).message}`);
@@ -386,7 +393,8 @@ export class FunctionRunner {
     const tx = new Transaction(session, this.find, timestamp, caller, this.sandbox);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
-    return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never), call.kind);
+    const returned: unknown = definition.handler(context as unknown as MutationContext, input.value as never);
+    return encodeReturned(returned, call.kind, call.answersAt);
   }
 
   private attemptPart(call: Call, session: Session, timestamp: number): Ending {

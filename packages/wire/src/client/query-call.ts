@@ -1,4 +1,5 @@
-import { isNatural, tokenLengthMax } from '@kimberlite/base';
+import { decodeUtf8, isNatural, tokenLengthMax } from '@kimberlite/base';
+import { ItemReader } from '../encoding/item-reader.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 
 // The body of a query or a watch that calls a function is the MessagePack list [tenant id, name, input, token?]. No other query
@@ -25,11 +26,27 @@ export const hasCallToken = (body: Uint8Array): boolean => body[0] === header + 
 export const encodeQueryCall = ({ tenantId, name, input, token }: QueryCall): Uint8Array =>
   new Uint8Array(pack(token === undefined ? [tenantId, name, input] : [tenantId, name, input, token]));
 
+/** The items of a list that has a number and then only texts. `unpack` would take several times as long. */
+function usualItems(body: Uint8Array): readonly unknown[] | null {
+  const reader = new ItemReader(body, 1);
+  const tenantId = reader.number();
+  const text = (): string | undefined => {
+    const from = reader.text();
+    return Number.isNaN(from) ? undefined : decodeUtf8(body, from, reader.at);
+  };
+  const items = [tenantId, text(), text(), hasCallToken(body) ? text() : ''];
+  return Number.isNaN(tenantId) || items.includes(undefined) || reader.at !== body.length ? null : items;
+}
+
+function anyItems(body: Uint8Array): readonly unknown[] {
+  const list = unpack(body, callValues);
+  return list.ok ? (list.value as readonly unknown[]) : [];
+}
+
 /** Null if the body is anything else. Never throws. */
 export function readQueryCall(body: Uint8Array): QueryCall | null {
-  const list = body[0] === header || hasCallToken(body) ? unpack(body, callValues) : null;
-  if (list?.ok !== true) return null;
-  const [tenantId, name, input, token] = list.value as readonly unknown[];
+  if (body[0] !== header && !hasCallToken(body)) return null;
+  const [tenantId, name, input, token] = usualItems(body) ?? anyItems(body);
   const isCall = isNatural(tenantId) && (name === null || typeof name === 'string') && typeof input === 'string';
   if (!isCall) return null;
   if (!hasCallToken(body)) return { tenantId, name, input };
