@@ -110,8 +110,19 @@ export function compareRecords(data: DataView, at: number, other: DataView, othe
   return length - otherLength;
 }
 
+/**
+ * Bytes to leave unused at the end of a view that hot code writes to. Node 24's first optimizing compiler checks each write as if
+ * it had eight bytes. Once that check has failed, the line calls V8's general routine for good, which is several times slower.
+ */
+export const writeSlackBytes = 8;
+
 /** Up to this many bytes, a loop is faster than creating the two views that a native copy needs. */
-const loopBytesMax = 256;
+const loopBytesMax = 320;
+
+function copyWords(target: DataView, at: number, source: DataView, from: number): void {
+  target.setInt32(at, source.getInt32(from, true), true);
+  target.setInt32(at + 4, source.getInt32(from + 4, true), true);
+}
 
 /** Copies between ranges that do not overlap. */
 export function copyRange(target: DataView, at: number, source: DataView, from: number, length: number): void {
@@ -124,11 +135,14 @@ export function copyRange(target: DataView, at: number, source: DataView, from: 
     for (let i = 0; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
     return;
   }
-  // The last step may overlap the one before it.
-  for (let next = 0; next < length; next += 8) {
-    const i = Math.min(next, length - 8);
-    target.setInt32(at + i, source.getInt32(from + i, true), true);
-    target.setInt32(at + i + 4, source.getInt32(from + i + 4, true), true);
+  // Works from both ends, whose last steps may overlap. A float keeps its eight bytes exactly, unless it is NaN.
+  for (let front = 0, back = length - 8; front < back + 8; front += 8, back -= 8) {
+    const first = source.getFloat64(from + front, true);
+    const last = source.getFloat64(from + back, true);
+    if (Number.isNaN(first)) copyWords(target, at + front, source, from + front);
+    else target.setFloat64(at + front, first, true);
+    if (Number.isNaN(last)) copyWords(target, at + back, source, from + back);
+    else target.setFloat64(at + back, last, true);
   }
 }
 

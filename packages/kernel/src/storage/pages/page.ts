@@ -1,5 +1,13 @@
 import { assert } from '@kimberlite/base';
-import { compareKey, copyRange, keyAt, keyLengthAt, keyOffset, recordBytes } from '@kimberlite/language/packed';
+import {
+  compareKey,
+  copyRange,
+  keyAt,
+  keyLengthAt,
+  keyOffset,
+  recordBytes,
+  writeSlackBytes,
+} from '@kimberlite/language/packed';
 import type { Edit } from '../collections/ordered-map.ts';
 import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
 
@@ -12,6 +20,8 @@ import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
 // generation, which costs only work.
 
 export const slotBytes = 8;
+/** The bytes from slot 0 to the end of the block. */
+const endBytes = slotBytes + writeSlackBytes;
 /** Allows 4 MiB. A page holds at most three large records: one of the base, one patch, and one that splits it. */
 const offsetMask = 0x3fffff;
 /** The record was written. */
@@ -23,7 +33,7 @@ const generationShift = 24;
 /** The heap that a page takes with its block, its least key and its entries in the directory and the cache. */
 const pageObjectBytes = 768;
 /** The block of all gaps without patches. */
-const noBlock = /* @__PURE__ */ new Block(slotBytes);
+const noBlock = /* @__PURE__ */ new Block(endBytes);
 
 /** The pages that all caches have loaded. It is the clock for `usedAt`. */
 export const pageLoads = { count: 0 };
@@ -57,7 +67,7 @@ const cacheLineBytes = 64;
 const prefetched = { bits: 0 };
 
 /** Free bytes given to a resized page, so that it is not resized again by the next write. */
-const withSlack = (liveBytes: number): number => liveBytes + Math.min(liveBytes >> 4, 1_024);
+const withSlack = (liveBytes: number): number => liveBytes + Math.max(writeSlackBytes, Math.min(liveBytes >> 4, 1_024));
 
 /** Four bytes of the key after `skip`, as a signed integer with the same order. */
 function headOfKey(key: string, skip: number): number {
@@ -108,9 +118,10 @@ export class Page implements KeyRange {
     // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of a write.
     this.isGap = isGap;
     this.skip = sharedLength(low, high ?? '');
-    this.block = isGap && liveBytes === 0 ? noBlock : takeBlock(isGap ? liveBytes : withSlack(liveBytes));
+    this.block =
+      isGap && liveBytes === 0 ? noBlock : takeBlock(isGap ? liveBytes + writeSlackBytes : withSlack(liveBytes));
     this.data = this.block.data;
-    this.firstSlot = this.block.bytes.length - slotBytes;
+    this.firstSlot = this.block.bytes.length - endBytes;
     this.owner = owner;
     this.generation = 0;
     this.liveBytes = 0;
@@ -121,7 +132,7 @@ export class Page implements KeyRange {
   }
 
   get memoryBytes(): number {
-    return this.block === noBlock ? 0 : this.firstSlot + slotBytes + pageObjectBytes + this.low.length;
+    return this.block === noBlock ? 0 : this.firstSlot + endBytes + pageObjectBytes + this.low.length;
   }
 
   /** Offers the block for reuse. No tree may have the page any more. */
@@ -313,7 +324,7 @@ export class Page implements KeyRange {
 
   /** Moves to a smaller block once a quarter of this one is unused. */
   shrink(): void {
-    const sizeBytes = this.firstSlot + slotBytes;
+    const sizeBytes = this.firstSlot + endBytes;
     if (4 * this.liveBytes < 3 * sizeBytes && blockBytes(withSlack(this.liveBytes)) < sizeBytes) {
       this.resize(this.liveBytes);
     }
@@ -395,7 +406,7 @@ export class Page implements KeyRange {
     const { block, firstSlot, count, used } = this;
     this.block = takeBlock(withSlack(liveBytes));
     this.data = this.block.data;
-    this.firstSlot = this.block.bytes.length - slotBytes;
+    this.firstSlot = this.block.bytes.length - endBytes;
     const slotsBytes = count * slotBytes;
     if (used + slotsBytes === this.liveBytes) {
       const slotsAt = slotBytes - slotsBytes;

@@ -6,6 +6,7 @@ import {
   valueAt,
   valueLengthBytes,
   writeAbsent,
+  writeSlackBytes,
 } from '@kimberlite/language/packed';
 import { logBlockBytes } from './block.ts';
 import type { PageTree, RecordAt } from './page-tree.ts';
@@ -93,14 +94,18 @@ export class UndoLog {
 
   /** Returns a buffer that ends with the space for one more record. */
   private reserve(tree: PageTree, sizeBytes: number): UndoBuffer {
-    // The newest buffer is not counted against the budget, so it stays small beside the tree.
-    const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes / 32)));
-    if (this.tail.length + sizeBytes > this.tail.sizeBytes) this.extend(Math.max(sizeBytes, usualBytes));
-    const { tail } = this;
+    let { tail } = this;
+    const neededBytes = sizeBytes + writeSlackBytes;
+    if (tail.length + neededBytes > tail.sizeBytes) {
+      // The newest buffer is not counted against the budget, so it stays small beside the tree.
+      const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes / 32)));
+      this.extend(Math.max(neededBytes, usualBytes));
+      tail = this.tail;
+      if (neededBytes > usualBytes) this.extend(0);
+    }
     tail.length += sizeBytes;
     this.records += 1;
     this.bytes += sizeBytes;
-    if (sizeBytes > usualBytes) this.extend(0);
     return tail;
   }
 
