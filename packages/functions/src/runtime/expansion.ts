@@ -25,7 +25,7 @@ import {
   RanTimer,
 } from './logged-bodies.ts';
 import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
-import { Forecast } from './forecast.ts';
+import { Forecast, willApply } from './forecast.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */
 interface Request {
@@ -44,6 +44,13 @@ const takesKey = ({ ending, retryRejected }: Ran, { rejection }: Recording): boo
     ? ending.failure === undefined && rejection === undefined
     : isRemembered(ending) && rejection?.retryable !== true;
 
+/** Whether the log will do with a command what the fork has done. */
+const isForeseen = (ran: Ran | undefined): boolean =>
+  ran !== undefined && (ran.recording === null ? ran.ending !== notRun : ran.isLogged === true);
+
+/** UTF-16 units of an op's results that are sure to fit its replies. Only the log rejects a run whose result does not. */
+const fittingResultsMax = 131_072;
+
 /** Running the call would let its key remember a rejection. */
 const prematureRetry: Ending = {
   result: needsVersion('retryRejected', features['retry-rejected']).message,
@@ -59,7 +66,7 @@ function holderOf({ caller, callers }: ProposedRequest, { token }: Invoke, index
 
 /**
  * Logs a retry with the fingerprint of its first attempt, if that differs only in lacking microseconds.
- * @param inOp The fingerprint with which an earlier run of this op has taken the key.
+ * @param inOp The fingerprint with which an earlier run that is not yet applied has taken the key.
  */
 function matchCoarseAttempt(fork: Fork, ran: Ran, inOp: string | undefined): void {
   const { call, key, coarseFingerprint: fingerprint } = ran;
@@ -153,7 +160,7 @@ export class Expansion {
   /** Without `mayRunTimers`, due mutations stay due. */
   run(mayRunTimers: boolean): Uint8Array[] {
     const { runner, state, op, requests } = this;
-    const forecast = new Forecast(this.machine, state, op, this.tenants);
+    const forecast = new Forecast(this.machine, state, op, this.tenants, this.machine.forks?.takeBefore(op.op));
     const work = (): void => this.runAll(forecast, mayRunTimers);
     const terminated = forecast.fork.checkingRows(() => runner.guard(work, 'mutation', startMsMax.call));
     if (terminated !== null && this.current !== null)
@@ -166,8 +173,19 @@ export class Expansion {
       if (request === null) return encodeTimerRuns(this.timerRuns, runner, op.isGrowthStopped);
       return (request.hasCalls ? encodeRequest(request.body, request.runs, runner) : null) ?? body;
     });
+    // A termination leaves the fork in an unknown state.
+    if (this.endedMs !== null) this.keep(forecast, bodies);
     runner.report();
     return bodies;
+  }
+
+  private keep({ fork, hasHalted }: Forecast, bodies: readonly Uint8Array[]): void {
+    const { op, requests, keys } = this;
+    const mayContinue =
+      !hasHalted &&
+      this.resultBytes <= fittingResultsMax &&
+      bodies.every((_, i) => willApply(op.requests[i] as ProposedRequest) && requests[i]?.runs.every(isForeseen));
+    this.machine.forks?.keep({ fork, bodies, keys }, mayContinue);
   }
 
   /**
@@ -239,7 +257,7 @@ export class Expansion {
       const isChained = chained?.[i] === true;
       if (ran === undefined) return forecast.command(commands[i], isChained);
       this.turnTo(ran);
-      const isSettled = this.settle(forecast.fork, ran);
+      const isSettled = this.settle(forecast, ran);
       this.turnTo(null);
       return isSettled || !(mayHalt && isChained);
     });
@@ -251,17 +269,21 @@ export class Expansion {
   }
 
   /** Gives a call its position, and runs it if need be. Returns false if its client must send it again. */
-  private settle(fork: Fork, ran: Ran): boolean {
+  private settle({ fork, keysInFlight }: Forecast, ran: Ran): boolean {
     const {
       call: { tenantId },
       formerKey,
     } = ran;
-    if (formerKey !== undefined && fork.remembers(tenantId, formerKey.id, formerKey.fingerprint)) ran.key = formerKey;
+    if (formerKey !== undefined) {
+      const { id, fingerprint } = formerKey;
+      const isInFlight = keysInFlight?.get(`${tenantId} ${id}`) === fingerprint;
+      if (isInFlight || fork.remembers(tenantId, id, fingerprint)) ran.key = formerKey;
+    }
     const key = ran.key && `${tenantId} ${ran.key.id}`;
-    const needsNoRun =
-      ran.ending !== notRun || (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
+    const takenWith = key && (this.keys.get(key) ?? keysInFlight?.get(key));
+    const needsNoRun = ran.ending !== notRun || takenWith !== undefined || fork.needsNoRun(tenantId, ran.key?.id);
     if (needsNoRun || !this.hasTime(fork, startMsMax.call)) {
-      if (key !== undefined) matchCoarseAttempt(fork, ran, this.keys.get(key));
+      if (key !== undefined) matchCoarseAttempt(fork, ran, takenWith);
       fork.skip(1);
       return needsNoRun;
     }

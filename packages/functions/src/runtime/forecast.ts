@@ -1,6 +1,16 @@
-import { Fork, type KernelState, type Parsed } from '@kimberlite/kernel';
-import type { ProposedOp, ProposedRequest } from '@kimberlite/vsr';
+import { bytesEqual } from '@kimberlite/base';
+import { Fork, type KeptFork, type KernelState, type Parsed } from '@kimberlite/kernel';
+import type { OpInFlight, ProposedOp, ProposedRequest } from '@kimberlite/vsr';
 import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
+
+/** Whether the log will apply the request's commands. */
+export const willApply = ({ isSkipped, isHalted }: ProposedRequest): boolean => isSkipped !== true && isHalted !== true;
+
+/** The replica may have prepared only the first bodies, or none. */
+const isPreparedAs = ({ fork, bodies }: KeptFork, { op, requests }: OpInFlight): boolean =>
+  fork.op === op &&
+  bodies.length === requests.length &&
+  requests.every((request, i) => willApply(request) && bytesEqual(request.body, bodies[i] as Uint8Array));
 
 /**
  * Keeps a fork where the log will be: with the same positions, and the same rows for the tenants that an op calls functions of. The
@@ -8,24 +18,38 @@ import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
  */
 export class Forecast {
   readonly fork: Fork;
+  /** The idempotency keys that an op in flight takes although the fork lacks their outcomes. */
+  readonly keysInFlight: KeptFork['keys'] | undefined;
   private readonly tenants: ReadonlySet<number>;
   private readonly version: number;
   /** Each client's latest request that the log will halt. */
   private readonly halted = new Map<string, number>();
 
-  /** Applies the ops in flight, and enters `op`. */
-  constructor(machine: KernelStateMachine, state: KernelState, op: ProposedOp, tenants: ReadonlySet<number>) {
+  /** Applies the ops in flight, or continues from the fork that has run one, and enters `op`. */
+  constructor(
+    machine: KernelStateMachine,
+    state: KernelState,
+    op: ProposedOp,
+    tenants: ReadonlySet<number>,
+    kept: KeptFork | null = null,
+  ) {
     const { inFlight = [] } = op;
     this.fork = new Fork(state, inFlight[0] ?? op);
     this.tenants = tenants;
     this.version = op.version;
     for (const earlier of inFlight) {
       this.fork.enter(earlier);
-      for (const request of earlier.requests) this.applyLogged(machine, request);
+      const isKept = kept !== null && earlier === inFlight.at(-1) && !this.hasHalted && isPreparedAs(kept, earlier);
+      if (isKept && this.fork.continueFrom(kept.fork)) this.keysInFlight = kept.keys;
+      else for (const request of earlier.requests) this.applyLogged(machine, request);
     }
     this.fork.enter(op);
     for (const tenantId of tenants)
       if (machine.mustCheckReads(tenantId, op.timestamp)) this.fork.checkReadsOf(tenantId);
+  }
+
+  get hasHalted(): boolean {
+    return this.halted.size > 0;
   }
 
   /** Goes through a request. `step` must take the position of one command, and returns false if that halts the request. */

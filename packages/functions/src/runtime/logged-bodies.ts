@@ -38,6 +38,8 @@ export interface Ran {
   ending: Ending;
   /** Null if the ending does not depend on any rows. */
   recording: Recording | null;
+  /** Set once its body holds the run. */
+  isLogged?: boolean;
 }
 
 /** Leaves space for the header of a body or a system op. */
@@ -96,7 +98,8 @@ function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: nu
       isChained,
       bytesMax,
     );
-    if (bytes <= bytesMax) return bytes;
+    ran.isLogged = bytes <= bytesMax;
+    if (ran.isLogged) return bytes;
     fitsAlone = bytes <= callBytesMax;
   }
   let item = encode(transactionOf(ran));
@@ -106,6 +109,7 @@ function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: nu
     if (isTooLarge) item = encode(withoutRun(ran, runner.tooLarge(call, callBytesMax)));
     if (!isTooLarge || itemBytes(item) > bytesMax) item = encode(withoutRun(ran, notRun));
   }
+  ran.isLogged = run !== undefined;
   body.addOther(run);
   items.push(isChained ? chainCommand(item) : item);
   return itemBytes(item) + (run === undefined ? 0 : guardBytesMax);

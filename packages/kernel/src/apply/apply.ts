@@ -206,8 +206,8 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
 
 /** Applies commands in order without modifying `state`. The result equals applying them one by one, but records are copied less often. */
 export class Batch {
-  private readonly draft: Draft;
-  private previous: Outcome | undefined;
+  protected draft: Draft;
+  protected previous: Outcome | undefined;
 
   /** `previous` is the outcome of the command before the first. `onTextWork` lets a node foresee a long op. */
   constructor(state: KernelState, previous?: Outcome, onTextWork?: (work: number) => void) {

@@ -22,7 +22,7 @@ import { readProblem } from '../commands/rows/check-read.ts';
 import { guardFailure } from '../commands/rows/guard.ts';
 import { applySignOut } from '../commands/tenants/sign-out.ts';
 import type { Draft } from '../draft/draft.ts';
-import { reserveReturned, spend, surcharge } from '../draft/write-limits.ts';
+import { reserveReturned, returnedProblem, spend, surcharge } from '../draft/write-limits.ts';
 import { isCurrent, storeChanges } from '../mutations/store-mutation.ts';
 import { callFailure, conflict, diskFull } from '../rejections/reject-call.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
@@ -130,6 +130,14 @@ function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedM
     if (changes.rejection !== undefined || failure !== undefined) {
       draft.lastRunPosition = draft.position;
       return changes.rejection === undefined ? endRun(draft, command, result) : restoreRejection(changes.rejection);
+    }
+    const { context } = draft;
+    // Without a savepoint, the result must be sure to fit. A UTF-16 unit takes at most three bytes.
+    if (context.storeOrThrow && returnedProblem(draft, 3 * result.length + resultOverheadBytes) === undefined) {
+      context.timerMoved = false;
+      context.storeOrThrow(changes);
+      draft.lastRunPosition = draft.position;
+      return endRun(draft, command, result);
     }
   }
   const problem = draft.atomically(changes === null ? applyParts : applyChanges, command);

@@ -1,5 +1,7 @@
 import type { CommandResult } from '@kimberlite/language';
+import type { MutationChanges } from '@kimberlite/language/commands';
 import type { MutationWriter } from '@kimberlite/language/mutations';
+import type { RowView } from '@kimberlite/language/packed';
 import type { Spent } from '../state/state.ts';
 
 /** The work that a draft has done. A rollback leaves it counted. */
@@ -21,12 +23,19 @@ export class WorkCounters {
   }
 }
 
+interface RunWriter extends MutationWriter {
+  /** Also takes what the row changes in its table's indexes, and returns a copy of the row that stays valid. */
+  put(table: string, key: string, row: RowView, old: RowView | null, moves?: unknown, words?: unknown): RowView;
+}
+
 /** What the command being applied is given, and what it reports. None of it is part of the state. */
 export class CommandContext {
   /** Its `CommittedCommand.rowsMax`. A rollback clears it. */
   rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
-  mutationWriter: MutationWriter | null = null;
+  mutationWriter: RunWriter | null = null;
+  /** Stores the changes of its run without a savepoint. It is set by a batch that can start again. */
+  storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
   /** Undefined if it returns no data. A rollback restores it. */

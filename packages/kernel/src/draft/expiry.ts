@@ -4,7 +4,7 @@ import { timersTable } from '../rows/internal-tables.ts';
 import { heldUntil, isWorkHeld } from '../state/gates.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
-import { addEntry } from '../storage/pages/entry-map.ts';
+import { addEntry, type EntryMap } from '../storage/pages/entry-map.ts';
 import type { Draft } from './draft.ts';
 
 // Orders due work on three levels: a table's rows by expiry, a tenant's tables by their first row, and the tenants by
@@ -140,6 +140,14 @@ export function moveExpiry(
   if (before === after) return false;
   moveTable(into, table, before, after);
   return true;
+}
+
+/** Replaces all expiries of a table that the edit owns. */
+export function replaceExpiries(into: Timers, table: TableState, expiries: EntryMap): void {
+  if (expiries === table.expiries) return;
+  const before = timerKey(table);
+  table.expiries = expiries;
+  moveTable(into, table, before, timerKey(table));
 }
 
 /** Removes a dropped table from the order of due work. */

@@ -119,12 +119,18 @@ export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): Ke
   return isFull || opSurcharge - commandSurcharge > searchSurcharge.opMax ? batchLimitReached('work') : undefined;
 }
 
-/** Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the reply. */
-export function reserveReturned(draft: Draft, bytes: number): KernelError | undefined {
+/** Why returned rows of this size would not fit. */
+export function returnedProblem(draft: Draft, bytes: number): KernelError | undefined {
   const { opBytes, sessionBytes, commandBytes } = spentNow(draft);
   if (commandBytes + bytes > returnedBytesMax) return resultTooLarge(returnedBytesMax);
   if (sessionBytes + bytes > returnedBytesMax || opBytes + bytes > opReturnedBytesMax)
     return batchLimitReached('returned');
-  spend(draft, 0, bytes);
   return undefined;
+}
+
+/** Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the reply. */
+export function reserveReturned(draft: Draft, bytes: number): KernelError | undefined {
+  const problem = returnedProblem(draft, bytes);
+  if (problem === undefined) spend(draft, 0, bytes);
+  return problem;
 }

@@ -1,8 +1,8 @@
-import type { ClientCommand, KernelError, Outcome, Parsed, TimerRun } from '@kimberlite/language';
+import type { ClientCommand, KernelError, Lanes, Outcome, Parsed, TimerRun } from '@kimberlite/language';
 import { checkedBytesMax } from '@kimberlite/language';
 import { isTransactionPart, type MutationChanges, storedForm } from '@kimberlite/language/commands';
-import { MutationWriter, withRun } from '@kimberlite/language/mutations';
-import { intOfKey, PackedWriter, utf8Key } from '@kimberlite/language/packed';
+import { type MutationWriter, withRun } from '@kimberlite/language/mutations';
+import { intOfKey, isSameHash, PackedWriter, utf8Key } from '@kimberlite/language/packed';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { applyOne } from '../apply/apply.ts';
 import type { DueCall, RunOf } from '../apply/run-scheduled.ts';
@@ -12,6 +12,7 @@ import { Draft } from '../draft/draft.ts';
 import { turnKey } from '../draft/expiry.ts';
 import { commandHash, markedHash, recall } from '../draft/idempotency.ts';
 import { beginCommand, beginTenant, spentNow } from '../draft/write-limits.ts';
+import { SealedRun, SealingWriter } from '../mutations/sealed-run.ts';
 import { outgrowsBudget } from '../mutations/store-mutation.ts';
 import { tenantDigest } from '../mutations/tenant-digest.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
@@ -19,6 +20,7 @@ import { rowChecks } from '../rows/row-record.ts';
 import { isAway } from '../state/gates.ts';
 import type { KernelState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
+import { carryWrites } from './carry.ts';
 import { Recording } from './recording.ts';
 
 /** The op that a fork stands for. */
@@ -40,11 +42,14 @@ function mayBeLogged(error: KernelError): boolean {
 
 /**
  * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones before it. The
- * fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid until the state is written.
+ * fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid until the state is written;
+ * after that, only `continueFrom` and its sealed runs are of use.
  *
  * A fork keeps no history, and may lack commands. The log therefore checks each run: by its guard, or else read by read.
  */
 export class Fork {
+  /** @internal */
+  readonly sealedRuns = new Map<number, SealedRun>();
   private readonly draft: Draft;
   /** The entries of all runs. */
   private readonly entries = new PackedWriter(1_024);
@@ -54,6 +59,11 @@ export class Fork {
   private mayBeInconsistent = false;
   /** The latest run that the next one can name as its predecessor. */
   private readonly last = { tenantId: 0, position: 0 };
+  /** The guard of the op's first run. */
+  private first: { readonly tenantId: number; readonly digest: Lanes } | null = null;
+  private startPosition = 0;
+  /** Whether the op has changed nothing but rows of that run's tenant. */
+  private hasOnlyRows = true;
 
   constructor(state: KernelState, op: ForkedOp) {
     this.draft = new Draft({ ...state, branch: forkBranch });
@@ -66,6 +76,37 @@ export class Fork {
     this.draft.enterOp(op);
     this.draft.timestamp = timestamp;
     this.draft.enterVersion(version);
+    this.first = null;
+    this.startPosition = this.draft.position;
+    this.hasOnlyRows = true;
+  }
+
+  /** @internal */
+  get op(): number {
+    return this.draft.op;
+  }
+
+  /** @internal */
+  get position(): number {
+    return this.draft.position;
+  }
+
+  /**
+   * Takes the writes of the op that it has just entered from the fork that ran it. Returns false if the op must be applied instead.
+   *
+   * The op's guard must hold here. The rows and their digests are then those that the other fork ended with, and belong together.
+   * So if the log does anything else with the op, the guards of later runs fail.
+   * @internal
+   */
+  continueFrom(earlier: Fork): boolean {
+    const { draft } = this;
+    const { first } = earlier;
+    if (first === null || !earlier.hasOnlyRows || earlier.mayBeInconsistent) return false;
+    if (earlier.startPosition !== draft.position || earlier.draft.version !== draft.version) return false;
+    if (!isSameHash(first.digest, tenantDigest(draft, first.tenantId))) return false;
+    earlier.first = null;
+    carryWrites(earlier.draft, draft, first.tenantId);
+    return true;
   }
 
   /** Starts a request. Timers record the session that has set them. */
@@ -115,6 +156,7 @@ export class Fork {
   applyParsed(command: Parsed): Outcome {
     const { draft } = this;
     const { position, op, timestamp, version, session } = draft;
+    this.hasOnlyRows = false;
     const outcome = applyOne(draft, { position: position + 1, op, timestamp, session, command, version });
     if (command.type !== 'Transaction' && !isTransactionPart(command)) this.noteBuilds();
     return outcome;
@@ -148,8 +190,11 @@ export class Fork {
     beginTenant(draft, tenantId);
     const recording = new Recording(draft, tenantId, this.isGuarded(tenantId));
     const follows = last.tenantId === tenantId && last.position === draft.position - 1;
+    const { revocations } = draft;
     if (this.attempt(recording, handler, follows, true)) {
-      countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.parts });
+      this.hasOnlyRows &&=
+        recording.run?.changes != null && tenantId === this.first?.tenantId && draft.revocations === revocations;
+      countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.writes });
       if (draft.effects.length > 0) draft.effects.length = 0;
     }
     if (recording.run?.changes == null) return;
@@ -166,6 +211,7 @@ export class Fork {
   fireTimers(handler: (due: DueCall, recording: Recording) => TimerRun | undefined, mayGrow = true): void {
     const { draft } = this;
     draft.position += 1;
+    this.hasOnlyRows = false;
     const runOf: RunOf = (due, hasConflicted) => {
       const { spent, changedRowBytes } = draft.counters;
       const recording = new Recording(draft, due.tenantId, !hasConflicted && this.isGuarded(due.tenantId));
@@ -197,7 +243,7 @@ export class Fork {
   ): boolean {
     const { draft } = this;
     const { position, usedBytes } = draft;
-    const writer = recording.run === undefined ? null : new MutationWriter(this.entries);
+    const writer = recording.run === undefined ? null : new SealingWriter(this.entries);
     const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
     draft.context.mutationWriter = writer;
     const problem = draft.atomically(() => {
@@ -210,14 +256,20 @@ export class Fork {
     const hasSucceeded = problem === undefined || problem === undone;
     if (!hasSucceeded && problem !== failed) recording.rejection = problem;
     this.mayBeInconsistent ||= recording.isWriting || rowChecks.foundDamage;
-    if (writer !== null && !rowChecks.foundDamage)
-      recording.run = { position, digest, changes: this.changesOf(recording, writer, hasSucceeded) };
+    if (writer === null || rowChecks.foundDamage) return hasSucceeded;
+    const { tenantId } = recording;
+    const changes = this.changesOf(recording, writer, hasSucceeded);
+    recording.run = { position, digest, changes };
+    if (digest !== null) this.first ??= { tenantId, digest };
+    const basis = digest ?? this.sealedRuns.get(position - 1);
+    if (keepsWrites && changes !== null && basis !== undefined && !this.mayBeInconsistent)
+      this.sealedRuns.set(position, new SealedRun(tenantId, basis, changes, writer.changes));
     return hasSucceeded;
   }
 
   /** Null if the log must repeat the run's commands. */
   private changesOf(
-    { parts, rejection: error }: Recording,
+    { writes: parts, rejection: error }: Recording,
     writer: MutationWriter,
     hasSucceeded: boolean,
   ): MutationChanges | null {

@@ -1,12 +1,13 @@
 import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
 import { MutationReader, checkOf, entryKinds, messagesTable } from '@kimberlite/language/mutations';
-import { type Digest, isSameHash, type RowView } from '@kimberlite/language/packed';
+import { Digest, isSameHash, type RowView } from '@kimberlite/language/packed';
 import { messageSeed, storeMessage } from '../commands/rows/apply-message.ts';
 import { noteId } from '../commands/rows/generated-columns.ts';
 import { setUuidCount } from '../commands/rows/generated-uuids.ts';
 import { record, removeRow, storeRow } from '../commands/rows/write-row.ts';
 import type { Draft } from '../draft/draft.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
+import { oldCheck, type SealedChange } from './sealed-run.ts';
 import { tenantDigest } from './tenant-digest.ts';
 
 /** The guard: whether the tenant is exactly as the run found it. The runs of one op come from one fork. */
@@ -64,19 +65,48 @@ function storeOutsideTables(draft: Draft, tenantId: number, entry: MutationReade
   return row !== null;
 }
 
+function ownTable(draft: Draft, tenantId: number, name: string): TableState | undefined {
+  const found = draft.table(tenantId, name);
+  return found && draft.ownTable(found);
+}
+
 /** Stores the changes of a run that `isCurrent`. If they do not fit, returns false, and the caller must roll back the draft. */
 export function storeChanges(draft: Draft, tenantId: number, { memory, from, to }: MutationChanges): boolean {
   const { usedBytes } = draft;
   const tables: (TableState | undefined)[] = [];
   const entry = new MutationReader(memory, from, to);
   while (entry.next()) {
-    if (entry.tableIndex === tables.length) {
-      const found = draft.table(tenantId, entry.table);
-      tables.push(found && draft.ownTable(found));
-    }
+    if (entry.tableIndex === tables.length) tables.push(ownTable(draft, tenantId, entry.table));
     const table = tables[entry.tableIndex];
     if (!(table === undefined ? storeOutsideTables(draft, tenantId, entry) : storeInTable(draft, table, entry)))
       return false;
   }
   return !entry.failed && !outgrowsBudget(draft, usedBytes);
+}
+
+function storeSealedRow(draft: Draft, table: TableState, { key, value, row, moves, words }: SealedChange): boolean {
+  const old = table.rows.get(key) ?? null;
+  if (oldCheck(old) !== value) return false;
+  if (words !== null) draft.context.onTextWork?.(words.work);
+  if (row === null) removeRow(draft, table, key, old as RowView);
+  else storeRow(draft, table, key, row, old, moves, words);
+  return true;
+}
+
+/** Does what `storeChanges` does with the entries of the same run. */
+export function storeSealed(draft: Draft, tenantId: number, changes: readonly SealedChange[]): boolean {
+  const { usedBytes } = draft;
+  const tables: (TableState | undefined)[] = [];
+  for (const change of changes) {
+    if (change.tableIndex === tables.length) tables.push(ownTable(draft, tenantId, change.table));
+    const table = tables[change.tableIndex];
+    const { kind, value, row } = change;
+    if (table !== undefined) {
+      if (kind === entryKinds.counter) noteId(draft, table, value);
+      else if (!storeSealedRow(draft, table, change)) return false;
+    } else if (change.table === '') setUuidCount(draft, tenantId, value);
+    else if (change.table !== messagesTable || row === null) return false;
+    else storeMessage(draft, tenantId, row, new Digest().read(row.memory.data, row.to));
+  }
+  return !outgrowsBudget(draft, usedBytes);
 }

@@ -43,6 +43,8 @@ export class MutationWriter {
   readonly from: number;
   /** False once the run has made a change that the entries lack. It is then logged as commands. */
   isComplete = true;
+  /** That of the latest entry. */
+  protected tableIndex = 0;
   private readonly tables: string[] = [];
 
   constructor(buffer: PackedWriter) {
@@ -89,7 +91,8 @@ export class MutationWriter {
     if (!this.isComplete) return false;
     const index = tables.indexOf(table);
     buffer.u8(kind);
-    writeVarint(buffer, index < 0 ? tables.push(table) - 1 : index);
+    this.tableIndex = index < 0 ? tables.push(table) - 1 : index;
+    writeVarint(buffer, this.tableIndex);
     if (index < 0) writeUnits(buffer, table);
     return true;
   }

@@ -46,6 +46,7 @@ export function adoptContent<S>(
 /** Installs an unrelated state. Restarts the audit and drops the local reports, which describe the old state. */
 export function replaceState<S>(r: Replica<S>, state: S): void {
   r.state = state;
+  r.machine.discardExpansions?.();
   r.execution.partial = null;
   r.segments.prefetches.clear();
   r.checkpointing.compactedAt = 0;

@@ -232,6 +232,8 @@ export interface StateMachine<State> {
    * result may be discarded. `state` may lack ops that are in flight, so `apply` must check whatever a body relies on.
    */
   readonly expand?: (state: State, op: ProposedOp) => readonly Uint8Array[];
+  /** Called when the replica leaves a view or replaces its state. Whatever `expand` has kept for later is then stale. */
+  readonly discardExpansions?: () => void;
   /**
    * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
    * @default the identity function

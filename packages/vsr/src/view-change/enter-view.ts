@@ -34,6 +34,7 @@ export function leaveView<S>(r: Replica<S>): void {
   refuseQueued(r, 'view-change');
   refuseQueries(r, 'view-change');
   abandonMemberChanges(r);
+  r.machine.discardExpansions?.();
   r.intake.admissions.clear();
   r.replication.acks.clear();
   r.replication.sent.clear();

@@ -10,7 +10,6 @@ import {
   type SessionNumber,
 } from '@kimberlite/base';
 import {
-  Batch,
   beforeRequest,
   Auditor,
   beginRestore,
@@ -27,11 +26,13 @@ import {
   invalidInLog,
   isCrowdedOut,
   isQueryAnswer,
+  KeptForks,
   type KernelError,
   type KernelState,
   type Parsed,
   nextExpiry,
   opQueryLimitReached,
+  OptimisticBatch,
   type Outcome,
   type Query,
   type QueryCommand,
@@ -106,6 +107,7 @@ interface Run {
   /** In a dry run, receives the changed and rewritten bytes of each command by its index. */
   readonly costs: number[] | undefined;
   readonly staleRuns: StaleRuns;
+  readonly forks: KeptForks | undefined;
   readonly textWork: LongTextWork;
   readonly meter: UsageMeter | undefined;
   /** Whether the primary has proposed the request itself, so that its commands are not calls. */
@@ -155,7 +157,8 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   if (commands.length === 0) return;
   const { op, timestamp } = when;
   const { version, chained, sender, rowsMax, costs } = run;
-  const batch = new Batch(run.state, run.outcomes.at(-1), (work) => run.textWork.add(op, work));
+  const sealed = run.forks?.sealedRunsOf(op);
+  const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), (work) => run.textWork.add(op, work), sealed);
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as Parsed;
@@ -251,6 +254,7 @@ function apply(
   staleRuns: StaleRuns,
   textWork: LongTextWork,
   meter: UsageMeter | undefined,
+  forks: KeptForks | undefined,
   costs?: number[],
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
@@ -264,6 +268,7 @@ function apply(
     rowsMax: request.rowsMax,
     costs,
     staleRuns,
+    forks,
     textWork,
     meter,
     isSystem: request.client === systemClient,
@@ -349,6 +354,8 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly loggedOf: (request: Sent & Pick<AppliedRequest, 'client'>, version: number) => Result<Logged, WireError>;
   /** Whether a guard of the tenant has failed lately, so that its next op should do without. Ask once per op. */
   readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
+  /** What the primary keeps of its expansions. */
+  readonly forks?: KeptForks;
   readonly actions: ActionQueue<KernelState>;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
@@ -372,14 +379,15 @@ export function createKernelStateMachine({
   mayPause = () => {},
 }: KernelStateMachineOptions = {}): KernelStateMachine {
   const admitted = new AdmittedCommands(heapLimitBytes);
-  const staleRuns = new StaleRuns();
+  const forks = new KeptForks();
+  const staleRuns = new StaleRuns(forks);
   const textWork = new LongTextWork(mayPause);
   const heldTimers = new HeldTimers();
   const dryRun: Parameters<typeof segmentedStates>[1] = (state, request) => {
     const costs: number[] = [];
     const applied =
       applyFirstCommand(state, request) ??
-      apply(state, request, admitted.cached(request.checksum), new StaleRuns(), textWork, undefined, costs);
+      apply(state, request, admitted.cached(request.checksum), new StaleRuns(), textWork, undefined, undefined, costs);
     return { commandBytes: Array.from(costs, (bytes = 0) => bytes), ...applied };
   };
   return {
@@ -398,6 +406,8 @@ export function createKernelStateMachine({
     bodyOf: (request) => admitted.bodyOf(request),
     loggedOf: (request, version) => readLogged(request, version, admitted.cached(request.checksum)),
     mustCheckReads: (tenantId, timestamp) => staleRuns.take(tenantId, timestamp),
+    forks,
+    discardExpansions: () => forks.discard(),
     isPremature,
     needsUpgrade,
     apply: (state, request) => {
@@ -405,9 +415,10 @@ export function createKernelStateMachine({
       try {
         const applied =
           applyFirstCommand(state, request) ??
-          apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter);
+          apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter, forks);
         // Only now, because a request that lacks a segment is applied again.
         admitted.take(request.checksum);
+        forks.release(request.op, applied.state.position);
         return applied;
       } finally {
         meter?.endRequest();

@@ -1,4 +1,4 @@
-import { type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
+import { type KeptForks, type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
 
 /** How long a tenant's mutations go without a guard after one has failed: several round trips of the calls that run again. */
 const unguardedUs = 500_000;
@@ -9,9 +9,15 @@ const unguardedUs = 500_000;
  */
 export class StaleRuns {
   private readonly failedAt = new Map<number, number>();
+  private readonly forks: KeptForks | undefined;
+
+  constructor(forks?: KeptForks) {
+    this.forks = forks;
+  }
 
   note(command: Parsed, error: KernelError, timestamp: number): void {
     if (error.code !== 'Conflict' || command.type !== 'Transaction' || runOf(command) === undefined) return;
+    this.forks?.discard();
     // Backups never ask, so they keep the ids of deleted tenants.
     if (this.failedAt.size >= tenantsMax) this.failedAt.clear();
     this.failedAt.set(command.tenantId, timestamp);

@@ -82,8 +82,8 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
     ? undefined
     : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
   if (full !== undefined) return full;
-  draft.context.mutationWriter?.put(table.name, key, row, old);
-  storeRow(draft, table, key, row, old, moves, words);
+  const kept = draft.context.mutationWriter?.put(table.name, key, row, old, moves, words);
+  storeRow(draft, table, key, kept ?? row, old, moves, words);
   return undefined;
 }
 
@@ -113,7 +113,7 @@ export function storeRow(
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
   recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash }, words?.work);
-  own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit);
+  own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit, old === null);
 }
 
 /** Returns the work in text indexes, which the caller must count. */

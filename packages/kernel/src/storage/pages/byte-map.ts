@@ -211,11 +211,16 @@ export class ByteMap<V> extends RecordMap<V> {
     return records < recordsMax;
   }
 
-  /** The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. */
-  put(key: string, source: DataView, from: number, edit: Edit): ByteMap<V> {
+  /**
+   * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. A caller that knows
+   * whether the key `isNew` spares a fork the search.
+   */
+  put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean): ByteMap<V> {
     const map = this.writable(edit);
     if (map.forked !== null) {
-      if (map.forked.put(key, source, from)) map.size += 1;
+      // The search also loads the page, for which the commit would otherwise have to wait.
+      if (isNew === undefined || map.hasGaps ? map.forked.overlay.find(key) === null : isNew) map.size += 1;
+      map.forked.put(key, source, from);
       return map;
     }
     const { tree, undo } = map.lineage as Lineage;
@@ -257,6 +262,21 @@ export class ByteMap<V> extends RecordMap<V> {
     tree.remove(key);
     assert(tree.size === map.size - 1, 'a deleted key was in the map');
     map.size = tree.size;
+    return map;
+  }
+
+  /** Whether a fork's current op may have written it. */
+  get hasForkedWrites(): boolean {
+    return this.forked?.overlay.isCarried === false;
+  }
+
+  /** Moves those writes onto a map with the records that the op began with. This map is unusable afterwards. */
+  carriedOnto(base: ByteMap<V>): ByteMap<V> {
+    if (!this.hasForkedWrites) return base;
+    const map = new ByteMap(base.read, base.lineage ?? base.wake(), null);
+    map.size = this.size;
+    map.forked = this.forked;
+    map.forked?.carryOnto(base.records());
     return map;
   }
 
@@ -312,7 +332,7 @@ export class ByteMap<V> extends RecordMap<V> {
   private fork(edit: Edit): ByteMap<V> {
     const map = new ByteMap(this.read, this.lineage ?? this.wake(), edit);
     map.size = this.size;
-    map.forked = new ForkedRecords(this.forked ?? this.records());
+    map.forked = new ForkedRecords(this.records());
     edit.before.push(map.forked);
     return map;
   }

@@ -30,12 +30,12 @@ export const readParts = (data: DataView, at: number): string =>
 
 export const emptyEntries = (): EntryMap => ByteMap.empty(readRowKey);
 
-/** Adds `key`, which ends in `rowKey`. */
+/** Adds `key`, which is new and ends in `rowKey`. */
 export function addEntry(entries: EntryMap, key: string, rowKey: string, edit: Edit): EntryMap {
   entry.setUint16(0, key.length);
   const end = writeByteString(entry, keyOffset, key);
   entry.setUint32(end, lengthBytes + checksumBytes);
   entry.setUint16(end + valueLengthBytes, key.length - rowKey.length);
   writeChecksum(entry, end + valueLengthBytes + lengthBytes);
-  return entries.put(key, entry, 0, edit);
+  return entries.put(key, entry, 0, edit, true);
 }

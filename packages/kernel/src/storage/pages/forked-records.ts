@@ -1,41 +1,59 @@
-import { copyRange, type Memory, recordBytes, type RecordCursor, type RecordSource } from '@kimberlite/language/packed';
+import {
+  compareKey,
+  copyRange,
+  type Memory,
+  recordBytes,
+  type RecordCursor,
+  type RecordSource,
+} from '@kimberlite/language/packed';
+import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
+import type { Cursor } from '../collections/sorted-map.ts';
 import { Block } from './block.ts';
-import { hide, Overlay } from './overlay.ts';
 
-/** Where a key's record is. `memory` is null if it has none. */
-interface Place {
-  memory: Memory | null;
-  at: number;
-  /** Whether a fork has written it. Otherwise it is in the source. */
-  isChanged: boolean;
-  /** That of the source's memory, which the cache may reuse. */
-  stamp: number;
-}
+const slabBytes = 65_536;
+/** V8 gives up its fast code for a write to the last bytes of a view. */
+const spareBytes = 8;
 
 /** Forks append their records to one block after another, and never change them. */
-const slabBytes = 65_536;
-let slab = { block: /* @__PURE__ */ new Block(0), used: 0 };
+export const slab = { block: /* @__PURE__ */ new Block(0), used: 0 };
 
-/** Copies a record to the current slab, and returns its offset there. */
-function keep(source: DataView, from: number): number {
+/** Copies a record to `slab.block` unless it is there, and returns its offset. */
+export function keepRecord(source: DataView, from: number): number {
+  if (source === slab.block.data) return from;
   const sizeBytes = recordBytes(source, from);
-  if (slab.used + sizeBytes > slab.block.bytes.length)
-    slab = { block: new Block(Math.max(slabBytes, sizeBytes)), used: 0 };
+  if (slab.used + sizeBytes + spareBytes > slab.block.bytes.length) {
+    slab.block = new Block(Math.max(slabBytes, sizeBytes + spareBytes));
+    slab.used = 0;
+  }
   const { block, used } = slab;
   slab.used += sizeBytes;
   copyRange(block.data, used, source, from, sizeBytes);
   return used;
 }
 
-/** The keys up to which a fork remembers where the source has them. It bounds the memory that reads take. */
-const rememberedMax = 4_096;
+/** A fork's write of a key. It refers to no page, so evictions and commits do not affect it. */
+interface Write {
+  readonly key: string;
+  /** Null for a deletion. */
+  readonly memory: Memory | null;
+  readonly at: number;
+  /** The previous write of this key. */
+  readonly replaced: Write | undefined;
+}
+
+/** The edit of all `sorted` maps, each of which has a single version. */
+const sorting = /* @__PURE__ */ newEdit();
 
 /** A source with a fork's writes. Most are only ever read by key, so they are sorted when a scan needs them. */
 class ForkedSource implements RecordSource {
   foundAt = 0;
-  private readonly source: RecordSource;
-  private readonly places = new Map<string, Place>();
-  private sorted: Overlay | null = null;
+  source: RecordSource;
+  /** Whether these are the writes of an earlier op. Later ones go on top, so that these can be dropped when it is applied. */
+  isCarried = false;
+  /** Oldest first. */
+  readonly log: Write[] = [];
+  private readonly writes = new Map<string, Write>();
+  private sorted: OrderedMap<Write> | null = null;
   /** The keys that have changed since `sorted` was last used. */
   private unsorted: string[] = [];
 
@@ -44,82 +62,123 @@ class ForkedSource implements RecordSource {
   }
 
   find(key: string): Memory | null {
-    const place = this.placeOf(key, this.places.size < rememberedMax);
-    this.foundAt = place.at;
-    return place.memory;
+    const write = this.writes.get(key);
+    const memory = write === undefined ? this.source.find(key) : write.memory;
+    this.foundAt = write === undefined ? this.source.foundAt : write.at;
+    return memory;
   }
 
   seek(bound: string | undefined, up: boolean, until?: string): RecordCursor {
-    const sorted = this.sorted ?? new Overlay(this.source);
-    const keys = this.sorted === null ? this.places.keys() : this.unsorted;
+    const writes = up ? this.sort().ascend(bound) : this.sort().descend(bound);
+    return new ForkedCursor(writes, this.source.seek(bound, up, until), up, until);
+  }
+
+  write(key: string, memory: Memory | null, at: number): void {
+    const write = { key, memory, at, replaced: this.writes.get(key) };
+    this.log.push(write);
+    if (this.sorted !== null) this.unsorted.push(key);
+    this.writes.set(key, write);
+  }
+
+  /** Undoes the writes after the first `count`. */
+  undoAfter(count: number): void {
+    while (this.log.length > count) {
+      const { key, replaced } = this.log.pop() as Write;
+      if (this.sorted !== null) this.unsorted.push(key);
+      if (replaced === undefined) this.writes.delete(key);
+      else this.writes.set(key, replaced);
+    }
+  }
+
+  private sort(): OrderedMap<Write> {
+    if (this.sorted !== null && this.unsorted.length === 0) return this.sorted;
+    let sorted = this.sorted ?? OrderedMap.empty();
+    const keys = this.sorted === null ? this.writes.keys() : this.unsorted;
     // A stack overflow here must not leave a half-written tree in use.
     this.sorted = null;
     for (const key of keys) {
-      const { memory, at, isChanged } = this.places.get(key) as Place;
-      if (!isChanged) continue;
-      if (memory === null) hide(sorted.changes, key);
-      else sorted.changes.put(key, memory.data, at);
+      const write = this.writes.get(key);
+      sorted = write === undefined ? sorted.delete(key, sorting) : sorted.set(key, write, sorting);
     }
     this.unsorted = [];
     this.sorted = sorted;
-    return sorted.seek(bound, up, until);
-  }
-
-  /** Returns what the key had before. */
-  replace(key: string, memory: Memory | null, at: number): Replaced {
-    const place = this.placeOf(key, true);
-    const replaced = { key, memory: place.memory, at: place.at };
-    place.memory = memory;
-    place.at = at;
-    place.isChanged = true;
-    if (this.sorted !== null) this.unsorted.push(key);
-    return replaced;
-  }
-
-  private placeOf(key: string, remembers: boolean): Place {
-    let place = this.places.get(key);
-    if (place === undefined || (!place.isChanged && place.memory !== null && place.memory.stamp !== place.stamp)) {
-      const [memory, isKept] = [this.source.find(key), remembers || place !== undefined];
-      place = { memory, at: this.source.foundAt, isChanged: false, stamp: memory?.stamp ?? 0 };
-      if (isKept) this.places.set(key, place);
-    }
-    return place;
+    return sorted;
   }
 }
 
-interface Replaced extends Pick<Place, 'memory' | 'at'> {
-  readonly key: string;
+class ForkedCursor implements RecordCursor {
+  memory: Memory | null = null;
+  at = 0;
+  private readonly writes: Cursor<Write>;
+  private readonly source: RecordCursor;
+  private readonly up: boolean;
+  private readonly until: string | undefined;
+  private isOnWrite = false;
+
+  constructor(writes: Cursor<Write>, source: RecordCursor, up: boolean, until: string | undefined) {
+    this.writes = writes;
+    this.source = source;
+    this.up = up;
+    this.until = until;
+    this.settle();
+  }
+
+  next(): void {
+    if (this.isOnWrite) this.writes.next();
+    else this.source.next();
+    this.settle();
+  }
+
+  private settle(): void {
+    const { writes, source, up, until } = this;
+    for (; writes.key !== undefined; writes.next()) {
+      const { key, memory, at } = writes.value;
+      const order = source.memory === null ? 1 : (up ? 1 : -1) * compareKey(source.memory.data, source.at, key, 0);
+      if (order < 0) break;
+      // Otherwise every short range would pass over all the deleted keys that follow it.
+      if (until !== undefined && (up ? key > until : key < until)) return this.moveTo(null, 0, true);
+      if (order === 0) source.next();
+      if (memory !== null) return this.moveTo(memory, at, true);
+    }
+    this.moveTo(source.memory, source.at, false);
+  }
+
+  private moveTo(memory: Memory | null, at: number, isOnWrite: boolean): void {
+    this.memory = memory;
+    this.at = at;
+    this.isOnWrite = isOnWrite;
+  }
 }
 
 /** What one edit of a fork has written over a map's records. The map's own pages never change. */
 export class ForkedRecords {
   readonly overlay: ForkedSource;
-  /** Oldest first. */
-  private readonly replaced: Replaced[] = [];
+  /** The number of writes before this edit. */
+  private readonly before: number;
 
-  /** Successive edits share one overlay, so only the newest version of a forked map may be read. */
-  constructor(below: ForkedRecords | RecordSource) {
-    this.overlay = below instanceof ForkedRecords ? below.overlay : new ForkedSource(below);
+  /** Successive edits of an op share one overlay, so only the newest version of a forked map may be read. */
+  constructor(below: RecordSource) {
+    this.overlay = below instanceof ForkedSource && !below.isCarried ? below : new ForkedSource(below);
+    this.before = this.overlay.log.length;
   }
 
-  /** Returns whether the key is new. */
-  put(key: string, source: DataView, from: number): boolean {
-    const at = keep(source, from);
-    const replaced = this.overlay.replace(key, slab.block, at);
-    this.replaced.push(replaced);
-    return replaced.memory === null;
+  put(key: string, source: DataView, from: number): void {
+    const at = keepRecord(source, from);
+    this.overlay.write(key, slab.block, at);
   }
 
   delete(key: string): void {
-    this.replaced.push(this.overlay.replace(key, null, 0));
+    this.overlay.write(key, null, 0);
   }
 
   /** Undoes this edit's writes. */
   reinstate(): void {
-    for (const { key, memory, at } of this.replaced.reverse()) {
-      // The record may lie in a page that is evicted later.
-      const keptAt = memory === null ? 0 : keep(memory.data, at);
-      this.overlay.replace(key, memory === null ? null : slab.block, keptAt);
-    }
+    this.overlay.undoAfter(this.before);
+  }
+
+  /** Lays the op's writes over another source. */
+  carryOnto(source: RecordSource): void {
+    this.overlay.source = source;
+    this.overlay.isCarried = true;
   }
 }

@@ -1,0 +1,120 @@
+import type { Lanes } from '@kimberlite/language';
+import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
+import { checkOf, entryKinds, MutationWriter } from '@kimberlite/language/mutations';
+import { isSameHash, type RowView } from '@kimberlite/language/packed';
+import type { EntryMove } from '../commands/rows/entry-moves.ts';
+import type { WordChanges } from '../indexes/text-index.ts';
+import { readRow, recordAt } from '../rows/row-record.ts';
+import { keepRecord, slab } from '../storage/pages/forked-records.ts';
+
+// The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary has done
+// that already on its fork, so it keeps the results until the run commits.
+
+/** An entry of a run, with all that the fork has derived from it. */
+export class SealedChange {
+  readonly kind: number;
+  readonly table: string;
+  readonly tableIndex: number;
+  readonly key: string;
+  /** The `oldCheck` of the row that it replaces or removes, or a counter's value. */
+  readonly value: number;
+  row: RowView | null = null;
+  moves: readonly EntryMove[] | undefined = undefined;
+  words: WordChanges | null = null;
+
+  constructor(kind: number, table: string, tableIndex: number, key: string, value: number) {
+    this.kind = kind;
+    this.table = table;
+    this.tableIndex = tableIndex;
+    this.key = key;
+    this.value = value;
+  }
+}
+
+/** Part of a row's hash, cut to the integers that V8 stores without an allocation. */
+export const oldCheck = (old: RowView | null): number => (old === null ? -1 : checkOf(old) >>> 2);
+
+/** Writes a run's entries, and keeps a `SealedChange` for each. */
+export class SealingWriter extends MutationWriter {
+  readonly changes: SealedChange[] = [];
+
+  /** Returns a copy of the row that stays valid. */
+  override put(
+    table: string,
+    key: string,
+    row: RowView,
+    old: RowView | null,
+    moves?: readonly EntryMove[],
+    words: WordChanges | null = null,
+  ): RowView {
+    super.put(table, key, row, old);
+    const at = keepRecord(row.memory.data, recordAt(row));
+    const change = this.add(entryKinds.put, table, key, oldCheck(old));
+    change.row = readRow(slab.block, at);
+    change.moves = moves;
+    change.words = words;
+    return change.row;
+  }
+
+  override remove(table: string, key: string, old: RowView): void {
+    super.remove(table, key, old);
+    this.add(entryKinds.remove, table, key, oldCheck(old));
+  }
+
+  override counter(table: string, value: number): void {
+    super.counter(table, value);
+    this.add(entryKinds.counter, table, '', value);
+  }
+
+  override abandon(): void {
+    super.abandon();
+    this.changes.length = 0;
+  }
+
+  private add(kind: number, table: string, key: string, value: number): SealedChange {
+    const change = new SealedChange(kind, table, this.tableIndex, key, value);
+    if (this.isComplete) this.changes.push(change);
+    return change;
+  }
+}
+
+function hasSameEntries(a: MutationChanges, b: MutationChanges): boolean {
+  const length = a.to - a.from;
+  if (b.to - b.from !== length) return false;
+  const x = a.memory.data;
+  const y = b.memory.data;
+  let i = 0;
+  while (i + 4 <= length && x.getInt32(a.from + i, true) === y.getInt32(b.from + i, true)) i += 4;
+  while (i < length && x.getUint8(a.from + i) === y.getUint8(b.from + i)) i += 1;
+  return i === length;
+}
+
+/** A run of this replica's fork. The log may hold another at its position, as after a view change. */
+export class SealedRun {
+  readonly changes: readonly SealedChange[];
+  private readonly tenantId: number;
+  private readonly entries: MutationChanges;
+  /** What it ran on: a `tenantDigest`, or the result of the run before it. */
+  private readonly basis: Lanes | SealedRun;
+  private isInLog = false;
+
+  constructor(tenantId: number, basis: Lanes | SealedRun, entries: MutationChanges, changes: readonly SealedChange[]) {
+    this.tenantId = tenantId;
+    this.basis = basis;
+    this.entries = entries;
+    this.changes = changes;
+  }
+
+  /** Whether the logged run at its position has the same guard and entries. Both then give the same records. Call it in log order. */
+  compareWith(tenantId: number, { digest, changes }: LoggedMutation): boolean {
+    const { basis } = this;
+    const hasSameGuard =
+      basis instanceof SealedRun ? digest === null && basis.isInLog : digest !== null && isSameHash(digest, basis);
+    this.isInLog =
+      tenantId === this.tenantId && hasSameGuard && changes !== null && hasSameEntries(changes, this.entries);
+    return this.isInLog;
+  }
+}
+
+/** The runs of one op, by position. */
+export type SealedRuns = ReadonlyMap<number, SealedRun>;
