@@ -120,7 +120,7 @@ function messageOf(run: number, question: number, reply: Reply): ToExecutor {
   return { type: 'reply', run, question, reply };
 }
 
-function failureOf(reply: Reply): CallFailure | null {
+export function failureOf(reply: Reply): CallFailure | null {
   if (!reply.ok) return reply.error;
   return typeof reply.value !== 'string' && reply.value.result.type === 'failure' ? reply.value.result.failure : null;
 }

@@ -5,9 +5,9 @@ import type { SignTokenOptions } from '@kimberlite/functions';
 import { runCaller, type StartedCalls } from '@kimberlite/functions/runtime';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
-import { type Gateway, linearizable } from '../gateway/gateway.ts';
-import type { RunRequest } from './action-runs.ts';
-import type { CallReply, Question, Reply } from './protocol/messages.ts';
+import { type FunctionResult, type Gateway, linearizable } from '../gateway/gateway.ts';
+import { failureOf, type RunRequest } from './action-runs.ts';
+import type { Question, Reply } from './protocol/messages.ts';
 import type { TokenSigner } from './token-signer.ts';
 
 export interface RunCallsOptions {
@@ -28,7 +28,7 @@ const queriesMax = 32;
 interface Stage {
   readonly isMutation: boolean;
   readonly token: string | undefined;
-  readonly results: Promise<unknown>[];
+  readonly results: Promise<Reply>[];
   /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
   begins: Promise<unknown> | null;
 }
@@ -37,6 +37,15 @@ function senderOf(run: RunRequest, token: string | undefined): Sender {
   const { address, runId } = run.job;
   const caller = token === undefined ? runCaller(run) : token === '' ? visitorAt(address ?? runId) : undefined;
   return { token: token || undefined, caller, address: address ?? 'started', isEncrypted: false, isOfRun: true };
+}
+
+const invalid = (error: unknown): Reply =>
+  err({ code: 'InvalidCommand', message: describeThrown(error).message, outcome: 'not-applied', retryable: false });
+
+function refusalOf({ name, token }: Call): Reply | null {
+  if (!isName(name)) return invalid(new TypeError('name: is not a valid name for a function'));
+  if (token === undefined || (token.length <= tokenLengthMax && !/\p{Cs}/u.test(token))) return null;
+  return err(failure('Unauthenticated', 'not-applied', `token: must be text of at most ${tokenLengthMax} characters`));
 }
 
 /** Answers the questions of handlers. The run decides the tenant, whatever the child sends. */
@@ -49,34 +58,29 @@ export class RunCalls {
   }
 
   /** Never rejects. */
-  async answer(run: RunRequest, question: Question): Promise<Reply> {
+  answer(run: RunRequest, question: Question): Promise<Reply> {
     try {
-      if (question.type === 'sign') return await this.sign(run, question.options, question.seenUs);
-      if (question.type === 'secret') return ok(await this.options.signer.derivedSecret(run.job.tenantId));
-      if (!isName(question.name)) throw new TypeError('name: is not a valid name for a function');
-      const { token = '' } = question;
-      if (token.length <= tokenLengthMax && !/\p{Cs}/u.test(token)) return ok(await this.call(run, question));
-      return err(
-        failure('Unauthenticated', 'not-applied', `token: must be text of at most ${tokenLengthMax} characters`),
-      );
+      if (question.type === 'sign') return this.sign(run, question.options, question.seenUs).catch(invalid);
+      if (question.type === 'secret') return this.options.signer.derivedSecret(run.job.tenantId).then(ok, invalid);
+      return Promise.resolve(refusalOf(question) ?? this.call(run, question));
     } catch (error) {
-      const { message } = describeThrown(error);
-      return err({ code: 'InvalidCommand', message, outcome: 'not-applied', retryable: false });
+      return Promise.resolve(invalid(error));
     }
   }
 
   /** A run's calls take effect in the order in which it makes them, also if it does not await them. */
-  private call(run: RunRequest, { name, input, idempotencyKey, retryRejected, token }: Call): Promise<CallReply> {
+  private call(run: RunRequest, { name, input, idempotencyKey, retryRejected, token }: Call): Promise<Reply> {
     const gateway = this.options.gateway();
     const deadlineMs = performance.now() + defaultTiming.callTimeoutMs;
     const to = { sender: senderOf(run, token?.trim()), tenantId: run.job.tenantId, deadlineMs };
-    const send = (): Promise<CallReply> =>
+    const send = (): Promise<FunctionResult> =>
       gateway.call(to, { name, input, idempotencyKey, retryRejected, level: linearizable });
     const { begins, results } = this.stageFor(run, gateway.isMutation(name), token);
-    const forget = this.options.startedCalls?.add(run.job, name, idempotencyKey) ?? ignore;
+    const forget = this.options.startedCalls?.add(run.job, name, idempotencyKey);
     const result = begins === null ? send() : begins.then(send);
-    results.push(result.then(forget, forget));
-    return result;
+    const reply = (forget === undefined ? result : result.finally(forget)).then(ok, invalid);
+    results.push(reply);
+    return reply;
   }
 
   private stageFor(run: RunRequest, isMutation: boolean, token: string | undefined): Stage {
@@ -103,9 +107,7 @@ export class RunCalls {
   private async sign(run: RunRequest, options: SignTokenOptions, seenUs: number): Promise<Reply> {
     const token = await this.options.signer.sign(run.job.tenantId, options, seenUs);
     if (run.holder?.isPerCall !== true) return ok(token);
-    const { result } = await this.call(run, emptyRead);
-    return result.type === 'failure' ? err(result.failure) : ok(token);
+    const denial = failureOf(await this.call(run, emptyRead));
+    return denial === null ? ok(token) : err(denial);
   }
 }
-
-function ignore(): void {}

@@ -18,6 +18,7 @@ import type { OriginCheck } from '../network/origin-check.ts';
 import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
+import { andThen, type Awaitable } from '../platform/awaitable.ts';
 import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
@@ -44,7 +45,7 @@ import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from '../callers/http-li
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
-import { serveRoute } from './routes.ts';
+import { type RoutesOptions, serveRoute } from './routes.ts';
 import { type Share, shareMax } from '../callers/subject-quotas.ts';
 
 export interface HttpApiOptions extends CommandLanesOptions, HttpCallersOptions {
@@ -134,8 +135,9 @@ export class HttpApi {
   private readonly visitorResponses: ResponseBudget;
   private readonly claims: ClaimSupport;
   private readonly forwarder: RequestForwarder;
-  /** What ends each open exchange of a connection. There are several only if the caller pipelines. */
-  private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
+  private readonly routes: RoutesOptions;
+  /** The open exchanges of a connection. There are several only if the caller pipelines. */
+  private readonly exchanges = new WeakMap<Socket, Exchange[]>();
   private readonly failures = new LogThrottle();
   /** The number of admitted requests. */
   private running = 0;
@@ -150,6 +152,7 @@ export class HttpApi {
     this.visitorResponses = new ResponseBudget(shareMax * options.unreadBytesMax);
     this.callers = new HttpCallers(options);
     this.forwarder = new RequestForwarder(options);
+    this.routes = { forwarder: this.forwarder, ...options };
     this.claims = new ClaimSupport(options.versionInForce);
   }
 
@@ -161,16 +164,36 @@ export class HttpApi {
       return;
     }
     const exchange = this.begin(request, response);
-    const served = isApi
-      ? this.route(exchange)
-      : serveRoute(exchange, this.options, this.forwarder).then((answer) => this.send(exchange, answer));
-    served.catch((error: unknown) => {
-      if (this.failures.shouldLog(String(error)))
-        this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
-      if (response.headersSent) return void response.destroy();
-      const message = 'internal error; see the log of this node';
-      this.send(exchange, errorAnswer({ code: 'Unexpected', message, outcome: 'unknown', retryable: false }, 500));
-    });
+    try {
+      const answer = isApi ? this.route(exchange) : serveRoute(exchange, this.routes);
+      if (!(answer instanceof Promise)) return this.finish(exchange, answer);
+      answer.then(
+        (given) => this.finish(exchange, given),
+        (error: unknown) => this.finish(exchange, this.unexpected(exchange, error)),
+      );
+    } catch (error) {
+      this.finish(exchange, this.unexpected(exchange, error));
+    }
+  }
+
+  private finish(exchange: Exchange, answer: Answer | null): void {
+    try {
+      exchange.admission?.release();
+      this.send(exchange, answer);
+    } catch (error) {
+      this.send(exchange, this.unexpected(exchange, error));
+    }
+  }
+
+  /** Logs a bug. Returns its answer, or null if it is too late for one. */
+  private unexpected({ response }: Exchange, error: unknown): Answer | null {
+    if (this.failures.shouldLog(String(error)))
+      this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
+    const message = 'internal error; see the log of this node';
+    if (!response.headersSent)
+      return errorAnswer({ code: 'Unexpected', message, outcome: 'unknown', retryable: false }, 500);
+    response.destroy();
+    return null;
   }
 
   /** Running requests go on. */
@@ -189,32 +212,34 @@ export class HttpApi {
 
   private begin(request: IncomingMessage, response: ServerResponse): Exchange {
     const { socket } = request;
-    const open = this.exchanges.get(socket) ?? new Set();
-    if (!this.exchanges.has(socket)) {
-      this.exchanges.set(socket, open);
-      // A pipelined response that is waiting for its turn gets no event of its own.
-      socket.once('close', () => {
-        for (const end of open) end();
-      });
-    }
+    const open = this.exchanges.get(socket) ?? this.watch(socket);
     const isVisitor = this.options.authenticator.isRequired && bearerToken(request.headers) === undefined;
     const exchange = new Exchange(request, response, isVisitor ? this.visitorResponses : this.responses);
-    const end = (): void => {
-      open.delete(end);
-      if (open.size === 0) this.options.budget.idle(socket, isVisitor);
+    open.push(exchange);
+    response.on('close', () => {
+      if (exchange.hasEnded) return;
+      open.splice(open.indexOf(exchange), 1);
+      if (open.length === 0) this.options.budget.idle(socket, isVisitor);
       exchange.end();
-    };
-    open.add(end);
-    response.on('close', end);
+    });
     return exchange;
   }
 
-  private async route(exchange: Exchange): Promise<void> {
+  /** A pipelined response that is waiting for its turn gets no event of its own when the connection closes. */
+  private watch(socket: Socket): Exchange[] {
+    const open: Exchange[] = [];
+    this.exchanges.set(socket, open);
+    socket.once('close', () => {
+      for (const exchange of open.splice(0)) exchange.end();
+    });
+    return open;
+  }
+
+  private route(exchange: Exchange): Awaitable<Answer | null> {
     const { request, response } = exchange;
     const { headers, socket, url = '' } = request;
-    const refuse = (answer: Answer): void => this.send(exchange, answer);
     const untrusted = this.options.access.problem(headers, socket.localAddress, isEncrypted(socket));
-    if (untrusted !== null) return refuse(refusal(403, 'PermissionDenied', untrusted.message));
+    if (untrusted !== null) return refusal(403, 'PermissionDenied', untrusted.message);
     if (headers.origin !== undefined) {
       response.setHeader('access-control-allow-origin', headers.origin);
       response.setHeader('access-control-expose-headers', `retry-after, www-authenticate, ${endpointsHeader}`);
@@ -222,42 +247,44 @@ export class HttpApi {
     const [path = '', search = ''] = url.split('?', 2);
     const purpose = path.startsWith(callPath) ? 'call' : purposes.get(path);
     if (purpose === undefined)
-      return refuse(refusal(404, 'WrongUsage', 'unknown path; use /v1/exec, /v1/query or /v1/call/NAME'));
-    if (request.method === 'OPTIONS') return this.send(exchange, preflight);
-    if (request.method !== 'POST') return refuse(refusal(405, 'WrongUsage', `${path} takes only POST`));
+      return refusal(404, 'WrongUsage', 'unknown path; use /v1/exec, /v1/query or /v1/call/NAME');
+    if (request.method === 'OPTIONS') return preflight;
+    if (request.method !== 'POST') return refusal(405, 'WrongUsage', `${path} takes only POST`);
     const token = bearerToken(headers);
-    const { visitors, isPublic } = this.options;
-    // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
+    const { visitors } = this.options;
     const address = token === undefined ? visitors.addressOf(request) : String(remoteAddressOf(socket));
-    // The `await` also lets the parser deliver a body that came with the headers.
-    const login = await this.callers.identify(token, address);
-    if (!login.ok) return refuse(login.error);
-    const holder = login.value?.caller;
-    const caller = login.value?.isVerified === true ? holder : undefined;
-    const work = workOf(
-      purpose,
-      path,
-      search,
-      (token === undefined ? visitors.defaultTenant : holder?.tenantId) ?? 'all',
-    );
-    if (!work.ok) return refuse(work.error);
-    const target = work.value.purpose === 'call' ? work.value.target : null;
-    if (target !== null && this.options.actionCallers.actions.find(target.name)?.kind === 'action')
-      return this.send(exchange, await this.serveAction(exchange, target, work.value.timeoutMs, login.value));
-    const share = this.callers.admit(
-      login.value,
-      target && { tenantId: target.tenantId, isPublic: isPublic(target.name) },
-    );
-    if (!share.ok) return refuse(share.error);
-    const problem = bodyProblem(request) ?? this.loadProblem();
+    // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
+    return andThen(this.callers.identify(token, address), (login) => {
+      if (!login.ok) return login.error;
+      const ownTenant = token === undefined ? visitors.defaultTenant : login.value?.caller.tenantId;
+      const work = workOf(purpose, path, search, ownTenant ?? 'all');
+      return work.ok ? this.admit(exchange, work.value, login.value, { token, address }) : work.error;
+    });
+  }
+
+  private admit(
+    exchange: Exchange,
+    work: Work,
+    identity: Identity | undefined,
+    { token, address }: Pick<Sender, 'token' | 'address'>,
+  ): Awaitable<Answer | null> {
+    const { socket } = exchange.request;
+    const { actionCallers, isPublic } = this.options;
+    const target = work.purpose === 'call' ? work.target : null;
+    if (target !== null && actionCallers.actions.find(target.name)?.kind === 'action')
+      return this.serveAction(exchange, target, work.timeoutMs, identity);
+    const share = this.callers.admit(identity, target && { tenantId: target.tenantId, isPublic: isPublic(target.name) });
+    if (!share.ok) return share.error;
+    const problem = bodyProblem(exchange.request) ?? this.loadProblem();
     if (problem !== null) {
       share.value.end();
-      return refuse(problem);
+      return problem;
     }
-    await this.serveAdmitted(exchange, {
+    const caller = identity?.isVerified === true ? identity.caller : undefined;
+    return this.serveAdmitted(exchange, {
       sender: { token, caller: token === undefined ? caller : undefined, address, isEncrypted: isEncrypted(socket) },
-      work: work.value,
-      account: inputAccountOf(holder, socket),
+      work,
+      account: inputAccountOf(identity?.caller, socket),
       caller,
       share: share.value,
       tenants: new Set(),
@@ -294,8 +321,8 @@ export class HttpApi {
   }
 
   /** A request counts until its calls have settled and its exchange has ended. */
-  private async serveAdmitted(exchange: Exchange, admitted: Admitted): Promise<void> {
-    const { work, share, account } = admitted;
+  private serveAdmitted(exchange: Exchange, admitted: Admitted): Awaitable<Answer | null> {
+    const { share } = admitted;
     let reserved = 0;
     const reserve = (bytes: number): Answer | null => {
       if (this.bodyBytes + bytes > bodyBytesTotalMax)
@@ -306,27 +333,31 @@ export class HttpApi {
     };
     this.options.budget.established(exchange.request.socket);
     this.running += 1;
-    try {
-      const reading = readBody(exchange.request, reserve);
-      const body = reading instanceof Promise ? await reading : reading;
-      if (!body.ok) return this.send(exchange, body.error);
-      if (this.isStopping) return this.send(exchange, refusal(503, 'Unavailable', stoppingMessage));
-      let moved = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
-      if (moved === undefined) {
-        const answer = await this.options.inputs.run(account, this.perform(exchange, admitted, body.value));
-        this.nameOtherCluster(exchange, admitted);
-        moved = answer.error;
-        if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return this.send(exchange, answer);
-      }
-      const forwarded = { moved, body: body.value, timeoutMs: work.timeoutMs, ...exchange, signal: exchange.signal };
-      this.send(exchange, await this.forwarder.forward(forwarded));
-    } finally {
-      this.bodyBytes -= reserved;
-      exchange.onEnd(() => {
-        share.end();
-        if (--this.running === 0) this.drained();
-      });
-    }
+    exchange.admission = {
+      release: () => {
+        this.bodyBytes -= reserved;
+        exchange.onEnd(() => {
+          share.end();
+          if (--this.running === 0) this.drained();
+        });
+      },
+    };
+    return andThen(readBody(exchange.request, reserve), (body) =>
+      body.ok ? this.serveBody(exchange, admitted, body.value) : body.error,
+    );
+  }
+
+  private serveBody(exchange: Exchange, admitted: Admitted, body: Buffer): Awaitable<Answer | null> {
+    if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
+    const { work, account } = admitted;
+    const forward = (moved: ErrorReport): Promise<Answer | null> =>
+      this.forwarder.forward({ moved, body, timeoutMs: work.timeoutMs, ...exchange, signal: exchange.signal });
+    const moved = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
+    if (moved !== undefined) return forward(moved);
+    return this.options.inputs.run(account, this.perform(exchange, admitted, body)).then((answer) => {
+      this.nameOtherCluster(exchange, admitted);
+      return work.purpose === 'call' && answer.error?.code === 'TenantMoved' ? forward(answer.error) : answer;
+    });
   }
 
   private loadProblem(): Answer | null {

@@ -1,12 +1,13 @@
 import { decodeFailure, KimberliteError } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { RouteCaller, RunHandle } from '../actions/action-runs.ts';
-import type { ResponseHead, ResponsePart, RouteRequest } from '../actions/protocol/messages.ts';
+import type { ResponseHead, ResponsePart, RouteRequest, RunEnd } from '../actions/protocol/messages.ts';
 import type { Answer } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { forwardedHeader } from '../fleet/forwarded.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
+import type { Awaitable } from '../platform/awaitable.ts';
 import { resetConnection } from '../security/node-tls.ts';
 import { failed } from './call.ts';
 import { discardBody, readChunk, tooLarge } from './read-body.ts';
@@ -42,20 +43,23 @@ export class RouteTransfer implements RouteCaller {
   }
 
   /** Resolves with the node's own answer, or with null once the handler has responded. */
-  async run(): Promise<Answer | null> {
+  run(): Promise<Answer | null> {
     const { response } = this.exchange;
     const handle = (this.handle = this.call.run(this.input, undefined, this));
     this.exchange.onEnd(() => {
       clearTimeout(this.unread);
       if (!response.writableEnded) handle.left();
     });
-    const end = await handle.ended;
+    return handle.ended.then((end) => this.finish(end));
+  }
+
+  private finish(end: RunEnd): Awaitable<Answer | null> {
+    const { response } = this.exchange;
     this.handle = undefined;
     if (this.input.streamedBytes > 0) this.dropUpload();
     if (response.writableEnded || end.type === 'ok') {
       // The last part counts for its caller until it is read.
-      if (response.writableLength > 0) await this.exchange.ended;
-      return null;
+      return response.writableLength > 0 ? this.exchange.ended.then(() => null) : null;
     }
     if (!response.headersSent)
       return this.refusal ?? failed(new KimberliteError(decodeFailure(this.call.failureOf(end))));

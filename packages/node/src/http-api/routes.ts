@@ -9,9 +9,11 @@ import { type Fleet, proofHeader } from '../fleet/fleet.ts';
 import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
 import type { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
+import { andThen, type Awaitable } from '../platform/awaitable.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import { type Answer, refusal } from '../callers/answers.ts';
+import type { Identity } from '../callers/http-callers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { noBytes, readBody, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';
@@ -24,6 +26,7 @@ import { notInSite, type SiteOptions, SiteTransfer } from './site-transfer.ts';
 export interface RoutesOptions extends SiteOptions {
   readonly actionCallers: ActionCallers;
   readonly fleet: Fleet;
+  readonly forwarder: RequestForwarder;
   readonly access: OriginCheck;
   readonly logger: Logger;
 }
@@ -54,8 +57,9 @@ function asSent(
   if (forwarded?.url !== undefined) own.host = new URL(forwarded.url).host;
   const headers: HeaderList = [];
   for (const name of Object.keys(own)) {
-    const values = name === proofHeader || name === forwardedHeader ? [] : (own[name] ?? []);
-    for (const value of typeof values === 'string' ? [values] : values) headers.push([name, value]);
+    const given = name === proofHeader || name === forwardedHeader ? undefined : own[name];
+    if (typeof given === 'string') headers.push([name, given]);
+    else for (const value of given ?? []) headers.push([name, value]);
   }
   const sentUrl = forwarded?.url === undefined ? url : new URL(forwarded.url);
   const origin = forwarded?.siteOrigin ?? access.ownOrigin(sentUrl, request.socket.localPort);
@@ -126,85 +130,67 @@ function checkOrigin(
   return { status: 204, chunks: [], headers: allowed };
 }
 
-async function admit(
+function identify(
+  { headers }: IncomingMessage,
+  route: Route,
+  address: string,
+  callers: ActionCallers,
+): Awaitable<Result<Identity | undefined, Answer>> {
+  const token = bearerToken(headers);
+  if (route.public !== true || token === undefined) return callers.identify(token, address);
+  // The sender of a webhook may use the header for a secret of its own.
+  if (token.split('.').length !== 3) return callers.identify(undefined, address);
+  return andThen(callers.identify(token, address), (login) =>
+    !login.ok && login.error.status === 401 ? callers.identify(undefined, address) : login,
+  );
+}
+
+function admit(
   request: IncomingMessage,
   url: URL,
   { name, route }: Target,
   options: RoutesOptions,
-): Promise<Result<AdmittedCall, Answer>> {
+): Awaitable<Result<AdmittedCall, Answer>> {
   const { actionCallers: callers, visitors } = options;
   const { method, headers } = request;
   const address = visitors.addressOf(request);
-  const isPublic = route.public === true;
-  // The sender of a webhook may use the header for a secret of its own.
-  const given = bearerToken(headers);
-  const token = isPublic && given?.split('.').length !== 3 ? undefined : given;
-  let login = await callers.identify(token, address);
-  if (isPublic && token !== undefined && !login.ok && login.error.status === 401)
-    login = await callers.identify(undefined, address);
-  if (!login.ok) return login;
-  const own = login.value?.caller.tenantId ?? 'all';
-  const parameter = route.tenantParameter === false || url.search === '' ? null : url.searchParams.get('tenantId');
-  const tenant = routeTenant({ parameter, headers }, own === 'all' ? (visitors.defaultTenant ?? 1) : own, options);
-  if (!tenant.ok) return tenant;
-  const onlyReads = method === 'GET' || method === 'HEAD';
-  return callers.admit({ kind: 'route', name, tenantId: tenant.value, credentials: login.value, address, onlyReads });
+  return andThen(identify(request, route, address, callers), (login) => {
+    if (!login.ok) return login;
+    const own = login.value?.caller.tenantId ?? 'all';
+    const parameter = route.tenantParameter === false || url.search === '' ? null : url.searchParams.get('tenantId');
+    const tenant = routeTenant({ parameter, headers }, own === 'all' ? (visitors.defaultTenant ?? 1) : own, options);
+    if (!tenant.ok) return tenant;
+    const onlyReads = method === 'GET' || method === 'HEAD';
+    return callers.admit({ kind: 'route', name, tenantId: tenant.value, credentials: login.value, address, onlyReads });
+  });
 }
 
-/** Resolves with the node's own answer, or with null once the handler has responded. */
-export async function serveRoute(
+/** Reads the body, and runs the handler or passes the request on to its tenant's cluster. */
+function run(
   exchange: Exchange,
+  url: URL,
+  { route, params }: Target,
+  call: AdmittedCall,
   options: RoutesOptions,
-  forwarder: RequestForwarder,
-): Promise<Answer | null> {
+): Awaitable<Answer | null> {
   const { request, response } = exchange;
   const { method = '', headers } = request;
-  const url = urlOf(request);
-  // A `Request` cannot have that method.
-  const target = url === null || method === 'TRACE' ? null : find(method, url, options.actionCallers);
-  const found = target?.ok === true ? target.value : null;
-  if (url !== null && mayBeFile(request, found, options)) {
-    const hasRoute = target?.ok !== false || target.error.status !== 404;
-    // A page may share its path with the route that takes its form.
-    const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
-    const answer = await new SiteTransfer(exchange, options).run(url, hasFallback, (path) => {
-      const guard = find(method, new URL(path, url), options.actionCallers);
-      return guard.ok && hidesFile(guard.value);
-    });
-    if (answer !== notInSite || !hasRoute) return answer;
-  }
-  const early = checkOrigin(exchange, url, found, options);
-  if (early !== null) return early;
-  if (url === null || target === null) return refusal(400, 'WrongUsage', 'no route can take this method and URL');
-  if (!target.ok) return target.error;
-  const call = await admit(request, url, target.value, options);
-  if (!call.ok) return call.error;
-  options.budget.established(request.socket);
-  try {
-    const { route, params } = target.value;
-    const { moved, timeoutMs, reserve } = call.value;
-    const bytesMax = route.bodyBytesMax ?? bodyBytesMax;
-    const length = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
-    if (length !== null && length > bytesMax) return tooLarge(bytesMax);
-    const takesBody = method !== 'GET' && method !== 'HEAD';
-    // A streamed body can break off after the handler has begun, so a route must ask for that.
-    const isLarge = route.bodyBytesMax !== undefined && (length === null || length > chunkBytesMax);
-    // A forwarded body is kept, because it may have to be sent again.
-    const streams = takesBody && moved === undefined && isLarge;
-    const body = streams || length === 0 ? ok(noBytes) : await readBody(request, reserve, bytesMax);
+  const { moved, timeoutMs, reserve } = call;
+  const bytesMax = route.bodyBytesMax ?? bodyBytesMax;
+  const length = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
+  if (length !== null && length > bytesMax) return tooLarge(bytesMax);
+  const takesBody = method !== 'GET' && method !== 'HEAD';
+  // A streamed body can break off after the handler has begun, so a route must ask for that.
+  const isLarge = route.bodyBytesMax !== undefined && (length === null || length > chunkBytesMax);
+  // A forwarded body is kept, because it may have to be sent again.
+  const streams = takesBody && moved === undefined && isLarge;
+  return andThen(streams || length === 0 ? ok(noBytes) : readBody(request, reserve, bytesMax), (body) => {
     if (!body.ok) return body.error;
     const sent = asSent(request, url, options);
-    if (moved !== undefined)
-      return await forwarder.forward({
-        request,
-        response,
-        signal: exchange.signal,
-        moved,
-        timeoutMs,
-        body: body.value,
-        url: sent.url,
-        siteOrigin: sent.origin,
-      });
+    if (moved !== undefined) {
+      const original = { body: body.value, url: sent.url, siteOrigin: sent.origin };
+      return options.forwarder.forward({ request, response, signal: exchange.signal, moved, timeoutMs, ...original });
+    }
     const input: RouteRequest = {
       method,
       params,
@@ -215,8 +201,45 @@ export async function serveRoute(
       trustsLength: route.exactLength === true || method === 'HEAD',
     };
     const bytes = takesBody && body.value.length > 0 ? body.value : undefined;
-    return await new RouteTransfer(exchange, call.value, input, bytes, options.metrics).run();
-  } finally {
-    call.value.release();
-  }
+    return new RouteTransfer(exchange, call, input, bytes, options.metrics).run();
+  });
+}
+
+function serveTarget(
+  exchange: Exchange,
+  url: URL | null,
+  target: Result<Target, Answer> | null,
+  options: RoutesOptions,
+): Awaitable<Answer | null> {
+  const early = checkOrigin(exchange, url, target?.ok === true ? target.value : null, options);
+  if (early !== null) return early;
+  if (url === null || target === null) return refusal(400, 'WrongUsage', 'no route can take this method and URL');
+  if (!target.ok) return target.error;
+  return andThen(admit(exchange.request, url, target.value, options), (call) => {
+    if (!call.ok) return call.error;
+    exchange.admission = call.value;
+    options.budget.established(exchange.request.socket);
+    return run(exchange, url, target.value, call.value, options);
+  });
+}
+
+/** Gives the node's own answer, or null once the handler or the site has responded. */
+export function serveRoute(exchange: Exchange, options: RoutesOptions): Awaitable<Answer | null> {
+  const { request } = exchange;
+  const { method = '', headers } = request;
+  const url = urlOf(request);
+  // A `Request` cannot have that method.
+  const target = url === null || method === 'TRACE' ? null : find(method, url, options.actionCallers);
+  const found = target?.ok === true ? target.value : null;
+  if (url === null || !mayBeFile(request, found, options)) return serveTarget(exchange, url, target, options);
+  const hasRoute = target?.ok !== false || target.error.status !== 404;
+  // A page may share its path with the route that takes its form.
+  const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
+  const isGuarded = (path: string): boolean => {
+    const guard = find(method, new URL(path, url), options.actionCallers);
+    return guard.ok && hidesFile(guard.value);
+  };
+  return new SiteTransfer(exchange, options)
+    .run(url, hasFallback, isGuarded)
+    .then((answer) => (answer === notInSite && hasRoute ? serveTarget(exchange, url, target, options) : answer));
 }

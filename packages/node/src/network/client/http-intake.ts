@@ -1,4 +1,4 @@
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { transferTimeoutMs } from '../socket-limits.ts';
 import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
@@ -20,6 +20,8 @@ export interface HttpIntakeOptions {
   readonly inputs: InputScheduler;
   /** Whose turns a connection takes. Nothing that it sends is known yet. */
   readonly callerOf: (socket: Socket) => unknown;
+  /** Gets each request at the end of its turn. Unlike a listener of the server, it finds a body that came with the headers. */
+  readonly request?: RequestListener;
   /** Called after each read from a socket. */
   readonly read?: (() => void) | undefined;
 }
@@ -62,6 +64,8 @@ class Connection implements Iterator<Step, void> {
   private state: 'idle' | 'queued' | 'turn' | 'full' = 'idle';
   /** The bytes for a turn that starts at once. */
   private offered: Buffer | null = null;
+  /** The responses to the requests that this turn has parsed. */
+  private readonly parsed: ServerResponse[] = [];
   private unanswered = 0;
   private isAfterBlankLine = false;
 
@@ -107,6 +111,7 @@ class Connection implements Iterator<Step, void> {
 
   track(request: IncomingMessage, response: ServerResponse): void {
     this.unanswered += 1;
+    this.parsed.push(response);
     response.on('close', () => {
       this.unanswered -= 1;
       if (!request.complete && !this.socket.destroyed) this.limitDiscarding(request);
@@ -129,9 +134,10 @@ class Connection implements Iterator<Step, void> {
     // A single request takes one turn together with its body.
     const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
     this.isAfterBlankLine = end === after;
-    if (end === chunk.length) return this.parse(chunk);
-    this.parse(chunk.subarray(0, end));
-    this.socket.unshift(chunk.subarray(end));
+    this.parse(end === chunk.length ? chunk : chunk.subarray(0, end));
+    for (let response = this.parsed.shift(); response !== undefined; response = this.parsed.shift())
+      this.options.request?.(response.req, response);
+    if (end < chunk.length) this.socket.unshift(chunk.subarray(end));
   }
 
   /** After the response, Node discards the rest of the body for as long as it arrives. */

@@ -107,7 +107,7 @@ export class InputScheduler {
   }
 
   /** Resolves with what the steps return, and rejects if one throws. */
-  run<T>(account: InputAccount, steps: Steps<T>): Promise<T> {
+  run<T>(account: InputAccount, steps: Steps<T | Promise<T>>): Promise<T> {
     return new Promise((resolve, reject) => this.add(account, settle(steps, resolve, reject)));
   }
 
