@@ -1,4 +1,5 @@
 import { assert } from '../assert.ts';
+import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
 import { type Place, Turns } from './turns.ts';
 
@@ -18,7 +19,7 @@ interface Tenant<Work, A extends Account> extends Place<Tenant<Work, A>> {
 /** Decides whose turn is next: round-robin between tenants, and between the callers of each. See docs/internals/requests.md#fairness. */
 export class FairQueue<Work, A extends Account = Account> {
   readyCount = 0;
-  private readonly tenants = new Map<unknown, Tenant<Work, A>>();
+  private readonly tenants = new YoungMap<unknown, Tenant<Work, A>>();
   private readonly turns = new Turns<Tenant<Work, A>>();
   private readonly createWork: () => Work;
 

@@ -1,3 +1,4 @@
+import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
 
 /** Whether a holder may come to hold `amount`: at most a multiple of what is free, so that a newcomer finds some left. */
@@ -10,7 +11,7 @@ export const queryMemory = { sharedBytes: 134_217_728, smallBytes: 1_048_576 } a
 export class Share {
   used = 0;
   readonly capacity: number;
-  private readonly tenants = new Map<unknown, { used: number; readonly callers: Map<unknown, number> }>();
+  private readonly tenants = new YoungMap<unknown, { used: number; readonly callers: Map<unknown, number> }>();
 
   constructor(capacity = Number.POSITIVE_INFINITY) {
     this.capacity = capacity;

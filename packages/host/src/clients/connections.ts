@@ -1,4 +1,5 @@
 import type { ClientId, RequestNumber, SessionNumber } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import type { ServerMessage } from '@kimberlite/wire';
 import type { ConnectionId } from '../context/ports.ts';
 
@@ -13,7 +14,7 @@ interface Connection {
   /** Bytes of the answers in the outbox. */
   answerBytes: number;
   /** Requests whose outcomes are in the outbox, with their session. */
-  readonly outcomes: Map<RequestNumber, SessionNumber>;
+  outcomes: Map<RequestNumber, SessionNumber> | null;
 }
 
 /** A quarter of the default `clientQueueBytes`, at which a node disconnects the client. */
@@ -24,11 +25,11 @@ const answerBytesMaxDefault = 16_777_216;
  * consistent.
  */
 export class Connections {
-  private readonly byConnection = new Map<ConnectionId, Connection>();
+  private readonly byConnection = new YoungMap<ConnectionId, Connection>();
   /**
    * Oldest first. Replies go to the newest connection, and to the previous one again if the client closes the newest.
    */
-  private readonly byClient = new Map<ClientId, ConnectionId[]>();
+  private readonly byClient = new YoungMap<ClientId, ConnectionId[]>();
   private readonly waiting = new Set<ConnectionId>();
   private readonly answerBytesMax: number;
   /** Messages arrive and leave in runs for one connection. */
@@ -44,7 +45,7 @@ export class Connections {
   }
 
   open(id: ConnectionId): void {
-    this.last = { id, client: null, version: 0, outbox: [], answerBytes: 0, outcomes: new Map() };
+    this.last = { id, client: null, version: 0, outbox: [], answerBytes: 0, outcomes: null };
     this.byConnection.set(id, this.last);
   }
 
@@ -115,9 +116,9 @@ export class Connections {
    * frame; sending it once bounds a flush by the size of the session table.
    */
   admitOutcome(id: ConnectionId, session: SessionNumber, number: RequestNumber): boolean {
-    const outcomes = this.find(id)?.outcomes;
-    if (outcomes === undefined || outcomes.get(number) === session) return false;
-    outcomes.set(number, session);
+    const connection = this.find(id);
+    if (connection === undefined || connection.outcomes?.get(number) === session) return false;
+    (connection.outcomes ??= new Map()).set(number, session);
     return true;
   }
 
@@ -158,8 +159,7 @@ export class Connections {
       const { outbox: messages, version } = connection;
       connection.outbox = [];
       connection.answerBytes = 0;
-      // Clearing allocates a new table, even for an empty map.
-      if (connection.outcomes.size > 0) connection.outcomes.clear();
+      connection.outcomes = null;
       if (messages.length > 0) send(id, messages, version);
     }
     this.waiting.clear();

@@ -1,4 +1,5 @@
 import { type ClientId, isInForce, type ReplicaId, view, type View } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import { type ClientReply, settledView } from '@kimberlite/vsr';
 import type { ClientMessage, ConnectionErrorCode, ServerMessage } from '@kimberlite/wire';
 import type { HostContext } from '../context/host-context.ts';
@@ -23,7 +24,7 @@ export interface ResponsesOptions<State> extends Pick<HostContext<State>, 'host'
 /** Sends replies, refusals and errors. A connection's messages of one event-loop iteration become one frame, or end its single call. */
 export class Responses<State> {
   /** The connections that close with their reply. */
-  readonly singleCalls = new Map<ConnectionId, SingleCall>();
+  readonly singleCalls = new YoungMap<ConnectionId, SingleCall>();
   readonly requestTimer: RequestTimer | undefined;
   isFlushScheduled = false;
   private readonly options: ResponsesOptions<State>;

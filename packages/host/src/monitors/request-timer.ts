@@ -1,12 +1,13 @@
 import { requestQueueMax, unreachable } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import type { ClientReply } from '@kimberlite/vsr';
 import type { Clock, ConnectionId, RequestKind } from '../context/ports.ts';
 
 /** Unanswered requests of one kind that are timed per connection: as many as a primary queues for all clients. */
 export const timedRequestsMax = requestQueueMax;
 
-/** Arrival times in microseconds, by request or query number. */
-type Arrivals = Readonly<Record<RequestKind, Map<number, number>>>;
+/** Arrival times in microseconds, by connection and then by request or query number. */
+type Arrivals = YoungMap<ConnectionId, Map<number, number>>;
 
 /**
  * Times requests from their arrival until their reply is sent. It reads the clock at most twice per event-loop iteration:
@@ -15,7 +16,7 @@ type Arrivals = Readonly<Record<RequestKind, Map<number, number>>>;
 export class RequestTimer {
   private readonly clock: Clock;
   private readonly observe: (kind: RequestKind, durationUs: number) => void;
-  private readonly arrivals = new Map<ConnectionId, Arrivals>();
+  private readonly arrivals: Readonly<Record<RequestKind, Arrivals>> = { write: new YoungMap(), read: new YoungMap() };
   /** Arrival times of the requests that were answered in this iteration. */
   private readonly answered: Readonly<Record<RequestKind, number[]>> = { write: [], read: [] };
   private iterationStartUs: number | null = null;
@@ -27,12 +28,9 @@ export class RequestTimer {
 
   /** A resent request keeps its first arrival time. Otherwise no duration could exceed the client's resend interval. */
   arrived(connection: ConnectionId, kind: RequestKind, number: number): void {
-    let arrivals = this.arrivals.get(connection);
-    if (arrivals === undefined) {
-      arrivals = { write: new Map(), read: new Map() };
-      this.arrivals.set(connection, arrivals);
-    }
-    const waiting = kind === 'read' ? arrivals.read : arrivals.write;
+    const arrivals = kind === 'read' ? this.arrivals.read : this.arrivals.write;
+    let waiting = arrivals.get(connection);
+    if (waiting === undefined) arrivals.set(connection, (waiting = new Map()));
     if (waiting.has(number)) return;
     // Some requests never get a reply, such as those that a client abandons during a view change.
     if (waiting.size >= timedRequestsMax) waiting.clear();
@@ -44,9 +42,9 @@ export class RequestTimer {
   replied(connection: ConnectionId, reply: ClientReply): void {
     switch (reply.type) {
       case 'outcome':
-        return this.finish(this.arrivals.get(connection)?.write, reply.number, this.answered.write);
+        return this.finish(this.arrivals.write.get(connection), reply.number, this.answered.write);
       case 'answer':
-        return this.finish(this.arrivals.get(connection)?.read, reply.query, this.answered.read);
+        return this.finish(this.arrivals.read.get(connection), reply.query, this.answered.read);
       case 'refused':
       case 'mismatch':
         return this.forget(connection, 'write', reply.number);
@@ -55,18 +53,19 @@ export class RequestTimer {
       case 'registered':
       case 'evicted':
         // A new session numbers its requests from the start.
-        return this.arrivals.get(connection)?.write.clear();
+        return this.arrivals.write.get(connection)?.clear();
       default:
         unreachable(reply);
     }
   }
 
   forget(connection: ConnectionId, kind: RequestKind, number: number): void {
-    this.arrivals.get(connection)?.[kind].delete(number);
+    this.arrivals[kind].get(connection)?.delete(number);
   }
 
   close(connection: ConnectionId): void {
-    this.arrivals.delete(connection);
+    this.arrivals.write.delete(connection);
+    this.arrivals.read.delete(connection);
   }
 
   /** Call it after sending the replies of this iteration. */

@@ -1,5 +1,5 @@
 import type { Caller } from '@kimberlite/base';
-import { type Account, Share } from '@kimberlite/base/internal';
+import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
 import { type Answer, errorAnswer, stoppingMessage } from '../callers/answers.ts';
@@ -32,6 +32,15 @@ export interface RouteCaller {
   refuse(answer: Answer): void;
 }
 
+/** Consecutive calls of a run that can be sent together: queries, or mutations with one token. */
+export interface Stage {
+  readonly isMutation: boolean;
+  readonly token: string | undefined;
+  readonly results: Promise<Reply>[];
+  /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
+  begins: Promise<unknown> | null;
+}
+
 export interface RunRequest {
   readonly job: Job;
   readonly definition: Action | Route;
@@ -39,10 +48,12 @@ export interface RunRequest {
   /** The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted caller. */
   readonly holder?: Caller | undefined;
   /** Returns why the caller has lost its access, or null. The run then ends. */
-  readonly lapsed?: (ignoresSignOut?: boolean) => string | null;
+  readonly lapsed?: ((ignoresSignOut?: boolean) => string | null) | undefined;
   /** When the caller's token expires. The run goes on, because ending it could leave its work half done. */
   readonly expiresAtMs?: number | undefined;
   readonly route?: RouteCaller | undefined;
+  /** `RunCalls` keeps it here, because a `WeakMap` would carry each result through a collection. */
+  lastStage?: Stage | undefined;
 }
 
 export interface RunHandle {
@@ -144,7 +155,7 @@ export class ActionRuns {
   readonly bytes = new Share(heldBytesMax);
   readonly memory: RouteMemory;
   private readonly options: ActionRunsOptions;
-  private readonly runs = new Map<number, Run>();
+  private readonly runs = new YoungMap<number, Run>();
   private readonly queue: WaitingRuns<Run>;
   private readonly tokenChecks = setInterval(() => {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run, mayHaveSignedOut(run));
@@ -177,7 +188,7 @@ export class ActionRuns {
 
   submit(request: RunRequest): RunHandle {
     const id = ++this.lastId;
-    const { account, job } = request;
+    const { job, definition, account, holder, lapsed, expiresAtMs, route } = request;
     const ended = new Promise<RunEnd>((resolve) => {
       const fits = bytesOf(request) <= this.bytes.available(account);
       const run: Run = {
@@ -190,7 +201,14 @@ export class ActionRuns {
         hasBody: false,
         asking: 0,
         mutatedMs: -Infinity,
-        ...request,
+        lastStage: undefined,
+        job,
+        definition,
+        account,
+        holder,
+        lapsed,
+        expiresAtMs,
+        route,
       };
       this.runs.set(id, run);
       this.bytes.add(account, bytesOf(request));

@@ -1,4 +1,4 @@
-import { type Account, Share } from '@kimberlite/base/internal';
+import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
 import { assumedResponseBytes, downloadBytesMin, paceMs } from './protocol/limits.ts';
 
 /** The narrowest window. With `paceMs.min`, it lets a visitor begin 120 slow runs a second. */
@@ -17,7 +17,7 @@ const burstPeriods = { first: 10, later: 5 } as const;
 export class RoutePace<Run extends { readonly account: Account }> {
   private readonly capacity: number;
   /** When each run in the window began, oldest first. */
-  private readonly recent = new Map<Run, number>();
+  private readonly recent = new YoungMap<Run, number>();
   private readonly counts = new Share();
   private largestBytes = assumedResponseBytes;
   /** Places that the window has gained, so that it does not limit a steady load. They do not raise a visitor's part. */

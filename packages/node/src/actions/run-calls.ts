@@ -6,7 +6,7 @@ import { runCaller, type StartedCalls } from '@kimberlite/functions/runtime';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
 import { type FunctionResult, type Gateway, linearizable } from '../gateway/gateway.ts';
-import { failureOf, type RunRequest } from './action-runs.ts';
+import { failureOf, type RunRequest, type Stage } from './action-runs.ts';
 import type { Question, Reply } from './protocol/messages.ts';
 import type { TokenSigner } from './token-signer.ts';
 
@@ -23,15 +23,6 @@ const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined
 
 /** Queries that a run has in flight. Each is a flight of its own, so this bounds what a node's runs send to the primary at once. */
 const queriesMax = 32;
-
-/** Consecutive calls of a run that can be sent together: queries, or mutations with one token. */
-interface Stage {
-  readonly isMutation: boolean;
-  readonly token: string | undefined;
-  readonly results: Promise<Reply>[];
-  /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
-  begins: Promise<unknown> | null;
-}
 
 function senderOf(run: RunRequest, token: string | undefined): Sender {
   const { address, runId } = run.job;
@@ -51,7 +42,6 @@ function refusalOf({ name, token }: Call): Reply | null {
 /** Answers the questions of handlers. The run decides the tenant, whatever the child sends. */
 export class RunCalls {
   private readonly options: RunCallsOptions;
-  private readonly lastStages = new WeakMap<RunRequest, Stage>();
 
   constructor(options: RunCallsOptions) {
     this.options = options;
@@ -84,7 +74,7 @@ export class RunCalls {
   }
 
   private stageFor(run: RunRequest, isMutation: boolean, token: string | undefined): Stage {
-    const last = this.lastStages.get(run);
+    const last = run.lastStage;
     if (last?.isMutation === isMutation) {
       const hasSpace = isMutation ? last.begins !== null && last.token === token : last.results.length < queriesMax;
       if (hasSpace) return last;
@@ -96,7 +86,7 @@ export class RunCalls {
       begins: last === undefined ? null : Promise.all(last.results),
     };
     void stage.begins?.then(() => (stage.begins = null));
-    this.lastStages.set(run, stage);
+    run.lastStage = stage;
     return stage;
   }
 

@@ -134,7 +134,12 @@ export class ClientNetwork implements Clients {
     this.callTokens = new CallTokenChecker(options.authenticator, options.fleet);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
     const { inputs, visitors, congested, logger } = options;
-    const intake = new HttpIntake(server, { inputs, callerOf: (socket) => visitors.peerOf(socket), read: congested, request: options.request });
+    const intake = new HttpIntake(server, {
+      inputs,
+      callerOf: (socket) => visitors.peerOf(socket),
+      read: congested,
+      request: options.request,
+    });
     options.tls?.protect(server, 'client', options.budget);
     this.proxyProtocol = new ProxyProtocol(server, { isFromProxy: (socket) => visitors.isFromProxy(socket), logger });
     options.budget.guard(server);

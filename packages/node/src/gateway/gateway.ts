@@ -85,7 +85,11 @@ export class Gateway {
   }
 
   /** During a deploy, the primary may have another module than this node. */
-  private async callOtherKind(to: Addressed, call: FunctionCall, { result, isQuery }: FunctionResult): Promise<FunctionResult> {
+  private async callOtherKind(
+    to: Addressed,
+    call: FunctionCall,
+    { result, isQuery }: FunctionResult,
+  ): Promise<FunctionResult> {
     const other = await (isQuery ? this.mutate(to, call, unchanged) : this.ask(to, call, unchanged));
     return !isQuery && hasCode(other, 'FunctionNotFound') ? { result, isQuery } : { result: other, isQuery: !isQuery };
   }
@@ -98,7 +102,8 @@ export class Gateway {
       `exec ${lane}`,
       (settle) => this.options.flights.command(sender, lane, { packed, isMutation: false, deadlineMs, settle }),
       (driver, timeoutMs) => driver.command(packed, { timeoutMs }, undefined, undefined, tenantId),
-hasId ? retryableWithKey : unchanged);
+      hasId ? retryableWithKey : unchanged,
+    );
   }
 
   /** The query is cancelled when `left` resolves. */
@@ -113,7 +118,8 @@ hasId ? retryableWithKey : unchanged);
         const controller = new AbortController();
         void left.then(() => controller.abort('ended'));
         return driver.query(packed, linearizable, { timeoutMs, signal: controller.signal }, tenantId);
-      },unchanged,
+      },
+      unchanged,
     );
   }
 
@@ -131,13 +137,16 @@ hasId ? retryableWithKey : unchanged);
       'call',
       (settle) =>
         this.options.flights.query(sender, level, { packed: encode(), isMutation: false, deadlineMs, settle }),
-      (driver, timeoutMs, token) => driver.query(encode(token), level, { timeoutMs }, tenantId),finish,
+      (driver, timeoutMs, token) => driver.query(encode(token), level, { timeoutMs }, tenantId),
+      finish,
     );
   }
 
   private mutate<T>(
     to: Addressed,
-    { name, input, idempotencyKey: idempotencyId, retryRejected }: FunctionCall, finish: Finish<T>): Promise<T> {
+    { name, input, idempotencyKey: idempotencyId, retryRejected }: FunctionCall,
+    finish: Finish<T>,
+  ): Promise<T> {
     const { sender, tenantId, deadlineMs } = to;
     const key = idempotencyId && { idempotencyId, ...(retryRejected && { retryRejected }) };
     const encode = (token?: string): Uint8Array =>
@@ -149,7 +158,8 @@ hasId ? retryableWithKey : unchanged);
       (settle) =>
         this.options.flights.command(sender, group, { packed: encode(), isMutation: true, deadlineMs, settle }),
       (driver, timeoutMs, token) => driver.mutation(encode(token), { timeoutMs }, tenantId),
-idempotencyId === undefined ? finish : (result) => finish(retryableWithKey(result)));
+      idempotencyId === undefined ? finish : (result) => finish(retryableWithKey(result)),
+    );
   }
 
   private send<T>(
@@ -157,10 +167,13 @@ idempotencyId === undefined ? finish : (result) => finish(retryableWithKey(resul
     purpose: Purpose,
     directly: (settle: Call['settle']) => void,
     byClient: (driver: Driver, timeoutMs: number, token?: string) => Promise<CallResult>,
-finish: Finish<T>): Promise<T> {
+    finish: Finish<T>,
+  ): Promise<T> {
     const useClient = (): Promise<T> => {
       const timeoutMs = Math.max(0, deadlineMs - performance.now());
-      return this.clients.use(sender, tenantId, purpose, (driver, token) => byClient(driver, timeoutMs, token)).then(finish);
+      return this.clients
+        .use(sender, tenantId, purpose, (driver, token) => byClient(driver, timeoutMs, token))
+        .then(finish);
     };
     if (!this.isDirect || this.options.fleet.movedError(tenantId) !== undefined) return useClient();
     // A flight settles inside the host's flush, so a client is used only after that.

@@ -273,7 +273,10 @@ export class HttpApi {
     const target = work.purpose === 'call' ? work.target : null;
     if (target !== null && actionCallers.actions.find(target.name)?.kind === 'action')
       return this.serveAction(exchange, target, work.timeoutMs, identity);
-    const share = this.callers.admit(identity, target && { tenantId: target.tenantId, isPublic: isPublic(target.name) });
+    const share = this.callers.admit(
+      identity,
+      target && { tenantId: target.tenantId, isPublic: isPublic(target.name) },
+    );
     if (!share.ok) return share.error;
     const problem = bodyProblem(exchange.request) ?? this.loadProblem();
     if (problem !== null) {
