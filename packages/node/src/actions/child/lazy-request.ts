@@ -1,7 +1,9 @@
 import type { RouteRequest } from '../protocol/messages.ts';
+import { allowStandIns, type Answer } from './stand-ins.ts';
 
 // The stream and the signal of a `Request` cost more than the rest of a small route, and most handlers use neither. Up to Node 22, a
 // `Request` keeps its state under symbols, so an object that builds the real one when a symbol is read passes for it, even in `fetch`.
+// Later runtimes need `allowRequestStandIns`.
 
 type Body = Uint8Array | ReadableStream<Uint8Array> | null;
 type Head = Pick<RouteRequest, 'method' | 'url' | 'headers'>;
@@ -17,6 +19,8 @@ export class RequestSource {
   private built: Request | undefined;
   private earlyHeaders: Headers | undefined;
   private isTaken = false;
+  /** The class whose instance the handler has got. An application may replace the global during the run. */
+  private readonly Class = Request;
 
   constructor(head: Head, body: Body, signal: () => AbortSignal | null) {
     this.head = head;
@@ -25,6 +29,8 @@ export class RequestSource {
   }
 
   request(): Request {
+    // An application that has replaced the class gets an instance of its own.
+    if (allowed?.Request === this.Class) return allowed.create(this);
     if (prototype === undefined) prototype = lazyPrototype();
     return prototype === null ? this.real() : standIn(prototype, this);
   }
@@ -44,7 +50,13 @@ export class RequestSource {
     if (this.built !== undefined) return this.built;
     const { head, body, earlyHeaders } = this;
     const headers = earlyHeaders ?? head.headers;
-    this.built = new Request(head.url, { method: head.method, headers, body, duplex: 'half', signal: this.signal() });
+    this.built = new this.Class(head.url, {
+      method: head.method,
+      headers,
+      body,
+      duplex: 'half',
+      signal: this.signal(),
+    });
     if (this.isTaken) this.built.arrayBuffer().catch(() => {});
     if (earlyHeaders !== undefined) mirror(earlyHeaders, this.built.headers);
     return this.built;
@@ -61,35 +73,53 @@ function mirror(held: Headers, copy: Headers): void {
   }
 }
 
-class LazyRequest {
-  declare [source]: RequestSource;
+const readers: Readonly<Record<string, (bytes: Uint8Array) => Promise<unknown>>> = {
+  arrayBuffer: async (bytes) => new Uint8Array(bytes).buffer,
+  text: async (bytes) => decoder.decode(bytes),
+  json: async (bytes) => JSON.parse(decoder.decode(bytes)),
+};
 
-  get method(): string {
-    return this[source].head.method;
-  }
+const getters: Readonly<Record<string, (from: RequestSource) => unknown>> = {
+  method: (from) => from.head.method,
+  url: (from) => from.head.url,
+  headers: (from) => from.headers(),
+};
 
-  get url(): string {
-    return this[source].head.url;
-  }
+/** How a stand-in answers for a member of `Request`. */
+function answerFor(name: string, original: (...args: unknown[]) => unknown): Answer<RequestSource> {
+  const read = readers[name];
+  if (read === undefined) return getters[name] ?? ((from, args) => original.apply(from.real(), args));
+  return (from) => {
+    const bytes = from.take();
+    return bytes === null ? original.call(from.real()) : read(bytes);
+  };
+}
 
-  get headers(): Headers {
-    return this[source].headers();
-  }
+let allowed: { readonly Request: typeof Request; readonly create: (from: RequestSource) => Request } | undefined;
 
-  async arrayBuffer(): Promise<ArrayBuffer> {
-    const bytes = this[source].take();
-    return bytes === null ? this[source].real().arrayBuffer() : new Uint8Array(bytes).buffer;
-  }
+/**
+ * Apart from its own members, only its constructor and `fetch` read the private state of a `Request`. This changes those globals, so
+ * only the child may call it, before the application can see them.
+ */
+export function allowRequestStandIns(): void {
+  const Native = Request;
+  const { create, sourceOf } = allowStandIns(Native.prototype, answerFor);
+  const withReal = (args: unknown[]): unknown[] => {
+    const from = sourceOf(args[0]);
+    return from === undefined ? args : [from.real(), ...args.slice(1)];
+  };
+  const Accepting: typeof Request = new Proxy(Native, {
+    construct: (_, args, target) => Reflect.construct(Native, withReal(args), target === Accepting ? Native : target),
+  });
+  globalThis.Request = Native.prototype.constructor = Accepting;
+  globalThis.fetch = new Proxy(fetch, {
+    apply: (original, self, args) => Reflect.apply(original, self, withReal(args)),
+  });
+  allowed = { Request: Accepting, create };
+}
 
-  async text(): Promise<string> {
-    const bytes = this[source].take();
-    return bytes === null ? this[source].real().text() : decoder.decode(bytes);
-  }
-
-  async json(): Promise<unknown> {
-    const bytes = this[source].take();
-    return bytes === null ? this[source].real().json() : JSON.parse(decoder.decode(bytes));
-  }
+interface LazyRequest {
+  [source]: RequestSource;
 }
 
 let prototype: object | null | undefined;
@@ -105,8 +135,16 @@ function standIn(members: object, from: RequestSource): Request {
 /** Null if this runtime's `Request` does not accept a stand-in. */
 function lazyPrototype(): object | null {
   const members = Object.create(Request.prototype) as object;
-  for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(LazyRequest.prototype)))
-    if (name !== 'constructor') Object.defineProperty(members, name, { ...member, enumerable: true });
+  for (const name of Object.keys({ ...getters, ...readers })) {
+    const answer = answerFor(name, function (this: Request) {
+      return Reflect.get(this, name).call(this);
+    });
+    const member = function (this: LazyRequest): unknown {
+      return answer(this[source], []);
+    };
+    const access = name in getters ? { get: member } : { value: member, writable: true };
+    Object.defineProperty(members, name, { enumerable: true, configurable: true, ...access });
+  }
   const probe = new RequestSource({ method: 'PUT', url: 'http://localhost/', headers: [] }, null, () => null);
   for (const key of Object.getOwnPropertySymbols(probe.real())) {
     symbols[key] = {

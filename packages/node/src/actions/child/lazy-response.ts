@@ -1,9 +1,10 @@
-// The stream of a `Response` takes a third of a small route's time in this process. In Node 20, a `Response` keeps its body in a
+// The stream of a `Response` takes a third of a small route's time in this process. Up to Node 22, a `Response` keeps its body in a
 // record under a symbol. A real response with a text can therefore get a record that makes its stream when something reads it.
 
 type State = { body: unknown } | undefined;
 
-const withoutBody = [204, 205, 304];
+/** The statuses that allow no body. */
+export const withoutBody: readonly number[] = [204, 205, 304];
 
 /** Has the members of the Fetch standard's body. */
 class TextBody {
@@ -41,37 +42,41 @@ export function unreadTextOf(response: Response): string | undefined {
 
 /**
  * Changes the global `Response`, so only the child may call it, before the application can see the class. The change waits for the
- * first use, which loads undici (see prepare-fetch.ts). Later runtimes may load that even for the descriptor, and stay as they are.
+ * first use, which loads undici (see prepare-fetch.ts). Later runtimes load that even for the descriptor; see lazy-bodies.ts.
  */
 export function deferResponseStreams(): void {
   if (!process.version.startsWith('v20.')) return;
   const lazy = Object.getOwnPropertyDescriptor(globalThis, 'Response');
-  if (lazy?.get === undefined) return replaceClass();
+  if (lazy?.get === undefined) return deferStreamsNow();
   const get = (): typeof Response => {
     Object.defineProperty(globalThis, 'Response', lazy);
-    replaceClass();
+    deferStreamsNow();
     return Response;
   };
   Object.defineProperty(globalThis, 'Response', { ...lazy, get });
 }
 
-function replaceClass(): void {
+/** The same without waiting. */
+export function deferStreamsNow(): void {
   const Native = Response;
   const probe = new Native('probe');
   stateKey = Object.getOwnPropertySymbols(probe).find(
     (key) => Object.keys(stateOf(probe, key)?.body ?? {}).join() === 'stream,source,length',
   );
   if (stateKey === undefined) return;
-
-  function withText(text: string, type: string, init: ResponseInit | undefined): Response {
+  replaceTextConstructors((text, type, init) => {
     const response = new Native(null, init);
     const state = stateOf(response);
     if (state === undefined || withoutBody.includes(response.status)) return new Native(text, init);
     state.body = new TextBody(text, Native);
     if (!response.headers.has('content-type')) response.headers.set('content-type', type);
     return response;
-  }
+  });
+}
 
+/** Has `new Response(text)` and `Response.json` call `withText`, with the default content type. */
+export function replaceTextConstructors(withText: (text: string, type: string, init?: ResponseInit) => Response): void {
+  const Native = Response;
   const Deferring: typeof Response = new Proxy(Native, {
     construct: (_, args: [unknown, ResponseInit?], target) =>
       typeof args[0] === 'string' && target === Deferring

@@ -16,7 +16,7 @@ import { startGuardThread } from './guard-thread.ts';
 import { usedBytes } from './idle-watch.ts';
 import { spoolLargeBodies } from './large-bodies.ts';
 import { LargeReads, paceLargeReads } from './large-reads.ts';
-import { deferResponseStreams } from './lazy-response.ts';
+import { installLazyBodies } from './lazy-bodies.ts';
 import { withFetchPrepared } from './prepare-fetch.ts';
 import { Spool } from './spool.ts';
 
@@ -79,8 +79,10 @@ function freed(): void {
 async function load({ path, texts, spoolDirectory }: Load): Promise<void> {
   try {
     await guarded;
-    deferResponseStreams();
-    const { functions } = await withFetchPrepared(() => loadFunctions(path, texts));
+    const { functions } = await withFetchPrepared(() => {
+      installLazyBodies();
+      return loadFunctions(path, texts);
+    });
     const spool = new Spool({ directory: spoolDirectory, memoryBytes, freed });
     if (editionHas(functions, 'paced-routes')) {
       spoolLargeBodies(spool);

@@ -19,6 +19,14 @@ const urlHeaders = ['location', 'content-location', 'refresh'];
 const escapeUrl = (value: string): string =>
   isUtf8(Buffer.from(value, 'latin1')) ? value : value.replace(/[\x80-\xff]+/g, encodeURIComponent);
 
+/** The head of a response that has only a text. */
+export const plainHead = (contentType: string): ResponseHead => ({
+  status: 200,
+  headers: [['content-type', contentType]],
+  length: undefined,
+  encoding: undefined,
+});
+
 export function headOf(response: Response): ResponseHead {
   const head: ResponseHead = { status: response.status, headers: [], length: undefined, encoding: undefined };
   let bytes = 0;

@@ -3,8 +3,9 @@ import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../
 import { takeSpooledBody } from './large-bodies.ts';
 import { RequestSource } from './lazy-request.ts';
 import { unreadTextOf } from './lazy-response.ts';
-import { headOf, isTestedEncoding, mayBeEncoded } from './response-head.ts';
+import { headOf, isTestedEncoding, mayBeEncoded, plainHead } from './response-head.ts';
 import type { Spool } from './spool.ts';
+import { unreadResponseOf } from './text-response.ts';
 import { UnsentBytes } from './unsent-bytes.ts';
 
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
@@ -96,13 +97,14 @@ export class RouteExchange {
 
   /** Resolves once the rest fits the last part. It does not keep the response, which has its own copy of the body. */
   respond(response: unknown): Promise<void> {
-    if (!(response instanceof Response) || response.type === 'error')
+    const unread = unreadResponseOf(response);
+    if (!(response instanceof Response) || (unread === undefined && response.type === 'error'))
       throw new TypeError("a route must return a Response, such as new Response('ok')");
-    const text = unreadTextOf(response);
+    const text = unread?.text ?? unreadTextOf(response);
     if (text === undefined) this.reader = (this.untested = response.body)?.getReader();
     else this.keep({ done: false, value: text });
     this.adoptSpooledBody();
-    this.head = headOf(response);
+    this.head = unread?.isPlain === true ? plainHead(unread.contentType) : headOf(response);
     if (this.isCancelled) this.cancel();
     return this.pump();
   }

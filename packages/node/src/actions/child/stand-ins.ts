@@ -1,0 +1,54 @@
+// From Node 24 on, `Request` and `Response` keep their state in private fields, which only their costly constructors can set. A
+// stand-in has the class's prototype without those fields, and each member of the prototype passes a stand-in's calls on.
+
+type Member = (this: unknown, ...args: unknown[]) => unknown;
+
+/** A constructor that returns its argument lets a subclass add a private field to any object. */
+const Given = function (object: object): object {
+  return object;
+} as unknown as new (
+  object: object,
+) => object;
+
+export interface StandIns<Real, Source> {
+  readonly create: (source: Source) => Real;
+  /** Undefined for anything but a stand-in. */
+  readonly sourceOf: (value: unknown) => Source | undefined;
+}
+
+/** Answers one getter or method for a stand-in. */
+export type Answer<Source> = (source: Source, args: unknown[]) => unknown;
+
+/** Whether the runtime keeps the state of a `Request` or a `Response` in private fields, and not under symbols. */
+export const hasPrivateState = (): boolean => Number.parseInt(process.versions['undici'] ?? '', 10) >= 7;
+
+/** Changes the prototype, so only the child may call it. `answerFor` gets each member's name and original function. */
+export function allowStandIns<Real extends object, Source>(
+  prototype: Real,
+  answerFor: (name: string, original: Member) => Answer<Source>,
+): StandIns<Real, Source> {
+  class StandIn extends Given {
+    readonly #source: Source;
+
+    constructor(source: Source) {
+      super(Object.create(prototype));
+      this.#source = source;
+    }
+
+    static readonly sourceOf = (value: unknown): Source | undefined =>
+      typeof value === 'object' && value !== null && #source in value ? value.#source : undefined;
+  }
+  const { sourceOf } = StandIn;
+  for (const [name, { get, value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    const original = (get ?? value) as Member;
+    if (name === 'constructor' || typeof original !== 'function') continue;
+    const answer = answerFor(name, original);
+    const member: Member = function (...args) {
+      const source = sourceOf(this);
+      return source === undefined ? original.apply(this, args) : answer(source, args);
+    };
+    Object.defineProperty(member, 'name', { value: original.name });
+    Object.defineProperty(prototype, name, get === undefined ? { value: member } : { get: member });
+  }
+  return { create: (source) => new StandIn(source) as unknown as Real, sourceOf };
+}

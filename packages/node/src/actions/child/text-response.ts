@@ -1,0 +1,77 @@
+import { chunkBytesMax } from '../protocol/limits.ts';
+import { replaceTextConstructors, withoutBody } from './lazy-response.ts';
+import { allowStandIns, type StandIns } from './stand-ins.ts';
+
+// Where a `Response` has private state, one with a short text is a stand-in. Most are sent without a real one ever being built.
+
+/** The members that do not depend on the body. */
+const headMembers = ['type', 'url', 'redirected', 'status', 'ok', 'statusText', 'headers'];
+
+export class TextResponse {
+  readonly text: string;
+  readonly contentType: string;
+  private readonly Native: typeof Response;
+  private builtHead: Response | undefined;
+  private built: Response | undefined;
+
+  constructor(Native: typeof Response, text: string, contentType: string) {
+    this.Native = Native;
+    this.text = text;
+    this.contentType = contentType;
+  }
+
+  /** Whether it is known to have status 200, and no header but its type. */
+  get isPlain(): boolean {
+    return this.builtHead === undefined;
+  }
+
+  get hasStream(): boolean {
+    return this.built !== undefined;
+  }
+
+  /** A real response without the body. The first call decides its status and headers. */
+  head(init?: ResponseInit): Response {
+    if (this.builtHead !== undefined) return this.builtHead;
+    const { headers } = (this.builtHead = new this.Native(null, init));
+    if (!headers.has('content-type')) headers.set('content-type', this.contentType);
+    return this.builtHead;
+  }
+
+  /** A real response with the body. It follows the head's headers, which `clone`, `blob` and `formData` read. */
+  real(): Response {
+    const head = this.head();
+    if (this.built === undefined) return (this.built = new this.Native(Buffer.from(this.text), head));
+    const { headers } = this.built;
+    for (const name of Array.from(headers.keys())) headers.delete(name);
+    for (const [name, value] of head.headers) headers.append(name, value);
+    return this.built;
+  }
+}
+
+let standIns: StandIns<Response, TextResponse> | undefined;
+
+/** What a response stands for, unless something has used its stream or overridden a member. */
+export function unreadResponseOf(response: unknown): TextResponse | undefined {
+  const source = standIns?.sourceOf(response);
+  if (source === undefined || source.hasStream) return undefined;
+  const isUnchanged =
+    Object.getPrototypeOf(response) === Response.prototype && Object.getOwnPropertyNames(response).length === 0;
+  return isUnchanged ? source : undefined;
+}
+
+/** Changes the global `Response`, so only the child may call it, before the application can see the class. */
+export function allowResponseStandIns(): void {
+  const Native = Response;
+  const { create } = (standIns = allowStandIns<Response, TextResponse>(Native.prototype, (name, original) =>
+    headMembers.includes(name)
+      ? (source) => original.call(source.head())
+      : (source, args) => original.apply(source.real(), args),
+  ));
+  replaceTextConstructors((text, type, init) => {
+    const source = new TextResponse(Native, text, type);
+    // The real constructor throws for such a status.
+    if (init !== undefined && withoutBody.includes(source.head(init).status)) return source.real();
+    // A long text leaves the heap at once, which has a lower limit than the process.
+    return text.length > chunkBytesMax ? source.real() : create(source);
+  });
+}
