@@ -1,7 +1,7 @@
 // A process that contains application code as a node does. Its parent sends it code to run as a function, or as the node itself.
 import { createRequire } from 'node:module';
 import { enter, Owner } from '../../../packages/node/dist/containment/application-code.js';
-import { applicationSandbox } from '../../../packages/node/dist/containment/application-sandbox.js';
+import { handlerSandbox } from '../../../packages/node/dist/containment/application-sandbox.js';
 import { containApplication } from '../../../packages/node/dist/containment/contain-application.js';
 
 const end = (error) => {
@@ -16,7 +16,7 @@ containApplication({
 });
 process.on('SIGTERM', () => process.exit(0)).on('disconnect', () => process.exit(0));
 
-const sandbox = applicationSandbox();
+const sandbox = handlerSandbox();
 const owners = new Map();
 const shared = {};
 

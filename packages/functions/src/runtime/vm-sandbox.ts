@@ -8,10 +8,30 @@ const computingShareMin = 0.5;
 /** Node 20 counts only the whole process, which includes the threads of the collector and the compiler. */
 const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage).bind(process);
 
-/** Node's `vm` serves only for its timeout. The work runs in this process's own context, with all of its rights. */
-export function vmSandbox(): Sandbox {
+/** A way to run work under a timeout. If it is `unavailable`, the work has not begun. */
+type Enter = (work: () => void, timeoutMs: number) => 'done' | 'terminated' | 'unavailable';
+
+/** Node's `vm` serves only for its timeout, for which it starts a thread each time. */
+function vmEntry(): Enter {
   const context = createContext({ work: null });
   const script = new Script('work()');
+  return (work, timeoutMs) => {
+    context['work'] = work;
+    try {
+      script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
+      return 'done';
+    } catch (error) {
+      if ((error as { readonly code?: unknown } | null)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+      return 'terminated';
+    } finally {
+      context['work'] = null;
+    }
+  };
+}
+
+/** The work runs in this process's own context, with all of its rights. `preferred` replaces `vm` whenever it is available. */
+export function vmSandbox(preferred?: Enter): Sandbox {
+  const enterVm = vmEntry();
   let before = cpuUsage();
   const cpuMs = (): number => {
     const { user, system } = cpuUsage(before);
@@ -23,16 +43,10 @@ export function vmSandbox(): Sandbox {
     cpuMs,
     run: (work, timeoutMs) => {
       before = cpuUsage();
-      context['work'] = work;
-      try {
-        script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
-        return 'done';
-      } catch (error) {
-        if ((error as { readonly code?: unknown } | null)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-        return cpuMs() < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
-      } finally {
-        context['work'] = null;
-      }
+      let end = preferred?.(work, timeoutMs) ?? 'unavailable';
+      if (end === 'unavailable') end = enterVm(work, timeoutMs);
+      if (end === 'done') return end;
+      return cpuMs() < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
     },
   };
 }

@@ -19,6 +19,10 @@ export const words = {
   isUrgent: 6,
   /** One of {@link steps}. */
   termination: 7,
+  /** 1 while the watchdog's thread runs, and so enforces {@link entryDeadlineMs}. */
+  isTiming: 8,
+  /** The positive id of the running entry into a handler, or one of {@link entryStates}. */
+  entry: 9,
 } as const;
 
 /** The node's own code, a call that the node has made into the application, or a callback that the application has left behind. */
@@ -26,6 +30,12 @@ export const kinds = { node: 0, call: 1, late: 2 } as const;
 
 /** How the main thread has the watchdog terminate it. */
 export const steps = { none: 0, asked: 1, sending: 2 } as const;
+
+/** The watchdog claims an overdue entry, and then sends its termination. */
+export const entryStates = { none: 0, claimed: -1, sent: -2 } as const;
+
+/** When the running entry is overdue, by `process.hrtime`. It is written before the entry's id. */
+export const entryDeadlineMs: Float64Array = new Float64Array(new SharedArrayBuffer(8));
 
 export const activity: Int32Array = new Int32Array(new SharedArrayBuffer(4 * Object.keys(words).length));
 

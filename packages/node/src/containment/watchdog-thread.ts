@@ -1,5 +1,5 @@
 /// <reference lib="es2024.sharedmemory" />
-import type { kinds, steps, words } from './activity.ts';
+import type { entryStates, kinds, steps, words } from './activity.ts';
 import type { NoticeLinks, NoticeTarget, RelayedNotice } from './notice-thread.ts';
 
 /** What the thread starts with. */
@@ -8,6 +8,8 @@ export interface WatchdogData {
   readonly words: typeof words;
   readonly kinds: typeof kinds;
   readonly steps: typeof steps;
+  readonly entryStates: typeof entryStates;
+  readonly entryDeadlineMs: Float64Array;
   readonly sampleMs: number;
   /** A run that grows the process by more than this endangers it. */
   readonly growthBytesMax: number;
@@ -38,7 +40,8 @@ export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean 
 export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boolean) => void) => NoticeLinks): void {
   const fs = process.getBuiltinModule('node:fs');
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
-  const { activity, words, kinds, steps, sampleMs, growthBytesMax, expression } = workerData as WatchdogData;
+  const { activity, words, kinds, steps, entryStates, entryDeadlineMs, sampleMs, growthBytesMax, expression } =
+    workerData as WatchdogData;
   /** A run that has computed for this long beyond its limit is inside V8, which would otherwise have terminated it. */
   const overrunMs = 200;
   /** A run that lasts this long may cause a failover, so the peers learn of it at a part of that growth. */
@@ -144,6 +147,30 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     }
   }
 
+  /** Terminates the running entry if it is overdue, and otherwise returns the time that it has left. See watched-entry.ts. */
+  function enforceDeadline(): number {
+    const id = read(words.entry);
+    if (id <= entryStates.none) return Infinity;
+    // If this is already the deadline of a later entry, the claim fails.
+    const leftMs = (entryDeadlineMs[0] ?? 0) - Number(process.hrtime.bigint()) / 1e6;
+    if (leftMs > 0) return leftMs;
+    if (Atomics.compareExchange(activity, words.entry, id, entryStates.claimed) !== id) return Infinity;
+    try {
+      send('Runtime.terminateExecution');
+    } finally {
+      Atomics.compareExchange(activity, words.entry, entryStates.claimed, entryStates.sent);
+    }
+    return Infinity;
+  }
+
+  /** A deadline splits the pause without shortening it, because `judgeDanger` measures time in samples. */
+  function pause(ms: number): void {
+    const firstMs = Math.min(ms, enforceDeadline());
+    terminateIfAsked(firstMs);
+    enforceDeadline();
+    if (firstMs < ms) terminateIfAsked(ms - firstMs);
+  }
+
   function sample(): void {
     const kind = read(words.kind);
     try {
@@ -159,7 +186,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       // The thread's event loop goes on meanwhile, for the connections to the peers.
       const sleep = read(words.serial) === run.serial ? Atomics.waitAsync(activity, words.isAsleep, 1) : null;
       if (sleep?.async === true) return void sleep.value.then(sample);
-    } else terminateIfAsked(isUrgent ? 1 : sampleMs);
+    } else pause(isUrgent ? 1 : sampleMs);
     setImmediate(sample);
   }
 
@@ -171,5 +198,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     markers = order;
     links.send({ died: order.died });
   });
+  process.on('exit', () => Atomics.store(activity, words.isTiming, 0));
+  Atomics.store(activity, words.isTiming, 1);
   sample();
 }

@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { oldSpaceLimitBytes } from '../platform/heap-limit.ts';
 import { collectAtOnce } from '../platform/process-heap.ts';
 import { hasName } from '../security/certificates.ts';
-import { activity, kinds, steps, words } from './activity.ts';
+import { activity, entryDeadlineMs, entryStates, kinds, steps, words } from './activity.ts';
 import { noticeLinks, type NoticeTarget, type RelayedNotice } from './notice-thread.ts';
 import { type CrashMarkers, type WatchdogData, type WatchdogReport, watchdogThread } from './watchdog-thread.ts';
 
@@ -19,7 +19,7 @@ const doubtfulHeapShare = 0.9;
 const interruptKey = 'kimberlite.interrupt';
 
 /**
- * A thread that watches the application's code. It interrupts late callbacks through Node's inspector, which opens no port for that,
+ * A thread that watches the application's code. It ends overdue handlers and late callbacks through Node's inspector, which opens no port,
  * and it names a function on disk and to the peers while V8 may be about to die in it. Under TLS it also sends pause notices.
  */
 export class Watchdog {
@@ -37,11 +37,14 @@ export class Watchdog {
     const expression = `globalThis[Symbol.for('${interruptKey}')]()`;
     const growthBytesMax = Math.min(dangerousGrowth.bytes, dangerousGrowth.heapShare * oldSpaceLimitBytes());
     const source = `(${watchdogThread})((closed) => (${noticeLinks})(${hasName}, closed))`;
-    const workerData: WatchdogData = { activity, words, kinds, steps, sampleMs, growthBytesMax, expression };
+    const shared = { activity, words, kinds, steps, entryStates, entryDeadlineMs };
+    const workerData: WatchdogData = { ...shared, sampleMs, growthBytesMax, expression };
     try {
       // Without the process's options and environment, the thread runs no preloaded module.
       this.worker = new Worker(source, { eval: true, workerData, execArgv: [], env: {} });
       this.worker.on('message', (report: WatchdogReport) => this.onReport(report));
+      // A thread that runs out of memory cannot report its own end.
+      this.worker.on('exit', () => Atomics.store(activity, words.isTiming, 0));
       this.worker.on('error', failed).unref();
     } catch (error) {
       failed(error);

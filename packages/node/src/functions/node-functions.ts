@@ -9,7 +9,7 @@ import type { Logger } from '@kimberlite/host';
 import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { currentTask, enter, Owner } from '../containment/application-code.ts';
-import { applicationSandbox } from '../containment/application-sandbox.ts';
+import { handlerSandbox } from '../containment/application-sandbox.ts';
 import { isContained } from '../containment/contain-application.ts';
 import { Lifetime } from '../containment/lifetime.ts';
 import type { Refusals } from '../containment/refusals.ts';
@@ -119,7 +119,7 @@ export class NodeFunctions {
       });
     }
     this.runner = new FunctionRunner({
-      sandbox: applicationSandbox(),
+      sandbox: handlerSandbox(),
       hasher: nodeHasher,
       meter,
       mayBlock: (ms) => mayBlock?.(ms),

@@ -1,0 +1,110 @@
+import type { Session } from 'node:inspector';
+import { performance } from 'node:perf_hooks';
+import { tapOutput } from '../logging/handler-output.ts';
+import { activity, entryDeadlineMs, entryStates, words } from './activity.ts';
+import { runAs } from './application-code.ts';
+
+// The timeout of `vm` starts and joins a thread for each entry into the application's code. Here the watchdog keeps the time instead,
+// and terminates an overdue entry through the inspector. Two rules keep that termination from the node's own code:
+//
+// - The entry runs inside `Runtime.evaluate` of a session on this thread. V8 unwinds the stack as far as that call, and cancels the
+//   termination there (see `V8InspectorImpl::EvaluateScope`).
+// - The entry and the watchdog compete for one shared word. If the entry releases it first, the watchdog sends nothing. If the watchdog
+//   claims it first, the entry stays inside the evaluation until the termination arrives, even if its work has ended.
+
+const entryKey = 'kimberlite.entry';
+const evaluation = { expression: `this['${entryKey}']()`, allowUnsafeEvalBlockedByCSP: false };
+const entryIdMax = 2 ** 30;
+/** A termination that has been sent arrives at V8's next check for interrupts, and each wait makes one. */
+const arrival = { waits: 20, eachMs: 1 } as const;
+
+// The application can replace globals.
+const { compareExchange, load, store, wait } = Atomics;
+const nowMs = performance.now.bind(performance);
+/** Converts `nowMs` to the clock that all threads share. A stall between the two readings makes deadlines late, so the least one counts. */
+const clockOffsetMs = Math.min(...[1, 2, 3].map(() => -nowMs() + Number(process.hrtime.bigint()) / 1e6));
+
+interface Entry {
+  readonly work: () => void;
+  readonly timeoutMs: number;
+  state: 'new' | 'running' | 'returned' | 'threw';
+  error: unknown;
+}
+
+const inspector = process.features.inspector ? process.getBuiltinModule('node:inspector') : null;
+let session: Session | null | undefined;
+let current: Entry | null = null;
+let lastId = 0;
+let hasPrinted = false;
+
+/** Returns only if the watchdog could not send the termination, or if a `vm` timeout inside the work has cancelled it. */
+function awaitTermination(): void {
+  while (load(activity, words.entry) === entryStates.claimed)
+    wait(activity, words.entry, entryStates.claimed, arrival.eachMs);
+  for (let i = 0; i < arrival.waits; i++) wait(activity, words.entry, entryStates.sent, arrival.eachMs);
+}
+
+function runCurrent(): void {
+  const entry = current;
+  if (entry?.state !== 'new') return;
+  const id = (lastId = (lastId % entryIdMax) + 1);
+  entry.state = 'running';
+  entryDeadlineMs[0] = clockOffsetMs + nowMs() + entry.timeoutMs;
+  store(activity, words.entry, id);
+  try {
+    entry.work();
+    entry.state = 'returned';
+  } catch (error) {
+    entry.error = error;
+    entry.state = 'threw';
+  }
+  if (compareExchange(activity, words.entry, id, entryStates.none) !== id) awaitTermination();
+}
+
+/** While a session is connected, V8 keeps the arguments of the last thousand calls of `console`, however large they are. */
+function discardPrinted(): void {
+  hasPrinted = current !== null;
+  if (hasPrinted || inspector?.url() !== undefined) return;
+  runAs(null, () => session?.post('Runtime.discardConsoleEntries'));
+}
+
+/** The session opens no port, and Node does not wait for it at the exit. Null if the permission model forbids it. */
+function connect({ Session }: NonNullable<typeof inspector>): Session | null {
+  try {
+    const connected = new Session();
+    connected.connect();
+    Object.defineProperty(globalThis, entryKey, { value: runCurrent });
+    tapOutput(discardPrinted);
+    return connected;
+  } catch {
+    return null;
+  }
+}
+
+/** A debugger's own evaluations could take a termination, and it would be notified of every entry. */
+function usableSession(): Session | null {
+  if (inspector === null || current !== null || load(activity, words.isTiming) === 0) return null;
+  if (inspector.url() !== undefined) return null;
+  if (session === undefined) session = connect(inspector);
+  return session;
+}
+
+/**
+ * Runs `work` under the watchdog's timeout, or returns `unavailable` without running it. Call it inside `runWatched`, which wakes the
+ * watchdog, and never inside another timeout, which could end the evaluation before the watchdog's termination has arrived.
+ */
+export function enterWatched(work: () => void, timeoutMs: number): 'done' | 'terminated' | 'unavailable' {
+  const usable = usableSession();
+  if (usable === null) return 'unavailable';
+  const entry: Entry = { work, timeoutMs, state: 'new', error: undefined };
+  current = entry;
+  try {
+    usable.post('Runtime.evaluate', evaluation);
+  } finally {
+    current = null;
+    store(activity, words.entry, entryStates.none);
+  }
+  if (hasPrinted) discardPrinted();
+  if (entry.state === 'threw') throw entry.error;
+  return entry.state === 'returned' ? 'done' : entry.state === 'running' ? 'terminated' : 'unavailable';
+}

@@ -1,0 +1,151 @@
+// A process that enters handlers as a node does. It runs the scenarios that its arguments name, and prints each name that has passed.
+// A termination that reached this file's own code would skip the rest of a scenario.
+import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { execFileSync } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runInThisContext } from 'node:vm';
+import { activity, entryStates, words } from '../../../packages/node/dist/containment/activity.js';
+import { enter, Owner } from '../../../packages/node/dist/containment/application-code.js';
+import { handlerSandbox } from '../../../packages/node/dist/containment/application-sandbox.js';
+import { containApplication } from '../../../packages/node/dist/containment/contain-application.js';
+import { watchdog } from '../../../packages/node/dist/containment/watchdog.js';
+
+const faults = [];
+const end = (error) => {
+  console.error(error);
+  process.exit(70);
+};
+containApplication({ report: ({ message }) => faults.push(message), end, warn: end, endlessMs: 30 });
+
+const sandbox = handlerSandbox();
+const owner = new Owner('the functions module', 'handler');
+const rounds = Number(process.env.ROUNDS ?? 40);
+const ampleMs = 60_000;
+const word = (name) => Atomics.load(activity, words[name]);
+
+const run = (work, timeoutMs) =>
+  sandbox.run(() => {
+    enter(owner);
+    work();
+  }, timeoutMs);
+
+const isTerminated = (work) => assert.notEqual(run(work, 5), 'done');
+
+async function until(condition) {
+  while (!condition()) await sleep(2);
+}
+
+function spin(ms = Infinity) {
+  for (const endMs = performance.now() + ms; performance.now() < endMs; );
+}
+
+function recurse() {
+  try {
+    recurse();
+  } catch {
+    recurse();
+  }
+}
+
+const scenarios = {
+  results() {
+    assert.equal(
+      run(() => assert.ok(word('entry') > 0), ampleMs),
+      'done',
+    );
+    assert.throws(() => run(() => assert.fail('planted'), ampleMs), /planted/);
+  },
+  endless() {
+    const storage = new AsyncLocalStorage();
+    for (const step of [
+      () => {},
+      recurse,
+      () => /^(a+)+$/.test(`${'a'.repeat(64)}!`),
+      () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0),
+      () => execFileSync('sleep', ['0.03']),
+      () => runInThisContext('for (;;);', { timeout: ampleMs }),
+      () => [2, 1].sort(() => spin()),
+      () => new Promise(() => spin()),
+      () => storage.run(1, spin),
+      () => console.log(new Error('logged')),
+    ]) {
+      let hasLeft = false;
+      isTerminated(() => {
+        try {
+          for (;;) step();
+        } finally {
+          hasLeft = true;
+        }
+      });
+      assert.ok(!hasLeft, String(step));
+    }
+  },
+  async queues() {
+    for (const from of [setImmediate, setTimeout, process.nextTick, queueMicrotask]) {
+      let count = 0;
+      from(() => {
+        for (const later of [setImmediate, setTimeout, process.nextTick, queueMicrotask]) later(() => count++);
+        run(() => {}, ampleMs);
+        isTerminated(spin);
+        assert.equal(count++, 0);
+      });
+      await until(() => count === 5);
+    }
+  },
+  race() {
+    for (let round = 0; round < rounds; round++) {
+      // It ends when the watchdog has claimed it, which is usually before the termination arrives.
+      run(() => {
+        while (word('entry') > entryStates.none);
+      }, 1);
+      spin(0.5);
+      assert.equal(
+        run(() => spin(0.2), ampleMs),
+        'done',
+      );
+      // These are overdue from their start, so the watchdog meets them on any line.
+      for (const endMs = performance.now() + 10; performance.now() < endMs; ) run(() => spin((round % 8) / 200), 0);
+    }
+  },
+  async late() {
+    run(() => setTimeout(spin), ampleMs);
+    await until(() => isTerminated(spin) ?? faults.length > 0);
+    assert.match(faults.pop(), /was terminated/);
+    isTerminated(spin);
+  },
+  async logged() {
+    let logged;
+    run(() => console.log((logged = new WeakRef({})).deref()), ampleMs);
+    await sleep(5);
+    globalThis.gc();
+    assert.equal(logged.deref(), undefined);
+  },
+  async signal() {
+    let signals = 0;
+    process.once('SIGINT', () => signals++);
+    assert.equal(
+      run(() => execFileSync('sh', ['-c', `kill -INT ${process.pid}`]), ampleMs),
+      'done',
+    );
+    await until(() => signals === 1);
+  },
+  async asleep() {
+    await until(() => word('isAsleep') === 1);
+    isTerminated(spin);
+  },
+  async unwatched() {
+    await watchdog.worker.terminate();
+    isTerminated(spin);
+  },
+};
+
+// A node has sockets that keep it running.
+setInterval(() => {}, ampleMs);
+await until(() => word('isTiming') === 1);
+for (const name of process.argv.slice(2)) {
+  await scenarios[name]();
+  assert.deepEqual(faults, []);
+  console.error(name);
+}
+process.exit(0);
