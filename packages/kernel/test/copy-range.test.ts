@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyRange } from '../../language/src/packed/record.ts';
+import { copyRange, equalBytesAfter, equalBytesBefore } from '../../language/src/packed/record.ts';
 
 const viewOf = ({ buffer, byteOffset, length }: Buffer) => new DataView(buffer, byteOffset, length);
 
@@ -13,6 +13,18 @@ test('copies exactly its range, also bytes that read as NaN, negative zero or th
       copyRange(viewOf(target), 3, viewOf(source), from, length);
       source.copy(expected, 3, from, from + length);
       expect(target.toString('hex')).toBe(expected.toString('hex'));
+    }
+  }
+});
+
+test.each([0, 0x61, 0xff])('counts equal bytes up to any flipped bit among bytes of %i', (byte) => {
+  const x = viewOf(Buffer.alloc(27, byte));
+  for (let bit = 0; bit < 8 * 27; bit++) {
+    const [y, at] = [viewOf(Buffer.alloc(27, byte)), bit >> 3];
+    y.setUint8(at, byte ^ (1 << (bit & 7)));
+    for (const bytesMax of [3, 4, 16, 20, 27]) {
+      expect(equalBytesAfter(x, 0, y, 0, bytesMax)).toBe(Math.min(at, bytesMax) & ~3);
+      expect(equalBytesBefore(x, 27, y, 27, bytesMax)).toBe(Math.min(26 - at, bytesMax) & ~3);
     }
   }
 });

@@ -2,6 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ChangeLog, changesOf } from '../src/history/change-log.ts';
 import { checkChangeLog } from '../src/history/check-log.ts';
+import { compareRows, writeDifference } from '../src/history/row-difference.ts';
+import { RowRecord } from '../src/rows/row-record.ts';
 import { applyBatch, type CommandInput, initialState } from '../src/index.ts';
 import { tenantKey } from '../../language/src/packed/key.ts';
 import { accept, committed } from './arbitrary.ts';
@@ -66,4 +68,27 @@ test('any flipped bit of a difference is found', () => {
     bytes[bit >> 3] ^= 1 << (bit & 7);
   }
   expect(isIntact(log)).toBe(true);
+});
+
+function rowOf(cells: string, expiresAt: number | undefined) {
+  const record = new RowRecord();
+  record.begin(1, expiresAt).codeUnits(cells);
+  return record.view();
+}
+
+test('knowing some of the shared cells does not change a difference', () => {
+  const [middle, expiry] = [fc.stringMatching(/^[ab]{0,12}$/), fc.constantFrom(undefined, 5, 6)];
+  const side = fc.tuple(middle, expiry);
+  fc.assert(
+    fc.property(fc.nat(50), fc.nat(50), side, side, (head, tail, ...sides) => {
+      const [before, after] = sides.map(([text, time]) => rowOf('a'.repeat(head) + text + 'a'.repeat(tail), time));
+      const [known, unknown] = [{ head, tail }, undefined].map((shared) => {
+        const [bytes, savedBytes] = [Buffer.alloc(160), compareRows(before, after, shared)];
+        if (savedBytes > 0) writeDifference(new DataView(bytes.buffer), 0, before);
+        return [savedBytes, bytes.toString('hex')];
+      });
+      expect(known).toEqual(unknown);
+    }),
+    { seed: 1, numRuns: 1_000 },
+  );
 });

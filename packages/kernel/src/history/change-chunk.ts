@@ -1,4 +1,5 @@
 import type { Column, Lanes, WriteToLog } from '@kimberlite/language';
+import type { SharedCells } from '@kimberlite/language/mutations';
 import { byteStringAt, copyRange, RowView, valueLengthBytes, writeByteString } from '@kimberlite/language/packed';
 import { type ColumnsHash, columnsHash } from '../rows/entry-hash.ts';
 import { Block, blockBytes, logBlockBytes } from '../storage/pages/block.ts';
@@ -51,6 +52,9 @@ export interface RowChange {
   readonly after: RowView | null;
   readonly beforeHash: Lanes;
   readonly afterHash: Lanes;
+  /** A row of the change that lies in its record. Copying the key from there is faster than encoding it. */
+  readonly keyed?: RowView;
+  readonly shared?: SharedCells | undefined;
 }
 
 /** Changes that are trimmed together. Trimming needs none of a stored chunk's blocks. */
@@ -219,8 +223,8 @@ export const wholeChangeBytes = ({ key, before, after }: RowChange): number =>
 
 /** Appends a change, and returns its offset in the chunk's current block. */
 export function writeChange(chunk: ChangeChunk, origin: Origin, shape: number, change: RowChange): number {
-  const { key, before, after } = change;
-  const savedBytes = before === null || after === null ? 0 : compareRows(before, after);
+  const { key, before, after, keyed } = change;
+  const savedBytes = before === null || after === null ? 0 : compareRows(before, after, change.shared);
   const isDifference = before !== null && savedBytes > 0;
   const bytes = wholeChangeBytes(change) - savedBytes;
   reserve(chunk, bytes);
@@ -233,7 +237,9 @@ export function writeChange(chunk: ChangeChunk, origin: Origin, shape: number, c
   data.setFloat64(at + 24, origin.session, true);
   data.setUint16(at + shapeOffset, shape);
   data.setUint16(at + keyLengthOffset, isDifference ? key.length | differenceFlag : key.length);
-  const beforeAt = writeByteString(data, at + keyOffset, key);
+  if (keyed === undefined) writeByteString(data, at + keyOffset, key);
+  else copyRange(data, at + keyOffset, keyed.memory.data, keyed.from - valueLengthBytes - key.length, key.length);
+  const beforeAt = at + keyOffset + key.length;
   writeRow(data, isDifference ? writeDifference(data, beforeAt, before) : writeRow(data, beforeAt, before), after);
   chunk.length = end;
   chunk.count += 1;

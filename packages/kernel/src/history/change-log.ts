@@ -85,10 +85,18 @@ export const copyOpenChunk = ({ open, storedOpen }: ChangeLog): ChangeChunk =>
 export const openTree = ({ open, storedOpen, link }: ChangeLog): ChunkTree | null =>
   storedOpen ?? (open.length === 0 ? null : treeOf([sealChunk(open, link.copy())]));
 
-/** Finds or adds a shape. Equal columns may be different objects on different replicas, so their hash decides. */
+/** Finds or adds a shape. */
 function shapeIndex(chunk: ChangeChunk, table: string, columns: readonly Column[]): number {
-  const last = chunk.length === 0 ? undefined : chunk.shapes[chunk.lastShape];
-  if (last?.columns === columns && last.table === table) return chunk.lastShape;
+  const { shapes } = chunk;
+  for (let index = shapes.length - 1; index >= 0; index--) {
+    const shape = shapes[index] as Shape;
+    if (shape.columns === columns && shape.table === table) return index;
+  }
+  return equalShapeIndex(chunk, table, columns);
+}
+
+/** Equal columns may be different objects on different replicas, so their hash decides. */
+function equalShapeIndex(chunk: ChangeChunk, table: string, columns: readonly Column[]): number {
   const hash = columnsHash(columns);
   const found = chunk.shapes.findIndex((shape) => shape.table === table && isSameHash(shape.hash, hash));
   if (found >= 0) return found;

@@ -1,4 +1,5 @@
-import { copyRange, RowView, valueLengthBytes } from '@kimberlite/language/packed';
+import type { SharedCells } from '@kimberlite/language/mutations';
+import { copyRange, equalBytesAfter, equalBytesBefore, RowView, valueLengthBytes } from '@kimberlite/language/packed';
 import { Block, logBlockBytes } from '../storage/pages/block.ts';
 
 // Most updates change a small part of their row, so history stores the old row as its difference from the new one, which follows it:
@@ -15,22 +16,24 @@ const equalBytesMin = 32;
 /** The result of the last `compareRows`. */
 const equal = { prefixBytes: 0, suffixBytes: 0 };
 
-/** Returns the bytes that a difference saves, or 0 if the old row is to be stored whole. It compares four bytes at a time. */
-export function compareRows(before: RowView, after: RowView): number {
+/**
+ * Returns the bytes that a difference saves, or 0 if the old row is to be stored whole. It compares four bytes at a time. What is
+ * known to be `shared` is not compared again, and the result is the same.
+ */
+export function compareRows(before: RowView, after: RowView, shared?: SharedCells): number {
   const bytesMax = (Math.min(before.to - before.from, after.to - after.from) - versionBytes) & ~3;
   if (bytesMax < equalBytesMin) return 0;
   const old = before.memory.data;
   const now = after.memory.data;
   const oldAt = before.from + versionBytes;
   const nowAt = after.from + versionBytes;
-  let prefix = 0;
-  while (prefix < bytesMax && old.getInt32(oldAt + prefix, true) === now.getInt32(nowAt + prefix, true)) prefix += 4;
-  let back = 4;
-  while (prefix + back <= bytesMax && old.getInt32(before.to - back, true) === now.getInt32(after.to - back, true))
-    back += 4;
+  let prefix = shared !== undefined && before.expiresAt === after.expiresAt ? shared.head & ~3 : 0;
+  prefix += equalBytesAfter(old, oldAt + prefix, now, nowAt + prefix, bytesMax - prefix);
+  let suffix = shared === undefined ? 0 : Math.min(shared.tail & ~3, bytesMax - prefix);
+  suffix += equalBytesBefore(old, before.to - suffix, now, after.to - suffix, bytesMax - prefix - suffix);
   equal.prefixBytes = prefix;
-  equal.suffixBytes = back - 4;
-  const equalBytes = prefix + equal.suffixBytes;
+  equal.suffixBytes = suffix;
+  const equalBytes = prefix + suffix;
   return equalBytes < equalBytesMin ? 0 : equalBytes - (middleOffset - prefixOffset);
 }
 

@@ -21,6 +21,8 @@ export class SealedChange {
   row: RowView | null = null;
   moves: readonly EntryMove[] | undefined = undefined;
   words: WordChanges | null = null;
+  head = 0;
+  tail = 0;
 
   constructor(kind: number, table: string, tableIndex: number, key: string, value: number) {
     this.kind = kind;
@@ -53,6 +55,8 @@ export class SealingWriter extends MutationWriter {
     change.row = readRow(slab.block, at);
     change.moves = moves;
     change.words = words;
+    change.head = this.head;
+    change.tail = this.tail;
     return change.row;
   }
 

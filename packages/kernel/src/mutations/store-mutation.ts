@@ -50,7 +50,7 @@ export function storeInTable(draft: Draft, table: TableState, entry: Entry): boo
     return true;
   }
   const row = buildRow(draft, entry, table.seed, old);
-  if (row !== null) storeRow(draft, table, key, row, old);
+  if (row !== null) storeRow(draft, table, key, row, old, undefined, undefined, entry);
   return row !== null;
 }
 
@@ -84,12 +84,13 @@ export function storeChanges(draft: Draft, tenantId: number, { memory, from, to 
   return !entry.failed && !outgrowsBudget(draft, usedBytes);
 }
 
-function storeSealedRow(draft: Draft, table: TableState, { key, value, row, moves, words }: SealedChange): boolean {
+function storeSealedRow(draft: Draft, table: TableState, change: SealedChange): boolean {
+  const { key, value, row, moves, words } = change;
   const old = table.rows.get(key) ?? null;
   if (oldCheck(old) !== value) return false;
   if (words !== null) draft.context.onTextWork?.(words.work);
   if (row === null) removeRow(draft, table, key, old as RowView);
-  else storeRow(draft, table, key, row, old, moves, words);
+  else storeRow(draft, table, key, row, old, moves, words, change);
   return true;
 }
 

@@ -1,5 +1,6 @@
 import type { PackedWriter } from '../packed/packed.ts';
 import { keyBytesMax, runChangeBytesMax } from '../limits/limits.ts';
+import { equalBytesAfter, equalBytesBefore } from '../packed/record.ts';
 import type { RowView } from '../packed/row-view.ts';
 import type { MutationChanges } from '../commands/logged-mutation.ts';
 import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
@@ -21,20 +22,10 @@ export const entryKinds = { put: 0, remove: 1, counter: 2 } as const;
 /** The start of a sealed or stored row's hash. */
 export const checkOf = ({ memory, to }: RowView): number => memory.data.getUint32(to);
 
-function sharedHead(a: RowView, b: RowView, lengthMax: number): number {
-  const x = a.memory.data;
-  const y = b.memory.data;
-  let n = 0;
-  while (n + 4 <= lengthMax && x.getInt32(a.cellsAt + n, true) === y.getInt32(b.cellsAt + n, true)) n += 4;
-  return n;
-}
-
-function sharedTail(a: RowView, b: RowView, lengthMax: number): number {
-  const x = a.memory.data;
-  const y = b.memory.data;
-  let n = 4;
-  while (n <= lengthMax && x.getInt32(a.to - n, true) === y.getInt32(b.to - n, true)) n += 4;
-  return n - 4;
+/** Bytes at the start and at the end of its cells that a row has in common with the row that it replaces. */
+export interface SharedCells {
+  readonly head: number;
+  readonly tail: number;
 }
 
 /** Appends the entries of one run to a fork's buffer. */
@@ -43,8 +34,10 @@ export class MutationWriter {
   readonly from: number;
   /** False once the run has made a change that the entries lack. It is then logged as commands. */
   isComplete = true;
-  /** That of the latest entry. */
+  /** Those of the latest entry. */
   protected tableIndex = 0;
+  protected head = 0;
+  protected tail = 0;
   private readonly tables: string[] = [];
 
   constructor(buffer: PackedWriter) {
@@ -57,8 +50,12 @@ export class MutationWriter {
     const { buffer } = this;
     const length = row.to - row.cellsAt;
     const sharedMax = old === null ? 0 : Math.min(length, old.to - old.cellsAt);
-    const head = old === null ? 0 : sharedHead(row, old, sharedMax);
-    const tail = old === null ? 0 : sharedTail(row, old, sharedMax - head);
+    const head =
+      old === null ? 0 : equalBytesAfter(row.memory.data, row.cellsAt, old.memory.data, old.cellsAt, sharedMax);
+    const tail =
+      old === null ? 0 : equalBytesBefore(row.memory.data, row.to, old.memory.data, old.to, sharedMax - head);
+    this.head = head;
+    this.tail = tail;
     writeUnits(buffer, key);
     buffer.u32(checkOf(row));
     buffer.u8(row.expiresAt === undefined ? 0 : 1);

@@ -146,6 +146,28 @@ export function copyRange(target: DataView, at: number, source: DataView, from: 
   }
 }
 
+/** Whether eight bytes are equal. Floats decide that in one step, except for NaN and the two zeros. */
+function hasEqualEight(x: DataView, xAt: number, y: DataView, yAt: number): boolean {
+  const float = x.getFloat64(xAt, true);
+  if (float === y.getFloat64(yAt, true) && float !== 0) return true;
+  return x.getInt32(xAt, true) === y.getInt32(yAt, true) && x.getInt32(xAt + 4, true) === y.getInt32(yAt + 4, true);
+}
+
+/** The number of equal bytes from two offsets on, rounded down to a multiple of four. */
+export function equalBytesAfter(x: DataView, xAt: number, y: DataView, yAt: number, bytesMax: number): number {
+  let n = 0;
+  while (n + 8 <= bytesMax && hasEqualEight(x, xAt + n, y, yAt + n)) n += 8;
+  return n + 4 <= bytesMax && x.getInt32(xAt + n, true) === y.getInt32(yAt + n, true) ? n + 4 : n;
+}
+
+/** The same for the bytes that end at two offsets. */
+export function equalBytesBefore(x: DataView, xTo: number, y: DataView, yTo: number, bytesMax: number): number {
+  let n = 8;
+  while (n <= bytesMax && hasEqualEight(x, xTo - n, y, yTo - n)) n += 8;
+  n -= 4;
+  return n <= bytesMax && x.getInt32(xTo - n, true) === y.getInt32(yTo - n, true) ? n : n - 4;
+}
+
 /** Memory that holds records. `stamp` changes whenever a record in it may have moved or changed. */
 export interface Memory {
   readonly bytes: Uint8Array;

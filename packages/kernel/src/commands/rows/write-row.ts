@@ -1,6 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { KernelError, Row } from '@kimberlite/language';
 import { groupOverheadBytes, overheads, rowBytesMax, textWorkMax } from '@kimberlite/language';
+import type { SharedCells } from '@kimberlite/language/mutations';
 import { Digest, type RowView, zeroDigest } from '@kimberlite/language/packed';
 import { parseFields } from '@kimberlite/language/shapes';
 import type { Draft } from '../../draft/draft.ts';
@@ -96,6 +97,7 @@ export function storeRow(
   old: RowView | null,
   moves = entryMoves(draft, table, key, old, row),
   words = wordChanges(draft, table, key, old, row),
+  shared?: SharedCells,
 ): void {
   const rowGrowth = growthOf(draft, row, old);
   const growth = rowGrowth + movesGrowth(draft, key, moves);
@@ -112,7 +114,7 @@ export function storeRow(
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
-  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash }, words?.work);
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash, keyed: row, shared }, words?.work);
   own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit, old === null);
 }
 
@@ -131,7 +133,12 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   draft.count(own.tenantId, movesGrowth(draft, key, moves) - rowBytes, -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
-  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest }, work);
+  recordChange(
+    draft,
+    own,
+    { key, before: old, after: null, beforeHash, afterHash: zeroDigest, keyed: old, shared: undefined },
+    work,
+  );
   own.rows = own.rows.delete(key, draft.edit);
   assert(own.rowBytes >= 0, 'a table never has negative bytes');
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
