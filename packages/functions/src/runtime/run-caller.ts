@@ -2,7 +2,7 @@ import { type Caller, withoutToken } from '@kimberlite/base';
 import type { CallerOrVisitor } from '../context.ts';
 
 interface Run {
-  readonly job: { readonly tenantId: number; readonly caller: CallerOrVisitor; readonly address?: string };
+  readonly job: { readonly tenantId: number; readonly caller: CallerOrVisitor; readonly address?: string | undefined };
   readonly holder?: Caller | undefined;
 }
 

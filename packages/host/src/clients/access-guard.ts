@@ -9,6 +9,7 @@ import {
   SegmentUnavailable,
   sessionWindowMax,
 } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import { type ClientReply, type ClientRequest, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
 import {
   type AccessPolicy,
@@ -63,8 +64,8 @@ const identityOf = ({ caller: { issuer, subject, tenantId, role, tables }, isMap
 export class AccessGuard<State> {
   private readonly options: HostOptions<State>;
   private readonly replica: () => Replica<State> | undefined;
-  private readonly callers = new Map<ConnectionId, Caller>();
-  private readonly unverified = new Map<ConnectionId, Caller>();
+  private readonly callers = new YoungMap<ConnectionId, Caller>();
+  private readonly unverified = new YoungMap<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
   /** The `callers` of the unanswered requests that have any, by request number. */
   private readonly awaiting = new Map<ConnectionId, Map<number, ReadonlyMap<number, Caller>>>();
@@ -269,8 +270,8 @@ export class AccessGuard<State> {
       if (names && !(signIn && (names.has(signIn.subject) || names.has(signIn.session)))) return;
       if (this.revocationAt(connection) !== null) found.push(connection);
     };
-    this.callers.forEach(check);
-    this.unverified.forEach(check);
+    for (const holders of [this.callers, this.unverified])
+      for (const [connection, holder] of holders) check(holder, connection);
     return found;
   }
 

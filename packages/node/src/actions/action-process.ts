@@ -8,14 +8,14 @@ import { Executor } from './child/executor.ts';
 import { Spool, type SpoolOptions } from './child/spool.ts';
 import { Channel } from './protocol/channel.ts';
 import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
-import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './protocol/messages.ts';
+import type { FromChild, FromExecutor, Load, Thrown, SentToExecutor } from './protocol/messages.ts';
 import type { Printed } from './protocol/printed.ts';
 
 /** Where the handlers of one module run. */
 export interface ActionProcess {
   /** Whether it has loaded the module and is responding. */
   readonly isReady: boolean;
-  send(message: ToExecutor): void;
+  send(message: SentToExecutor): void;
   /** Ends it at once, without an event. */
   kill(): void;
 }
@@ -31,7 +31,9 @@ export interface ProcessEvents {
 /** Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks apply. */
 export function runInThisProcess(functions: Functions, events: ProcessEvents, spool: SpoolOptions): ActionProcess {
   const executor = new Executor(functions, (message) => void setImmediate(events.message, message), new Spool(spool));
-  return { isReady: true, send: (message) => executor.receive(message), kill: () => {} };
+  const send = (message: SentToExecutor): void =>
+    executor.receive(message.type === 'returned' ? { ...message, payload: message.payload.toString() } : message);
+  return { isReady: true, send, kill: () => {} };
 }
 
 /** The tarball has only the bundle. The packages are siblings there and in a checkout. */
@@ -54,7 +56,7 @@ export class ActionChild implements ActionProcess {
   private readonly output: HandlerOutput;
   private readonly checks = setInterval(() => this.check(), heartbeatMs);
   private child: ChildProcess | undefined;
-  private channel: Channel<ToExecutor | Load, FromChild | Printed> | undefined;
+  private channel: Channel<SentToExecutor | Load, FromChild | Printed> | undefined;
   private phase: 'loading' | 'running' | 'ended' = 'loading';
   private silentMs = 0;
 
@@ -87,7 +89,7 @@ export class ActionChild implements ActionProcess {
   }
 
   /** A failure to send is followed by the exit, or by silence. */
-  send(message: ToExecutor | Load): void {
+  send(message: SentToExecutor | Load): void {
     if (this.phase !== 'ended') this.channel?.send(message);
   }
 

@@ -3,6 +3,7 @@ import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
 import { type Answer, errorAnswer, stoppingMessage } from '../callers/answers.ts';
+import { resultBytesOf } from '../gateway/encoded-answer.ts';
 import { expire } from '../platform/expire.ts';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
 import {
@@ -16,7 +17,7 @@ import {
   tokenCheckMs,
   waitMsMax,
 } from './protocol/limits.ts';
-import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd, ToExecutor } from './protocol/messages.ts';
+import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd, SentToExecutor } from './protocol/messages.ts';
 import { RouteMemory } from './route-memory.ts';
 import { WaitingRuns } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
@@ -117,16 +118,16 @@ const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
 const hasExpired = ({ expiresAtMs }: Run, graceMs = 0): boolean =>
   expiresAtMs !== undefined && Date.now() - graceMs >= expiresAtMs;
 
-function messageOf(run: number, question: number, reply: Reply): ToExecutor {
+function messageOf(run: number, question: number, reply: Reply): SentToExecutor {
   const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : undefined;
   if (result !== undefined && result.type !== 'failure') {
     const isQuery = result.type === 'answer';
     const { position, timestamp } = isQuery ? result.answer : result.outcome;
-    const row = isQuery
-      ? result.answer.rows[0]
-      : (result.outcome.result as { row?: { json?: unknown } } | undefined)?.row;
-    const payload = row?.['json'];
-    if (typeof payload === 'string') return { type: 'returned', run, question, isQuery, position, timestamp, payload };
+    const payload = isQuery
+      ? (resultBytesOf(result) ?? result.answer.rows[0]?.['json'])
+      : (result.outcome.result as { row?: { json?: unknown } } | undefined)?.row?.json;
+    if (typeof payload === 'string' || Buffer.isBuffer(payload))
+      return { type: 'returned', run, question, isQuery, position, timestamp, payload };
   }
   return { type: 'reply', run, question, reply };
 }

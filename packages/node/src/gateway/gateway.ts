@@ -11,6 +11,7 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { ClientQuery } from '@kimberlite/vsr';
 import { encodeQueryCall, pack } from '@kimberlite/wire/client';
 import type { Awaitable } from '../platform/awaitable.ts';
+import { decodeLazily } from './encoded-answer.ts';
 import { type Purpose, SdkClients, type SdkClientsOptions } from './sdk-clients.ts';
 
 type Level = ClientQuery['level'];
@@ -136,7 +137,13 @@ export class Gateway {
       to,
       'call',
       (settle) =>
-        this.options.flights.query(sender, level, { packed: encode(), isMutation: false, deadlineMs, settle }),
+        this.options.flights.query(sender, level, {
+          packed: encode(),
+          isMutation: false,
+          deadlineMs,
+          decode: decodeLazily,
+          settle,
+        }),
       (driver, timeoutMs, token) => driver.query(encode(token), level, { timeoutMs }, tenantId),
       finish,
     );

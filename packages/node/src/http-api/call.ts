@@ -4,6 +4,7 @@ import { type CallResult, encodeInput } from '@kimberlite/client/internal';
 import { isName } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, errorAnswer, jsonAnswer, refusal, reportOf, retryHeaders, statusOf } from '../callers/answers.ts';
+import { resultBytesOf } from '../gateway/encoded-answer.ts';
 import { type FunctionCall, linearizable } from '../gateway/gateway.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { keyOf } from './idempotency-key.ts';
@@ -100,10 +101,22 @@ export function failed(thrown: unknown): Answer {
   return { ...jsonAnswer(statusOf(error), { ...report, error }), error, ...(headers && { headers }) };
 }
 
+const successStart = Buffer.from('{"ok":true,"result":');
+const dollar = 0x24;
+
+/** A result without tagged values, each of which has a `$`, is plain JSON already. */
+function successBytes(ended: CallResult): Buffer {
+  const json = resultBytesOf(ended);
+  if (ended.type !== 'answer' || json === undefined || json.length === 0 || json.includes(dollar))
+    return Buffer.from(`${successText(ended)}\n`);
+  const { position, timestamp } = ended.answer;
+  return Buffer.concat([successStart, json, Buffer.from(`,"position":${position},"timestamp":${timestamp}}\n`)]);
+}
+
 /** A mutation or an action has had its effects, so only the result of a query can be dropped. */
 function answerOf(ended: CallResult, { budget, resize }: CallOptions): Answer {
   try {
-    const body = Buffer.from(`${successText(ended)}\n`);
+    const body = successBytes(ended);
     if (ended.type === 'answer' && !budget.admits(body.length)) return errorAnswer(tooManyResponses);
     resize(body.length);
     return { status: 200, chunks: [body] };

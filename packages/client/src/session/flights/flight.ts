@@ -26,6 +26,8 @@ export interface Call {
   readonly packed: Uint8Array;
   readonly isMutation: boolean;
   readonly deadlineMs: number;
+  /** Replaces the usual decoder of a query's answer. */
+  readonly decode?: typeof decodeQueryAnswer;
   /** Null once the call has ended. */
   settle: ((result: CallResult) => void) | null;
 }
@@ -154,7 +156,7 @@ export class Flight {
   }
 
   answered({ body, op, staleForUs = null }: Extract<Reply, { type: 'answer' }>): void {
-    const answer = decodeQueryAnswer(body);
+    const answer = (this.calls[0]?.decode ?? decodeQueryAnswer)(body);
     if (!answer.ok)
       this.fail(
         this.calls,

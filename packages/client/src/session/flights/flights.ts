@@ -8,6 +8,7 @@ import {
   requestBodyBytesMax,
   unreachable,
 } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import { batchOverheadBytes, type ServerMessage } from '@kimberlite/wire/client';
 import { type CallFailure, closedFailure, failure } from '../failure.ts';
 import { defaultTiming } from '../limits.ts';
@@ -76,9 +77,9 @@ function timeoutOf(obstacle: Flight['obstacle']): CallFailure {
 /** Takes each flight to a replica that serves it, through refusals and failovers. It has no clock or socket of its own. */
 export class Flights {
   private readonly options: FlightsOptions;
-  private readonly flights = new Set<Flight>();
+  private readonly flights = new YoungMap<Flight, null>();
   /** The flights that take further commands until the end of this iteration, by their group. */
-  private readonly gathering = new Map<unknown, Flight>();
+  private gathering = new Map<unknown, Flight>();
   /** Replicas evict the sessions of visitors first. */
   private readonly idleSessions = { users: [] as Session[], visitors: [] as Session[] };
   private known: View | undefined;
@@ -116,7 +117,7 @@ export class Flights {
 
   close(): void {
     this.isClosed = true;
-    for (const flight of [...this.gathering.values(), ...this.flights]) this.giveUp(flight, closedFailure());
+    for (const flight of [...this.gathering.values(), ...this.flights.keys()]) this.giveUp(flight, closedFailure());
   }
 
   private accepts({ packed, deadlineMs, settle }: Call): boolean {
@@ -137,14 +138,14 @@ export class Flights {
   }
 
   private sendGathered(): void {
-    const gathered = [...this.gathering.values()];
-    this.gathering.clear();
+    const gathered = this.gathering.values();
+    this.gathering = new Map();
     for (const flight of gathered) this.start(flight);
   }
 
   private start(flight: Flight): void {
     if (!this.isTicking) this.tick(true);
-    this.flights.add(flight);
+    this.flights.set(flight, null);
     for (const { deadlineMs } of flight.calls) this.nextDueMs = Math.min(this.nextDueMs, deadlineMs);
     this.send(flight);
   }
@@ -278,7 +279,7 @@ export class Flights {
   private learn({ view, primary }: View): void {
     if (this.known !== undefined && view <= this.known.view) return;
     this.known = { view, primary };
-    for (const flight of this.flights) {
+    for (const flight of this.flights.keys()) {
       const { sent, level } = flight;
       flight.misses = 0;
       const isServedHere = sent?.to === this.options.self && level !== null && level.type !== 'linearizable';
@@ -294,12 +295,13 @@ export class Flights {
     this.learn(view());
     // A primary whose disk has stalled never reaches the next view, and leaves its prepared requests unanswered.
     if (this.wasServing && !isServing())
-      for (const flight of this.flights) if (flight.sent?.to === self && flight.level === null) this.send(flight);
+      for (const flight of this.flights.keys())
+        if (flight.sent?.to === self && flight.level === null) this.send(flight);
     this.wasServing = isServing();
     const nowMs = this.options.nowMs();
     if (nowMs < this.nextDueMs) return;
     this.nextDueMs = Number.POSITIVE_INFINITY;
-    for (const flight of this.flights) this.check(flight, nowMs);
+    for (const flight of this.flights.keys()) this.check(flight, nowMs);
   }
 
   /** Commands that have timed out keep their session until the reply. Its next flight would otherwise queue behind them. */

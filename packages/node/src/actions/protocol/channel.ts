@@ -1,30 +1,55 @@
 import type { Duplex } from 'node:stream';
 import { deserialize, serialize } from 'node:v8';
-import type { FromChild, Load, ToExecutor } from './messages.ts';
-import type { Printed } from './printed.ts';
+import { WriteBuffer } from '../../platform/write-buffer.ts';
+import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tuples.ts';
 
-// A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. A message that JSON
-// cannot hold has no JSON part, and is serialized by V8, which is several times slower.
-
-type Message = (Load | ToExecutor | FromChild | Printed) & { readonly payload?: Uint8Array | string | undefined };
+// A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. The second length is -1
+// without a payload. A result arrives as text and any other payload as bytes, however it was given. A message that JSON cannot hold
+// has no JSON part, and is serialized by V8, which is several times slower.
 
 const prefixBytes = 8;
+/** A write of up to this size leaves its memory to the next. */
+const keptBytesMax = 1_048_576;
+/** A payload is a view of what was read with it, unless it would then keep more than this multiple of its size in memory. */
+const viewMultipleMax = 16;
+
+type Frame = readonly [json: string, payload: Payload];
 
 const needsV8 = (message: Message): boolean =>
   message.type === 'load' || message.type === 'reply' || (message.type === 'ask' && message.asked.type === 'sign');
 
-function encode(message: Message): readonly [json: string, payload: Uint8Array | string] {
+function encode(message: Message): Frame {
   if (needsV8(message)) return ['', serialize(message)];
   const { payload } = message;
-  return [JSON.stringify(payload === undefined ? message : { ...message, payload: typeof payload }), payload ?? ''];
+  return [JSON.stringify(toTuple(message) ?? (payload === undefined ? message : { ...message, payload: 0 })), payload];
 }
 
-function decode(bytes: Buffer, start: number, middle: number, end: number): unknown {
+/** Counting the bytes of a short text costs more than leaving space for the worst case. */
+function bytesAtMost(part: Payload = ''): number {
+  if (typeof part !== 'string') return part.length;
+  return part.length <= 1024 ? 3 * part.length : Buffer.byteLength(part);
+}
+
+/** The size of the frame at this offset, or that of a prefix if its own is incomplete. */
+const frameBytesAt = (bytes: Buffer, at: number): number =>
+  at + prefixBytes > bytes.length
+    ? prefixBytes
+    : prefixBytes + bytes.readUInt32LE(at) + Math.max(0, bytes.readInt32LE(at + 4));
+
+function payloadOf(bytes: Buffer, from: number, to: number): Buffer {
+  const view = bytes.subarray(from, to);
+  return viewMultipleMax * view.length >= bytes.length ? view : Buffer.from(view);
+}
+
+function decode(bytes: Buffer, at: number, end: number): unknown {
+  const start = at + prefixBytes;
+  const middle = start + bytes.readUInt32LE(at);
   if (start === middle) return deserialize(bytes.subarray(middle, end));
-  const message = JSON.parse(bytes.toString('utf8', start, middle)) as { payload?: unknown };
-  if (message.payload === 'string') message.payload = bytes.toString('utf8', middle, end);
-  // A view would keep the whole batch in memory.
-  else if (message.payload !== undefined) message.payload = Buffer.from(bytes.subarray(middle, end));
+  const hasPayload = bytes.readInt32LE(at + 4) >= 0;
+  const message = JSON.parse(bytes.toString('utf8', start, middle)) as Tuple | { type: string; payload: Payload };
+  if (!('type' in message)) return fromTuple(message, hasPayload ? payloadOf(bytes, middle, end) : undefined);
+  if (message.type === 'returned') message.payload = bytes.toString('utf8', middle, end);
+  else if (hasPayload) message.payload = payloadOf(bytes, middle, end);
   return message;
 }
 
@@ -32,9 +57,11 @@ function decode(bytes: Buffer, start: number, middle: number, end: number): unkn
 export class Channel<Sent extends Message, Received extends Message> {
   private readonly pipe: Duplex;
   private readonly receive: (message: Received) => void;
-  private unsent: ReturnType<typeof encode>[] = [];
+  private readonly output = new WriteBuffer(keptBytesMax);
+  private unsent: Frame[] = [];
+  /** The start of an incomplete frame, and what it lacks, as far as that is known. */
   private unread: Buffer[] = [];
-  private missingBytes = prefixBytes;
+  private missingBytes = 0;
 
   /** A broken pipe is not reported: the other process exits, or is found to be silent. */
   constructor(pipe: Duplex, receive: (message: Received) => void) {
@@ -49,40 +76,48 @@ export class Channel<Sent extends Message, Received extends Message> {
 
   readonly flush = (): void => {
     const frames = this.unsent;
+    if (frames.length === 0) return;
     this.unsent = [];
     let size = 0;
-    for (const [json, payload] of frames) size += prefixBytes + Buffer.byteLength(json) + Buffer.byteLength(payload);
-    const bytes = Buffer.allocUnsafe(size);
+    for (const [json, payload] of frames) size += prefixBytes + bytesAtMost(json) + bytesAtMost(payload);
+    const bytes = this.output.take(size);
     let at = 0;
     for (const [json, payload] of frames) {
       const jsonBytes = bytes.write(json, at + prefixBytes);
       const middle = at + prefixBytes + jsonBytes;
-      if (typeof payload !== 'string' && payload.length > 0) bytes.set(payload, middle);
-      const payloadBytes = typeof payload === 'string' ? bytes.write(payload, middle) : payload.length;
+      if (typeof payload === 'object' && payload.length > 0) bytes.set(payload, middle);
+      const payloadBytes = typeof payload === 'string' ? bytes.write(payload, middle) : payload?.length;
       bytes.writeUInt32LE(jsonBytes, at);
-      bytes.writeUInt32LE(payloadBytes, at + 4);
-      at = middle + payloadBytes;
+      bytes.writeInt32LE(payloadBytes ?? -1, at + 4);
+      at = middle + (payloadBytes ?? 0);
     }
-    if (size > 0) this.pipe.write(bytes);
+    this.output.write(this.pipe, bytes, at);
   };
 
+  /** Only a frame that spans two reads is copied. */
   private read(chunk: Buffer): void {
-    this.unread.push(chunk);
-    this.missingBytes -= chunk.length;
-    if (this.missingBytes > 0) return;
-    const bytes = this.unread.length === 1 ? chunk : Buffer.concat(this.unread);
-    for (let at = 0; ; ) {
-      const start = at + prefixBytes;
-      const middle = start > bytes.length ? start : start + bytes.readUInt32LE(at);
-      const end = start > bytes.length ? start : middle + bytes.readUInt32LE(at + 4);
+    let at = 0;
+    while (this.missingBytes > 0 && at < chunk.length) {
+      const part = chunk.subarray(at, at + this.missingBytes);
+      at += part.length;
+      this.unread.push(part);
+      this.missingBytes -= part.length;
+      if (this.missingBytes === 0) this.readFrames(Buffer.concat(this.unread.splice(0)), 0);
+    }
+    this.readFrames(chunk, at);
+  }
+
+  private readFrames(bytes: Buffer, from: number): void {
+    for (let at = from; at < bytes.length && !this.pipe.destroyed; ) {
+      const end = at + frameBytesAt(bytes, at);
       if (end > bytes.length) {
-        this.unread = at === bytes.length ? [] : [bytes.subarray(at)];
+        this.unread.push(bytes.subarray(at));
         this.missingBytes = end - bytes.length;
         return;
       }
       let message: unknown;
       try {
-        message = decode(bytes, start, middle, end);
+        message = decode(bytes, at, end);
       } catch {
         // A handler can write to any descriptor of its process, which must not end the node.
         return void this.pipe.destroy();

@@ -5,6 +5,7 @@ import type { CallerOrVisitor, SignTokenOptions } from '@kimberlite/functions';
 import type { ModuleTexts } from '../../modules/load-module.ts';
 
 // What a node and the executor of its actions send each other. Both run the same release, so this is not a format.
+// A new member may also need a place in tuples.ts.
 
 export type HeaderList = [name: string, value: string][];
 
@@ -29,7 +30,7 @@ export interface Job {
   /** `caller.claims` as JSON text. */
   readonly claims?: string | undefined;
   /** Where the call came from. Absent for a started action. */
-  readonly address?: string;
+  readonly address?: string | undefined;
   readonly runId: string;
   /** Only a started action has it. */
   readonly startedAt?: number;
@@ -86,12 +87,12 @@ export interface CallReply {
 export type Reply = Result<CallReply | string, CallFailure>;
 
 /** The usual reply to a call, in a form that is cheap to send. */
-export interface Returned extends Seen {
+export interface Returned<Text = string> extends Seen {
   readonly type: 'returned';
   readonly question: number;
   readonly isQuery: boolean;
   /** The function's encoded result. */
-  readonly payload: string;
+  readonly payload: Text;
 }
 
 export interface ResponseHead {
@@ -133,6 +134,9 @@ export type ToExecutor = { readonly run: number } & (
   /** The caller of a route has closed its connection. */
   | { readonly type: 'left' }
 );
+
+/** The node may give a result as UTF-8. The executor gets it as text. */
+export type SentToExecutor = ToExecutor | ({ readonly run: number } & Returned<string | Buffer>);
 
 export type FromExecutor = { readonly run: number } & (
   | { readonly type: 'ask'; readonly question: number; readonly asked: Question }
