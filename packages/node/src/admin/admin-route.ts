@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 import type { Requirement } from './admin-access.ts';
 
 /** A path of the admin port that a feature serves. The port checks host, origin, method and token first. */
@@ -11,14 +12,14 @@ export interface AdminRoute {
   readonly serve: (request: IncomingMessage, response: ServerResponse, query: URLSearchParams) => void | Promise<void>;
 }
 
-export function reply(response: ServerResponse, status: number, type: string, body: string): void {
+export function reply(response: HttpResponse, status: number, type: string, body: string): void {
   response.writeHead(status, {
     'content-type': `${type}; charset=utf-8`,
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
   });
-  response.end(body);
+  response.end(Buffer.from(body));
 }
 
-export const replyJson = (response: ServerResponse, status: number, body: unknown): void =>
+export const replyJson = (response: HttpResponse, status: number, body: unknown): void =>
   reply(response, status, 'application/json', `${JSON.stringify(body)}\n`);

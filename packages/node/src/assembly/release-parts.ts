@@ -1,10 +1,11 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { FunctionSource } from '../functions/node-functions.ts';
 import { NodeReleases } from '../releases/node-releases.ts';
 import type { ReleaseAnswer } from '../releases/release-format.ts';
 import type { NodeAssembly } from './node-assembly.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 
 export const createReleases = (node: NodeAssembly, configured: FunctionSource): NodeReleases =>
   new NodeReleases({
@@ -41,15 +42,13 @@ export async function answerDeploy({ releases }: NodeAssembly, route: string): P
 }
 
 /** Holds a request for a function, a route or the site while the node loads its release. */
-export function serveWithRelease(
-  { releases, api }: NodeAssembly,
-  request: IncomingMessage,
-  response: ServerResponse,
-): void {
+export function serveWithRelease({ releases, api }: NodeAssembly, request: HttpRequest, response: HttpResponse): void {
   if (releases?.problem == null || /^\/v1\/(?!call\/)/.test(request.url ?? '')) return api.serve(request, response);
   void releases.ready().then((message) => {
     if (message === null) return api.serve(request, response);
     const error = { code: 'Unavailable', message, outcome: 'not-applied', retryable: true };
-    replyJson(response.setHeader('retry-after', '1').setHeader('connection', 'close'), 503, { ok: false, error });
+    response.setHeader('retry-after', '1');
+    response.setHeader('connection', 'close');
+    replyJson(response, 503, { ok: false, error });
   });
 }

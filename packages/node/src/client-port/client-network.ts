@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
@@ -37,6 +37,7 @@ import { formatSource, forwardedSource, publicEndpointOf, relaySource, type Sour
 import { closeReason } from '../network/close-codes.ts';
 import { listenOn } from '../network/listen.ts';
 import { HttpIntake } from '../network/client/http-intake.ts';
+import type { HttpListener } from '../network/client/simple-response.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { PeerForwarding } from '../peers/peer-forwarding.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -76,7 +77,7 @@ export interface ClientNetworkOptions {
   readonly act: Act;
   readonly actionCallers: ActionCallers;
   /** Answers the HTTP requests that are not WebSocket upgrades. */
-  readonly request: RequestListener;
+  readonly request: HttpListener;
   /** For one connection. */
   readonly queueBytesMax: number;
   /** Over all connections. */

@@ -1,6 +1,6 @@
-import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import type { Fleet } from './fleet.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
 
 /** In a request, it describes the original one. In a response, it means that the request was neither run nor passed on. */
 export const forwardedHeader = 'kimberlite-forwarded';
@@ -27,7 +27,7 @@ export const formatForwarded = (forwarded: Forwarded): string =>
   Buffer.from(JSON.stringify(forwarded)).toString('base64url');
 
 /** Null unless the request was forwarded. Only a proven node can name the caller's address, its URL and the site's origin. */
-export function forwardedOf(request: IncomingMessage, fleet: Fleet): Forwarded | null {
+export function forwardedOf(request: HttpRequest, fleet: Fleet): Forwarded | null {
   const text = request.headers[forwardedHeader];
   if (typeof text !== 'string') return null;
   try {

@@ -1,6 +1,7 @@
-import http, { type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
+import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '@kimberlite/base';
@@ -11,6 +12,8 @@ import { isEncrypted } from '../security/node-tls.ts';
 import type { Visitors } from '../security/visitors.ts';
 import { type Fleet, proofHeader } from './fleet.ts';
 import { formatForwarded, forwardedHeader, forwardedOf } from './forwarded.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 
 export interface RequestForwarderOptions {
   readonly fleet: Fleet;
@@ -20,8 +23,8 @@ export interface RequestForwarderOptions {
 
 /** A call or a route's request that this cluster has not run, because its tenant has moved. */
 export interface MovedRequest {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+  readonly request: HttpRequest;
+  readonly response: HttpResponse;
   /** Aborted once the caller has gone. */
   readonly signal: AbortSignal;
   readonly body: Buffer;
@@ -102,7 +105,7 @@ export class RequestForwarder {
     const crowded = this.admit(moved, given.signal);
     if (crowded !== null) return errorAnswer(crowded);
     const answered = await this.sendUntilServed(given);
-    return answered.ok ? this.relay(answered.value, response) : errorAnswer(failureReport(moved, answered.error));
+    return answered.ok ? this.relay(answered.value, given) : errorAnswer(failureReport(moved, answered.error));
   }
 
   /** Counts a request for another cluster until `ended` fires, or returns its refusal. */
@@ -212,14 +215,18 @@ export class RequestForwarder {
     }).then(ok, (error: NodeJS.ErrnoException) => err({ why: error.message || String(error.code), mayHaveRun }));
   }
 
-  private async relay(answer: IncomingMessage, response: ServerResponse): Promise<null> {
+  private async relay(answer: IncomingMessage, { response, signal }: MovedRequest): Promise<null> {
     const { statusCode = 502, headers } = answer;
     this.options.metrics.countResponse(statusCode);
     response.writeHead(statusCode, endToEnd(headers));
     // `flushHeaders` would encode the bytes of the headers as UTF-8.
     if (headers['content-length'] === undefined) response.write(Buffer.alloc(0));
+    const body = new Writable({ write: (bytes: Buffer, _, written) => void response.write(bytes, written) });
     // If either side breaks off, the other's connection is closed, which is all that can be reported.
-    await pipeline(answer, response).catch(() => {});
+    await pipeline(answer, body, { signal }).then(
+      () => response.end(),
+      () => response.destroy(),
+    );
     return null;
   }
 }

@@ -1,10 +1,10 @@
-import type { IncomingMessage } from 'node:http';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import type { Answer, ErrorReport } from '../callers/answers.ts';
 import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
 
 // `POST /v1/call/NAME` for an action. It may run for minutes, so it has the limits of actions in place of those of HTTP requests.
 
@@ -36,7 +36,7 @@ function awaitAction(
 }
 
 export async function callAction(
-  request: IncomingMessage,
+  request: HttpRequest,
   admitted: AdmittedCall,
   options: CallActionOptions,
 ): Promise<Answer | null> {

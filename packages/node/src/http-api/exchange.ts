@@ -1,10 +1,11 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ResponseBudget } from './response-budget.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 
 /** One request, from its headers until its response has been sent or its connection has closed. */
 export class Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+  readonly request: HttpRequest;
+  readonly response: HttpResponse;
   readonly budget: ResponseBudget;
   /** Sets the size with which the response is counted. */
   readonly resize: (bytes: number) => void;
@@ -14,7 +15,7 @@ export class Exchange {
   private readonly listeners: (() => void)[] = [];
   private controller: AbortController | undefined;
 
-  constructor(request: IncomingMessage, response: ServerResponse, budget: ResponseBudget) {
+  constructor(request: HttpRequest, response: HttpResponse, budget: ResponseBudget) {
     this.request = request;
     this.response = response;
     this.budget = budget;

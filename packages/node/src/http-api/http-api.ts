@@ -1,4 +1,4 @@
-import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
@@ -47,6 +47,8 @@ import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
 import { type RoutesOptions, serveRoute } from './routes.ts';
 import { type Share, shareMax } from '../callers/subject-quotas.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 
 export interface HttpApiOptions extends CommandLanesOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;
@@ -156,11 +158,11 @@ export class HttpApi {
     this.claims = new ClaimSupport(options.versionInForce);
   }
 
-  serve(request: IncomingMessage, response: ServerResponse): void {
+  serve(request: HttpRequest, response: HttpResponse): void {
     if (request.socket.destroyed) return;
     const isApi = request.url?.startsWith('/v1/') === true;
     if (!isApi && this.options.actionCallers.actions.router.isEmpty && this.options.site.isEmpty) {
-      response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' }).end(portAdvice);
+      response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' }).end(Buffer.from(portAdvice));
       return;
     }
     const exchange = this.begin(request, response);
@@ -210,7 +212,7 @@ export class HttpApi {
     await this.options.gateway.close();
   }
 
-  private begin(request: IncomingMessage, response: ServerResponse): Exchange {
+  private begin(request: HttpRequest, response: HttpResponse): Exchange {
     const { socket } = request;
     const open = this.exchanges.get(socket) ?? this.watch(socket);
     const isVisitor = this.options.authenticator.isRequired && bearerToken(request.headers) === undefined;

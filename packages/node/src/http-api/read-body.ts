@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer';
-import type { IncomingMessage } from 'node:http';
 import { err, ok, requestBodyBytesMax, type Result, type Role } from '@kimberlite/base';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
@@ -12,6 +11,7 @@ import {
   valuesAtLeast,
 } from './large-json.ts';
 import { bodyBytesMax, commandsMax } from '../callers/http-limits.ts';
+import { type HttpRequest, SimpleRequest } from '../network/client/simple-request.ts';
 
 const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
 
@@ -26,7 +26,7 @@ export const tooLarge = (bytesMax = bodyBytesMax): Answer =>
  * Why the headers rule out the body, or null. A web page can send a JSON type only after a CORS preflight, so a form on
  * another site is refused even if its browser sends no `Origin`.
  */
-export function bodyProblem({ headers }: IncomingMessage): Answer | null {
+export function bodyProblem({ headers }: HttpRequest): Answer | null {
   const unsupported = (message: string): Answer => refusal(415, 'WrongUsage', message);
   const given = headers['content-type']?.toLowerCase() ?? '';
   const [type = '', ...parameters] = given.includes(';') ? given.split(';').map((part) => part.trim()) : [given];
@@ -48,18 +48,18 @@ const silent = (): Answer => ({
 type Chunk = Result<Buffer | undefined, Answer>;
 
 /** Null if more is to come. */
-function arrivedChunk(request: IncomingMessage): Chunk | null {
+function arrivedChunk(request: HttpRequest): Chunk | null {
   if (request.socket.destroyed) return malformed('the connection closed before the end of the body');
   const chunk = request.read() as Buffer | null;
   return chunk !== null || request.complete ? ok(chunk ?? undefined) : null;
 }
 
 /** Resolves with what has arrived of the body, or with undefined at its end. Only silence times out, so a slow caller can finish. */
-export function readChunk(request: IncomingMessage): Promise<Chunk> {
+export function readChunk(request: HttpRequest): Promise<Chunk> {
   const { socket } = request;
   return new Promise((resolve) => {
     const first = arrivedChunk(request);
-    if (first !== null) return resolve(first);
+    if (first !== null || request.complete) return resolve(first ?? ok(undefined));
     const finish = (result: Chunk | null): void => {
       if (result === null) return;
       clearTimeout(timer);
@@ -82,7 +82,7 @@ type Body = Result<Buffer, Answer>;
  * Returns a promise only if it has to wait.
  */
 export function readBody(
-  request: IncomingMessage,
+  request: HttpRequest,
   reserve: (bytes: number) => Answer | null,
   bytesMax = bodyBytesMax,
 ): Body | Promise<Body> {
@@ -98,6 +98,7 @@ export function readBody(
     const capacity = needed > body.length ? Math.min(bytesMax, stated, Math.max(needed, 2 * body.length)) : body.length;
     const refused = reserve(capacity - body.length);
     if (refused !== null) return err(refused);
+    if (chunk.value.length === stated) return ok(chunk.value);
     if (capacity > body.length) body = Buffer.concat([body], capacity);
     length += chunk.value.copy(body, length);
     return length < stated ? null : ok(body);
@@ -114,7 +115,9 @@ export function readBody(
 }
 
 /** Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped listening. */
-export const discardBody = (request: IncomingMessage): void => void request.on('data', () => {}).resume();
+export function discardBody(request: HttpRequest): void {
+  if (!(request instanceof SimpleRequest)) request.on('data', () => {}).resume();
+}
 
 const decoder = new TextDecoder();
 

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from 'node:http';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Route, RouteHttpOptions } from '@kimberlite/functions';
 import type { Logger } from '@kimberlite/host';
@@ -20,6 +19,7 @@ import type { Exchange } from './exchange.ts';
 import { routeTenant } from './route-tenant.ts';
 import { RouteTransfer } from './route-transfer.ts';
 import { notInSite, type SiteOptions, SiteTransfer } from './site-transfer.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
 
 // Serves the application's routes and site: every path of the client port outside /v1/.
 
@@ -37,7 +37,7 @@ interface Target {
   readonly route: Route & RouteHttpOptions;
 }
 
-function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
+function urlOf({ url = '', headers, socket }: HttpRequest): URL | null {
   const text = `${schemeOf(headers, isEncrypted(socket))}://${headers.host}${url}`;
   try {
     return url.startsWith('/') ? new URL(text) : null;
@@ -48,7 +48,7 @@ function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
 
 /** The URL, its origin if links may point there, and the headers that the caller has sent, also if another cluster has forwarded them. */
 function asSent(
-  request: IncomingMessage,
+  request: HttpRequest,
   url: URL,
   { fleet, access }: RoutesOptions,
 ): Pick<RouteRequest, 'url' | 'origin' | 'headers'> {
@@ -77,11 +77,7 @@ function find(method: string, url: URL, { actions }: ActionCallers): Result<Targ
 /** A route comes before the site, unless it begins with `*` or a parameter, and so would hide the site's files. */
 const hidesFile = ({ route }: Target): boolean => !/ \/[*:]/.test(route.pattern);
 
-function mayBeFile(
-  { method, headers, socket }: IncomingMessage,
-  found: Target | null,
-  options: RoutesOptions,
-): boolean {
+function mayBeFile({ method, headers, socket }: HttpRequest, found: Target | null, options: RoutesOptions): boolean {
   if (options.site.isEmpty || (method !== 'GET' && method !== 'HEAD')) return false;
   if (found !== null && hidesFile(found)) return false;
   return options.access.hostAllowed(headers.host, socket.localAddress);
@@ -131,7 +127,7 @@ function checkOrigin(
 }
 
 function identify(
-  { headers }: IncomingMessage,
+  { headers }: HttpRequest,
   route: Route,
   address: string,
   callers: ActionCallers,
@@ -146,7 +142,7 @@ function identify(
 }
 
 function admit(
-  request: IncomingMessage,
+  request: HttpRequest,
   url: URL,
   { name, route }: Target,
   options: RoutesOptions,

@@ -1,4 +1,3 @@
-import type { ServerResponse } from 'node:http';
 import { type Answer, refusal } from '../callers/answers.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { InputScheduler, Steps } from '../network/client/input-scheduler.ts';
@@ -10,6 +9,7 @@ import { readPart, type SiteFile } from '../site/site-file.ts';
 import { nameOfPath, properPath, wantsPage } from '../site/site-paths.ts';
 import type { Site } from '../site/site.ts';
 import type { Exchange } from './exchange.ts';
+import type { HttpResponse } from '../network/client/simple-response.ts';
 
 /** Bytes that a download holds in memory, and encrypts in one turn. */
 const partBytes = 65_536;
@@ -24,7 +24,7 @@ export interface SiteOptions {
 
 export const notInSite: Answer = refusal(404, 'WrongUsage', 'no route or file has this path');
 
-function* write(response: ServerResponse, part: Buffer, written: () => void): Steps {
+function* write(response: HttpResponse, part: Buffer, written: () => void): Steps {
   yield 0;
   response.write(part, written);
 }
@@ -52,7 +52,7 @@ export class SiteTransfer {
     const name = nameOfPath(pathname);
     if (name === null) return notInSite;
     // A pipelined request takes nothing until the responses before it are sent.
-    if (response.socket === null) await this.until((done) => response.once('socket', done));
+    if (response.socket === null) await this.until((done) => response.on('socket', done));
     budget.downloading(request.socket);
     let file = await site.find(name, this.isOpen);
     const proper = file && properPath(pathname, name, file.name);

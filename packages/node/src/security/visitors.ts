@@ -1,4 +1,3 @@
-import type { IncomingMessage } from 'node:http';
 import type { BlockList, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { visitorAt } from '@kimberlite/base';
@@ -7,6 +6,7 @@ import type { WebSocket } from 'ws';
 import type { NodeConfig } from '../config/config.ts';
 import type { AuthMode } from '../config/security-config.ts';
 import { addressOf, isProxy, proxyList } from '../network/client/source.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
 
 export type VisitorConfig = Pick<NodeConfig, 'publicTenants' | 'trustedProxies' | 'visitorConnections' | 'clientsMax'>;
 
@@ -17,7 +17,7 @@ export interface VisitorsOptions {
   readonly descriptorsMax: number;
   readonly metrics: Pick<Metrics, 'gauge'>;
   /** The caller's address, if a node of another cluster has forwarded the request. */
-  readonly forwardedAddress?: (request: IncomingMessage) => string | undefined;
+  readonly forwardedAddress?: (request: HttpRequest) => string | undefined;
 }
 
 /** Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity. */
@@ -81,7 +81,7 @@ export class Visitors {
     return this.options.authMode === null || this.tenants.has(tenantId) || this.tenants.has('all');
   }
 
-  addressOf(request: IncomingMessage): string {
+  addressOf(request: HttpRequest): string {
     const forwarded = this.options.forwardedAddress?.(request);
     if (forwarded !== undefined) return forwarded;
     const header = request.headers['x-forwarded-for'];
@@ -97,7 +97,7 @@ export class Visitors {
 
   /** The address of a connection before its first request. Without a PROXY header, each connection of a trusted proxy counts as one. */
   peerOf(socket: Socket): string {
-    return addressOf({ socket, headers: {} } as IncomingMessage, this.proxies);
+    return addressOf({ socket, headers: {} } as HttpRequest, this.proxies);
   }
 
   /** For a caller without a token. Undefined where it is refused, or has full access. */

@@ -1,10 +1,11 @@
-import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import type { OutgoingHttpHeaders } from 'node:http';
 import fresh from 'fresh';
 import Negotiator from 'negotiator';
 import parseRange from 'range-parser';
 import type { Content } from './content-cache.ts';
 import { isImmutable } from './hashed-names.ts';
 import type { SiteFile } from './site-file.ts';
+import type { HttpRequest } from '../network/client/simple-request.ts';
 
 export interface FileResponse {
   readonly status: number;
@@ -27,7 +28,7 @@ function rangesOf(header: string, size: number): ReturnType<typeof parseRange> |
 }
 
 /** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
-export function responseFor(request: IncomingMessage, file: SiteFile, { hash, copies }: Content): FileResponse {
+export function responseFor(request: HttpRequest, file: SiteFile, { hash, copies }: Content): FileResponse {
   const etag = `"${hash}"`;
   const { range = '', 'if-range': rangeOf = etag, 'if-match': required = '*' } = request.headers;
   if (required !== '*' && !required.includes(etag)) return { status: 412, headers: {} };

@@ -1,13 +1,14 @@
-import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
+import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { transferTimeoutMs } from '../socket-limits.ts';
 import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
+import { blankLine, readSimpleHead, SimpleRequest } from './simple-request.ts';
+import { type HttpListener, SimpleResponse } from './simple-response.ts';
 
 /** Unanswered requests of a connection from which it is not read. */
 export const unansweredMax = 32;
 /** Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines cheap. */
 const sliceBytes = { min: 512, max: 16_384 } as const;
-const blankLine = Buffer.from('\r\n\r\n');
 const noBytes = Buffer.alloc(0);
 const done = { done: true, value: undefined } as const;
 
@@ -20,8 +21,8 @@ export interface HttpIntakeOptions {
   readonly inputs: InputScheduler;
   /** Whose turns a connection takes. Nothing that it sends is known yet. */
   readonly callerOf: (socket: Socket) => unknown;
-  /** Gets each request at the end of its turn. Unlike a listener of the server, it finds a body that came with the headers. */
-  readonly request?: RequestListener;
+  /** Gets each request once the body that came with it is parsed. With it, simple requests bypass the server and its listeners. */
+  readonly request?: HttpListener;
   /** Called after each read from a socket. */
   readonly read?: (() => void) | undefined;
 }
@@ -35,7 +36,7 @@ export class HttpIntake {
 
   /** Call it before putting TLS in front of the server. */
   constructor(server: Server, options: HttpIntakeOptions) {
-    server.on('connection', (socket) => this.connections.set(socket, new Connection(socket, options)));
+    server.on('connection', (socket) => this.connections.set(socket, new Connection(server, socket, options)));
     server.prependListener('request', (request, response) =>
       this.connections.get(request.socket)?.track(request, response),
     );
@@ -56,6 +57,7 @@ export class HttpIntake {
  * and the order of `end`. The parser pauses the socket too, but only in a turn, so no wait here ends such a pause.
  */
 class Connection implements Iterator<Step, void> {
+  private readonly server: Server;
   private readonly socket: Socket;
   private readonly options: HttpIntakeOptions;
   private readonly account: InputAccount;
@@ -68,8 +70,20 @@ class Connection implements Iterator<Step, void> {
   private readonly parsed: ServerResponse[] = [];
   private unanswered = 0;
   private isAfterBlankLine = false;
+  /**
+   * The bytes until the start of the next request. It stays negative once only Node's parser knows that, so that a part of a body can
+   * never pass for a simple request.
+   */
+  private owedBytes = 0;
+  /** The server must answer the first request itself. It then ends the deadline for headers, and starts the one for idleness. */
+  private hasAnswered = false;
+  /** No further request is parsed until this response has been sent. */
+  private simple: SimpleResponse | null = null;
+  /** Shows the server that the connection is busy meanwhile, or it would close it as idle. */
+  private placeholder: ServerResponse | undefined;
 
-  constructor(socket: Socket, options: HttpIntakeOptions) {
+  constructor(server: Server, socket: Socket, options: HttpIntakeOptions) {
+    this.server = server;
     this.socket = socket;
     this.options = options;
     // The same caller's body has another account later, and must not count as its competitor.
@@ -115,25 +129,58 @@ class Connection implements Iterator<Step, void> {
     response.on('close', () => {
       this.unanswered -= 1;
       if (!request.complete && !this.socket.destroyed) this.limitDiscarding(request);
-      if (this.state !== 'full') return;
-      this.state = 'idle';
-      this.socket.resume();
+      this.hasAnswered = true;
+      this.readOn();
     });
   }
 
+  private readOn(): void {
+    if (this.state !== 'full') return;
+    this.state = 'idle';
+    this.socket.resume();
+  }
+
+  /** Takes a chunk that starts a request. Returns false if Node must parse it. */
+  private serveSimply(chunk: Buffer): boolean {
+    const { socket, options } = this;
+    const head = readSimpleHead(chunk);
+    const isFree = this.hasAnswered && this.unanswered === 0 && socket.writable;
+    if (head?.totalBytes !== chunk.length || !isFree || options.request === undefined) {
+      this.owedBytes = head?.totalBytes ?? -1;
+      return false;
+    }
+    const request = new SimpleRequest(socket, head, chunk);
+    this.simple = new SimpleResponse(request, this.server.keepAliveTimeout);
+    this.simple.on('close', this.endSimple);
+    this.placeholder ??= new ServerResponse(new IncomingMessage(socket))
+      .on('timeout', () => {})
+      .on('close', () => this.simple?.close());
+    this.placeholder.assignSocket(socket);
+    options.request(request, this.simple);
+    return true;
+  }
+
+  private readonly endSimple = (): void => {
+    this.simple = null;
+    this.placeholder?.detachSocket(this.socket);
+    this.readOn();
+  };
+
   /** It avoids waiting in the middle of a request's headers, whose timeout would go on. */
   private get isFull(): boolean {
-    return this.unanswered >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax);
+    return this.simple !== null || this.unanswered >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax);
   }
 
   private parseSlice(chunk: Buffer): void {
     this.state = 'idle';
+    if (this.owedBytes === 0 && this.serveSimply(chunk)) return;
     const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
     const hasSpace = this.unanswered < unansweredMax;
     const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
     // A single request takes one turn together with its body.
     const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
     this.isAfterBlankLine = end === after;
+    this.owedBytes -= end;
     this.parse(end === chunk.length ? chunk : chunk.subarray(0, end));
     for (let response = this.parsed.shift(); response !== undefined; response = this.parsed.shift())
       this.options.request?.(response.req, response);

@@ -1,7 +1,7 @@
-import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP, isIPv4 } from 'node:net';
 import { addressLengthMax } from '@kimberlite/wire';
 import { remoteAddressOf } from './proxy-protocol.ts';
+import type { HttpRequest } from './simple-request.ts';
 
 /** Where a client connection comes from, as the node that accepted it has found. */
 export interface Source {
@@ -41,10 +41,10 @@ export function formatSource({ address, relayKey, cluster, publicEndpoint }: Sou
 }
 
 /** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
-const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAddress}#${socket.remotePort}`;
+const connectionOf = ({ socket }: HttpRequest): string => `${socket.remoteAddress}#${socket.remotePort}`;
 
 /** The request's proof must have been checked. A node of protocol version 3 sends no source. */
-export function forwardedSource(request: IncomingMessage): Source {
+export function forwardedSource(request: HttpRequest): Source {
   const [address = connectionOf(request), publicEndpoint] =
     request.headers[sourceHeader]?.toString().split(publicMark) ?? [];
   if (!address.startsWith(relayMark)) return { address, publicEndpoint };
@@ -91,7 +91,7 @@ function networkOf(address: string): string {
 const hopsMax = 16;
 
 /** Each proxy appends its own peer to `X-Forwarded-For`, so the last entry that is no trusted proxy cannot be forged. */
-export function addressOf(request: IncomingMessage, proxies: BlockList): string {
+export function addressOf(request: HttpRequest, proxies: BlockList): string {
   const hops = (request.headers['x-forwarded-for']?.toString().split(',') ?? []).slice(-hopsMax);
   let forwarded: string | null = null;
   let address = plainAddress(remoteAddressOf(request.socket) ?? '');
