@@ -41,7 +41,7 @@ import { WithRows } from './relations/with-rows.ts';
 import { type PlannedQuery, withFixedPlan } from './scan/fixed-plan.ts';
 import type { Groups } from './scan/groups.ts';
 import { type Offer, Scan, type Sink } from './scan/scan.ts';
-import { advanceScan, describeRoute, fetchRow, type Found, plan, type Source } from './scan/search.ts';
+import { advanceScan, advanceSlice, describeRoute, fetchRow, type Found, plan, type Source } from './scan/search.ts';
 import { afterOf, awaitRow, heapWork, Selection } from './scan/selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './scan/time-groups.ts';
 import { searchText, selectText } from './text/search-text.ts';
@@ -75,15 +75,24 @@ function answerFrom(
 /** The page's limit keeps this scan within the limits of the log. */
 function* answerPlanned(state: QueryState, source: Source, { prepared, route, work }: PlannedQuery): Steps<Answered> {
   const { table, effort } = source;
+  const wanted = prepared.query.with;
+  const related = wanted && (yield* RelatedTables.open(state, table, prepared.query, null, effort));
+  if (related?.ok === false) return related;
+  const withRows = wanted && related && WithRows.prepare(related.value, table, wanted);
+  if (withRows?.ok === false) return withRows;
   effort.chargePlanning(work);
   effort.route = route;
   const selection = new Selection(prepared, route.orderedColumns, effort);
   const scan = new Scan(table, route, selection, effort);
-  yield* advanceScan(scan, effort);
+  while (!advanceSlice(scan, effort)) yield;
   effort.examined += scan.examined;
+  effort.bytesRead += scan.bytesRead;
   if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
+  const problem = withRows && (yield* withRows.value.addTo(selection));
+  if (problem !== undefined) return err(problem);
   const fetch = (key: string): StoredRow => fetchRow(source, key);
-  return answerFrom(state, null, prepared, selection, fetch, { route }, { sorted: false, examined: effort.examined });
+  const plan = { sorted: false, examined: effort.examined };
+  return answerFrom(state, related?.value ?? null, prepared, selection, fetch, { route }, plan);
 }
 
 function* answerRows(
@@ -222,14 +231,15 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const found = past === undefined ? findTable(state, asked) : ok(past.value.table);
   if (!found.ok) return found;
   const table = found.value;
-  if (isSystemTable(table.name) && countsAsBuilt(table.name, effort)) {
+  const isSystem = isSystemTable(table.name);
+  if (isSystem && countsAsBuilt(table.name, effort)) {
     effort.examined += table.rows.size;
     effort.work += table.rows.size * lookupWork;
   }
   const then =
     past === undefined ? state : { ...state, position: past.value.position, timestamp: past.value.timestamp };
   const source = { table, accesses: past?.value.accesses ?? accessesOf(state, table), effort };
-  const planned = isSystemTable(table.name) ? null : withFixedPlan(state, source, asked);
+  const planned = isSystem ? null : withFixedPlan(state, source, asked);
   if (planned !== null) return yield* answerPlanned(state, source, planned);
   const related = yield* RelatedTables.open(state, table, asked, latestUs, effort);
   if (!related.ok) return related;

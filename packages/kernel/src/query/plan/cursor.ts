@@ -30,20 +30,50 @@ interface Scope extends Paged {
 export const cursorClusterOf = (state: Scope['state'], tenantId: number): string | null =>
   state.restored === null ? null : lineageOf(state, findTenant(state, tenantId)).cursorCluster;
 
-/** Hashes the query that a cursor belongs to, without `limit`, `offset`, `select`, `with` and `explain`. */
-function shapeOf({ query, state, table: { columns, keyPlaces }, order }: Scope): string {
+/** The packed start of the queries of one form: all members that a cursor is bound to, up to the value of `where`. */
+export interface CursorStart {
+  known: { readonly tenantId: number; readonly table: string; readonly data: DataView } | null;
+}
+
+/** Leaves the members that a cursor is bound to in `scratch`. A query is plain data, although its interfaces do not declare it. */
+function packBoundMembers(query: Query, start: CursorStart | undefined): void {
   const { tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } = query;
-  const cluster = cursorClusterOf(state, tenantId);
-  const out = new Digest();
   scratch.reset();
-  // A query is plain data, although its interfaces do not declare it.
-  scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } as unknown as Plain);
+  if (start === undefined || where === undefined || (groupBy ?? aggregates ?? having ?? computed ?? at) !== undefined)
+    return scratch.plain({
+      tenantId,
+      table,
+      where,
+      groupBy,
+      aggregates,
+      having,
+      orderBy,
+      computed,
+      at,
+    } as unknown as Plain);
+  if (start.known?.tenantId === tenantId && start.known.table === table) {
+    scratch.range(start.known.data, 0, start.known.data.byteLength);
+  } else {
+    // `where` sorts last, and null takes one byte.
+    scratch.plain({ tenantId, table, orderBy, where: null } as unknown as Plain);
+    scratch.length -= 1;
+    start.known = { tenantId, table, data: new DataView(scratch.take().buffer) };
+  }
+  scratch.plain(where as Plain, 1);
+}
+
+/** Hashes the query that a cursor belongs to, without `limit`, `offset`, `select`, `with` and `explain`. */
+function shapeOf({ query, state, table: { columns, keyPlaces }, order, cursorStart }: Scope): string {
+  const cluster = cursorClusterOf(state, query.tenantId);
+  const out = new Digest();
+  packBoundMembers(query, cursorStart);
   if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
   if (query.search?.match === 'any') scratch.plain('any');
   if (cluster !== null) scratch.plain(cluster);
   // Sort values mean nothing once their column has another form.
-  const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
-  if (forms.some((form) => form > 0)) scratch.plain(forms);
+  const formAt = (place: number): number => columns[place]?.rekeyed ?? 0;
+  if (keyPlaces.some(formAt) || order.some(({ place }) => formAt(place)))
+    scratch.plain([...order.map(({ place }) => place), ...keyPlaces].map(formAt));
   scratch.hash(out, zeroDigest);
   return out.hex();
 }
@@ -52,17 +82,18 @@ interface Paged {
   readonly query: Query;
   readonly table: QueryTable;
   readonly order: readonly { readonly place: number }[];
+  readonly cursorStart?: CursorStart | undefined;
 }
 
 /** The cursor of a page that ends with this row. */
 export function cursorAfter(
-  { query, table, order }: Paged,
+  { query, table, order, cursorStart }: Paged,
   state: Scope['state'],
   last: StoredRow,
   rank?: string,
 ): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
-  const shape = shapeOf({ query, table, order, state });
+  const shape = shapeOf({ query, table, order, state, cursorStart });
   const partAt = (place: number): string => keyPartAt(table, last, place);
   const sortParts = rank === undefined ? order.map(({ place }) => partAt(place)) : [rank];
   return encodeCursor(shape, { order: sortParts, key: table.keyPlaces.map(partAt) });

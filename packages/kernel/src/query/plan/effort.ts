@@ -79,7 +79,7 @@ export class Effort {
   private readsEnd = Number.POSITIVE_INFINITY;
   private wasInterrupted = false;
   /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
-  private readonly maps = new Map<RecordMap<unknown>, number>();
+  private readonly maps: { readonly map: RecordMap<unknown>; overlayBytes: number }[] = [];
 
   constructor(isInLog: boolean, afterMisses: AfterMisses = isInLog ? 'continue' : 'pause') {
     this.afterMisses = afterMisses;
@@ -124,21 +124,24 @@ export class Effort {
     if (!this.wasInterrupted || this.isSpent) this.sliceEnd = this.work + sliceWork;
     this.wasInterrupted = false;
     if (this.afterMisses === 'pause') this.readsEnd = segmentReads.count + sliceMissesMax;
-    for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
+    for (const { map } of this.maps) if (!this.prepare(map) && !this.isOverMemory) return false;
     return true;
   }
 
   /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
   prepare(rows: object): boolean {
-    const map = rows instanceof GroupRows ? rows.groups : rows instanceof ShownTimers ? rows.stored : rows;
     // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
-    if (this.isInLog || !(map instanceof RecordMap)) return true;
+    if (this.isInLog) return true;
+    const map = rows instanceof GroupRows ? rows.groups : rows instanceof ShownTimers ? rows.stored : rows;
+    if (!(map instanceof RecordMap)) return true;
     const { writes } = map.backlog;
     const isReady = writes <= undoneWritesMax || map.catchUp(undoneWritesMax);
     if (!isReady) this.work += undoneWritesMax * lookupWork;
     const { overlayBytes } = map.backlog;
-    this.memoryBytes += overlayBytes - (this.maps.get(map) ?? 0);
-    this.maps.set(map, overlayBytes);
+    const known = this.maps.find((each) => each.map === map);
+    this.memoryBytes += overlayBytes - (known?.overlayBytes ?? 0);
+    if (known === undefined) this.maps.push({ map, overlayBytes });
+    else known.overlayBytes = overlayBytes;
     return isReady;
   }
 

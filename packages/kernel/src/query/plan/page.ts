@@ -1,14 +1,40 @@
 import { utf8Length } from '@kimberlite/base';
-import { type Cell, type Column, queryReplyBytesMax, type Row, type StoredRow, type Value } from '@kimberlite/language';
-import { cellEnd, readCell, RowView } from '@kimberlite/language/packed';
+import { type Cell, type Column, queryReplyBytesMax, type Row, type StoredRow } from '@kimberlite/language';
+import { cellEnd, readCell, RowMaker, RowView } from '@kimberlite/language/packed';
 import { showCell } from '@kimberlite/language/values';
 import { cellAt } from '../../rows/columns.ts';
 import type { Prepared } from './prepare-query.ts';
 
-/** Text counts with its packed size. A packed row has that at hand, which spares a pass over the text. */
-function cellBytes(cell: Cell, row: StoredRow, at: number): number {
-  if (typeof cell !== 'string') return typeof cell === 'object' && cell !== null ? cell.length + 5 : 9;
-  return at < 0 ? utf8Length(cell) + 5 : cellEnd((row as RowView).memory.data, at) - at;
+/** A cell counts with its packed size, except that null and booleans count like numbers. */
+function cellBytes(cell: Cell): number {
+  if (typeof cell === 'string') return utf8Length(cell) + 5;
+  return typeof cell === 'object' && cell !== null ? cell.length + 5 : 9;
+}
+
+type Shown = Pick<Prepared, 'table' | 'shown' | 'limit'>;
+
+/** What all rows of a form of query have in common. */
+interface RowShape {
+  readonly maker: RowMaker;
+  /** The bytes that a row counts for, apart from its cells. */
+  readonly nameBytes: number;
+  readonly isJson: readonly boolean[];
+}
+
+/** By the list of shown places, which belongs to one form. */
+const shapes = new WeakMap<readonly number[], RowShape>();
+
+function shapeOf({ table, shown }: Shown): RowShape {
+  const known = shapes.get(shown);
+  if (known !== undefined) return known;
+  const columns = shown.map((place) => (place < 0 ? undefined : (table.columns[place] as Column)));
+  const shape = {
+    maker: new RowMaker(columns.map((column, i) => column?.name ?? (shown[i] === -1 ? '$version' : '$expiresAt'))),
+    nameBytes: columns.reduce((sum, column) => sum + (column === undefined ? 20 : column.name.length + 1), 0),
+    isJson: columns.map((column) => column?.type === 'json'),
+  };
+  shapes.set(shown, shape);
+  return shape;
 }
 
 /** The rows of one answer, up to its limits on rows and bytes. */
@@ -17,39 +43,55 @@ export class Page {
   bytes = 0;
   /** For each row, the bytes up to its end. */
   ends: number[] = [];
-  private readonly prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>;
+  private readonly table: Shown['table'];
+  private readonly shown: Shown['shown'];
+  private readonly limit: number;
   private readonly bytesMax: number;
+  private readonly shape: RowShape;
+  /** Those of the row that is being added. */
+  private readonly values: unknown[];
 
-  constructor(prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>, bytesMax = queryReplyBytesMax) {
+  constructor(prepared: Shown, bytesMax = queryReplyBytesMax) {
+    this.table = prepared.table;
+    this.shown = prepared.shown;
+    this.limit = prepared.limit;
     this.bytesMax = bytesMax;
-    this.prepared = prepared;
+    this.shape = shapeOf(prepared);
+    this.values = this.shape.isJson.slice();
+  }
+
+  /** The most rows that it can still take. */
+  get rowsLeft(): number {
+    return this.limit - this.rows.length;
   }
 
   get isFull(): boolean {
     const { length } = this.rows;
-    return length >= this.prepared.limit || (length > 0 && this.bytes > this.bytesMax);
+    return length >= this.limit || (length > 0 && this.bytes > this.bytesMax);
   }
 
   /** Returns false, and adds nothing, if the row does not fit. */
   add(row: StoredRow): boolean {
     if (this.isFull) return false;
-    const { table, shown } = this.prepared;
-    const shape: Record<string, Value> = {};
-    for (const place of shown) {
+    const { shown, shape, values } = this;
+    const view = row instanceof RowView ? row : null;
+    let bytes = shape.nameBytes;
+    for (let i = 0; i < shown.length; i++) {
+      const place = shown[i] as number;
       if (place < 0) {
-        if (place === -1) shape['$version'] = row.version;
-        else shape['$expiresAt'] = row.expiresAt ?? null;
-        this.bytes += 20;
+        values[i] = place === -1 ? row.version : (row.expiresAt ?? null);
         continue;
       }
-      const { name, type } = table.columns[place] as Column;
-      const at = row instanceof RowView ? row.locate(place) : -1;
-      const cell = at < 0 ? cellAt(table, row, place) : readCell((row as RowView).memory, at);
-      this.bytes += name.length + 1 + cellBytes(cell, row, at);
-      shape[name] = showCell(type, cell);
+      const at = view === null ? -1 : view.locate(place);
+      const isPacked = view !== null && at >= 0;
+      const cell = isPacked ? readCell(view.memory, at) : cellAt(this.table, row, place);
+      // A packed text has its size at hand, which spares a pass over it.
+      bytes += isPacked && typeof cell === 'string' ? cellEnd(view.memory.data, at) - at : cellBytes(cell);
+      values[i] = shape.isJson[i] === true ? showCell('json', cell) : cell;
     }
+    this.bytes += bytes;
     if (this.isFull) return false;
-    this.rows.push(shape);
+    this.rows.push(shape.maker.make(values));
     this.ends.push(this.bytes);
     return true;
   }

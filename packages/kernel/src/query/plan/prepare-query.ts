@@ -16,7 +16,7 @@ import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '.
 import { columnNames } from '../../rows/columns.ts';
 import { isReferenceIndex } from '../../schema/relations.ts';
 import { releaseRows } from '../../schema/release-rows.ts';
-import { findTenant, type KernelState, type QueryTable } from '../../state/state.ts';
+import { findTenant, type IndexState, type KernelState, type QueryTable } from '../../state/state.ts';
 import { rulesIn } from '../../versions/rules.ts';
 import { movesTable } from '../system/move-status.ts';
 import {
@@ -28,7 +28,7 @@ import {
   tenantsWithWork,
   visibleTimers,
 } from '../system/system-tables.ts';
-import { cursorClusterOf, decodeCursor, isFirstPage, type Place } from './cursor.ts';
+import { cursorClusterOf, type CursorStart, decodeCursor, isFirstPage, type Place } from './cursor.ts';
 import { ownPlaces } from './joined-table.ts';
 import { oncePerForm } from './query-forms.ts';
 import type { Access, Order } from './routes.ts';
@@ -80,6 +80,7 @@ export interface Prepared {
   readonly offset: number;
   /** Places of the selected columns. Negative numbers stand for `$version` and `$expiresAt`. */
   readonly shown: readonly number[];
+  readonly cursorStart: CursorStart;
 }
 
 export function findTable(state: QueryState, query: Query): Result<QueryTable, KernelError> {
@@ -162,12 +163,31 @@ const resolveNames = oncePerForm(['orderBy', 'select'], (table, query) => {
   const order = prepareOrder(table, query);
   if (!order.ok) return order;
   const shown = prepareShown(table, query);
-  return shown.ok ? ok({ order: order.value, total: totalOrder(table, order.value), shown: shown.value }) : shown;
+  if (!shown.ok) return shown;
+  const cursorStart: CursorStart = { known: null };
+  return ok({ order: order.value, total: totalOrder(table, order.value), shown: shown.value, cursorStart });
 });
 
 /** How `explain` shows the index of a reference, such as `orders(customerId)`. */
 export const referenceAccessName = ({ name, columns }: QueryTable, places: readonly number[]): string =>
   `${name}(${places.map((place) => columns[place]?.name).join(', ')})`;
+
+/** By an index's places, which outlast the writes to it. */
+const layouts = new WeakMap<readonly number[], IndexLayout>();
+
+interface IndexLayout extends Pick<Access, 'name' | 'places'>, Pick<QueryTable, 'columns' | 'keyPlaces'> {
+  readonly indexName: string;
+}
+
+function layoutOf(table: QueryTable, index: IndexState): IndexLayout {
+  const { columns, keyPlaces } = table;
+  const known = layouts.get(index.places);
+  if (known?.columns === columns && known.keyPlaces === keyPlaces && known.indexName === index.name) return known;
+  const name = isReferenceIndex(index) ? referenceAccessName(table, index.places) : index.name;
+  const layout = { name, places: [...index.places, ...keyPlaces], columns, keyPlaces, indexName: index.name };
+  layouts.set(index.places, layout);
+  return layout;
+}
 
 /** The primary key, then the indexes that are ready, without text indexes. */
 export function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
@@ -186,9 +206,8 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
       accesses.push({ kind: 'index', name: index.name, places: [], unique: 0, entries: index.entries, folded });
       continue;
     }
-    const places = [...index.places, ...keyPlaces];
+    const { name, places } = layoutOf(table, index);
     const unique = index.unique ? index.places.length : places.length;
-    const name = isReferenceIndex(index) ? referenceAccessName(table, index.places) : index.name;
     accesses.push({ kind: 'index', name, places, unique, entries: index.entries });
   }
   return accesses;
@@ -204,22 +223,23 @@ export function prepare(
 ): Result<Prepared, KernelError> {
   const names = resolveNames(table, query);
   if (!names.ok) return names;
-  const { order, total, shown } = names.value;
+  const { order, total, shown, cursorStart } = names.value;
   const predicate = compile(where ?? {});
   if (!predicate.ok) return predicate;
   const decode = (asked: Query, text: string): Place | undefined =>
-    decodeCursor({ query: asked, table, order, state }, text);
+    decodeCursor({ query: asked, table, order, state, cursorStart }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
-  if (query.cursor !== undefined && rulesIn(state.version).hasRichQueries) {
+  if (query.cursor !== undefined && after === undefined && rulesIn(state.version).hasRichQueries) {
     const { at: _at, ...present } = query;
-    after ??= decode(present, query.cursor);
+    after = decode(present, query.cursor);
   }
   // The SDK's transactions prefix a cursor with the position that issued it, which makes it valid at any other.
   const issued =
+    query.cursor !== undefined &&
     rulesIn(state.version).acceptsCursorPositions &&
     after === undefined &&
-    /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
+    /^(\d{1,16})\.(.*)$/.exec(query.cursor);
   if (issued) after = decode({ ...query, at: { position: Number(issued[1]) } }, issued[2] as string);
   if (query.cursor !== undefined && after === undefined) {
     return err(cursorClusterOf(state, query.tenantId) === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());
@@ -234,5 +254,6 @@ export function prepare(
     limit: query.limit ?? queryLimitDefault,
     offset: isFirstPage(query, after) ? (query.offset ?? 0) : 0,
     shown,
+    cursorStart,
   });
 }

@@ -10,7 +10,7 @@ const formsPerTableMax = 16;
 /** Forms that are added before all are dropped. It bounds their memory, which no budget covers. */
 const formsMax = 512;
 
-/** Appends the names and values of plain data. Each list and object starts with its size. */
+/** Appends the names and values of plain data. A list starts with its size, and an object lies between two marks. */
 function flatten(value: unknown, form: unknown[]): void {
   if (typeof value !== 'object') return void form.push(value);
   if (Array.isArray(value)) {
@@ -18,12 +18,12 @@ function flatten(value: unknown, form: unknown[]): void {
     for (const item of value) flatten(item, form);
     return;
   }
-  const names = Object.keys(value as object);
-  form.push(-1 - names.length);
-  for (const name of names) {
+  form.push(-1);
+  for (const name in value) {
     form.push(name);
     flatten((value as Record<string, unknown>)[name], form);
   }
+  form.push(-2);
 }
 
 function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {

@@ -58,7 +58,7 @@ export interface Wanted {
 }
 
 /** Cuts a range down to the keys that can follow one with this prefix. */
-function seek({ low, high }: KeyRange, prefix: string, descending: boolean): KeyRange {
+export function seek({ low, high }: KeyRange, prefix: string, descending: boolean): KeyRange {
   if (!descending) return { low: prefix > low ? prefix : low, high };
   const end = afterPrefix(prefix);
   return { low, high: end !== undefined && (high === undefined || end < high) ? end : high };

@@ -120,15 +120,15 @@ class Level {
       if (!found.ok) return found;
       selection = found.value.sink;
     }
-    yield* selection.finish(this.fetch);
+    if (selection.needsSorting) yield* selection.finish(this.fetch);
     return ok(selection);
   }
 
   /** The values that a row's related rows have in the columns of the link. */
   private valuesOf(row: StoredRow): Row {
     const values: Record<string, Value> = {};
-    for (const [i, place] of this.linked.entries()) {
-      const { name, type } = this.relation.table.columns[place] as Column;
+    for (let i = 0; i < this.linked.length; i++) {
+      const { name, type } = this.relation.table.columns[this.linked[i] as number] as Column;
       values[name] = showCell(type, cellAt(this.from, row, this.linking[i] as number));
     }
     return values;
@@ -220,7 +220,8 @@ export class WithRows {
     // The row is valid only until the next pause.
     const links = levels.map((level) => level.linkOf(row));
     effort.work += lookupWork + 4 * levels.length;
-    for (const [i, level] of levels.entries()) {
+    for (let i = 0; i < levels.length; i++) {
+      const level = levels[i] as Level;
       const link = links[i] as Link;
       const selected = link === null ? undefined : yield* level.select(link);
       if (selected?.ok === false) return selected.error;

@@ -3,16 +3,18 @@ import { type Column, keyBytesMax, type Query, queryLimitDefault, type Value } f
 import { afterPrefix, keyPart } from '@kimberlite/language/packed';
 import { soughtCell } from '@kimberlite/language/values';
 import { anyRow } from '../../conditions/predicate.ts';
+import { decodeCursor } from '../plan/cursor.ts';
 import { type Prepared, prepare, type QueryState } from '../plan/prepare-query.ts';
 import { oncePerForm } from '../plan/query-forms.ts';
-import { type Access, type Route, routesFor } from '../plan/routes.ts';
+import { type Access, type Route, routesFor, seek } from '../plan/routes.ts';
 import { obviousRoute, planningWork, type Source } from './search.ts';
+import { afterOf } from './selection.ts';
 
 // Most queries list the rows with given values in an index's first columns, in that index's order. The planner takes the same route
 // for all values, so it runs once for such a form. Each query is charged the same work, so no outcome shows whether it has run.
 
 /** What the planner has found for a form. */
-interface FixedPlan extends Pick<Prepared, 'order' | 'totalOrder' | 'shown'>, Omit<Route, 'legs'> {
+interface FixedPlan extends Pick<Prepared, 'order' | 'totalOrder' | 'shown' | 'cursorStart'>, Omit<Route, 'legs'> {
   readonly accessIndex: number;
   /** The places of the condition's columns, in the order of the access. */
   readonly places: readonly number[];
@@ -26,17 +28,12 @@ export interface PlannedQuery {
   readonly work: number;
 }
 
-/** Any other member needs the planner. */
-const members = new Set<string>([
-  'tenantId',
-  'table',
-  'where',
-  'orderBy',
-  'select',
-  'limit',
-  'explain',
-  'types',
-] satisfies (keyof Query)[]);
+/** In the log, a cursor needs the planner's limits, because a forged one can make the scan pass over any number of rows. */
+function isPlain(query: Query, { effort }: Source): boolean {
+  const { search, groupBy, aggregates, having, computed, offset, at, cursor } = query;
+  if (cursor !== undefined && effort.isInLog) return false;
+  return (search ?? groupBy ?? aggregates ?? having ?? computed ?? offset ?? at) === undefined;
+}
 
 /** The plan is undefined until it has been sought, and null if the route depends on the values. */
 const slotOf = oncePerForm(['orderBy', 'select'], () => ok({ plan: undefined as FixedPlan | null | undefined }));
@@ -50,9 +47,10 @@ function partOf({ type, nullable }: Column, given: unknown, version: number): st
 }
 
 function findPlan(state: QueryState, { table, accesses }: Source, query: Query): FixedPlan | null {
-  const prepared = prepare(state, table, query, query.where);
+  const { cursor: _cursor, ...firstPage } = query;
+  const prepared = prepare(state, table, firstPage, query.where);
   if (!prepared.ok) return null;
-  const { predicate, order, totalOrder, shown } = prepared.value;
+  const { predicate, order, totalOrder, shown, cursorStart } = prepared.value;
   const wanted = { predicate, order: totalOrder };
   const routes = routesFor(accesses, wanted);
   const route = obviousRoute(routes, wanted);
@@ -61,14 +59,14 @@ function findPlan(state: QueryState, { table, accesses }: Source, query: Query):
   const { score, orderedColumns, descending } = route;
   const [accessIndex, places] = [accesses.indexOf(access), access.places.slice(0, score / 2)];
   const work = planningWork(accesses, routes, wanted);
-  return { order, totalOrder, shown, score, orderedColumns, descending, accessIndex, places, work };
+  return { order, totalOrder, shown, cursorStart, score, orderedColumns, descending, accessIndex, places, work };
 }
 
 /** Null if the query needs the planner, which also words any error. */
 export function withFixedPlan(state: QueryState, source: Source, query: Query): PlannedQuery | null {
   const { table, accesses } = source;
-  const { where = {}, limit = queryLimitDefault } = query;
-  for (const name in query) if (!members.has(name)) return null;
+  const { where = {} } = query;
+  if (!isPlain(query, source)) return null;
   const form: unknown[] = [];
   const parts: (string | undefined)[] = [];
   for (const name in where) {
@@ -86,14 +84,39 @@ export function withFixedPlan(state: QueryState, source: Source, query: Query): 
   }
   const slot = slotOf(table, query, form);
   if (slot.ok && slot.value.plan === undefined) slot.value.plan = findPlan(state, source, query);
-  if (!slot.ok || !slot.value.plan) return null;
-  const { order, totalOrder, shown, score, orderedColumns, descending, accessIndex, places, work } = slot.value.plan;
+  return slot.ok && slot.value.plan ? withValues(slot.value.plan, state, source, query, parts) : null;
+}
+
+/** `parts` are the key parts of the condition, by place. Null if the cursor is not this query's. */
+function withValues(
+  plan: FixedPlan,
+  state: QueryState,
+  { table, accesses }: Source,
+  query: Query,
+  parts: readonly (string | undefined)[],
+): PlannedQuery | null {
+  const { order, totalOrder, shown, cursorStart, score, orderedColumns, descending, work } = plan;
+  const { cursor, limit = queryLimitDefault } = query;
+  const after = cursor === undefined ? undefined : decodeCursor({ query, table, order, state, cursorStart }, cursor);
+  if (cursor !== undefined && after === undefined) return null;
+  const prepared = { query, table, predicate: anyRow, order, totalOrder, after, limit, offset: 0, shown, cursorStart };
+  const access = accesses[plan.accessIndex] as Access;
   let low = '';
-  for (const place of places) low += parts[place];
-  const legs = [{ access: accesses[accessIndex] as Access, ranges: [{ low, high: afterPrefix(low) }], filter: null }];
-  return {
-    prepared: { query, table, predicate: anyRow, order, totalOrder, after: undefined, limit, offset: 0, shown },
-    route: { legs, score, orderedColumns, descending },
-    work,
-  };
+  for (const place of plan.places) low += parts[place];
+  const whole = { low, high: afterPrefix(low) };
+  const range = after === undefined ? whole : seek(whole, cursorPrefix(prepared, access, parts), descending);
+  const legs = [{ access, ranges: [range], filter: null }];
+  return { prepared, route: { legs, score, orderedColumns, descending }, work };
+}
+
+/** As much of the key of the cursor's row as the condition and the order determine. */
+function cursorPrefix(prepared: Prepared, { places }: Access, parts: readonly (string | undefined)[]): string {
+  const after = afterOf(prepared);
+  let prefix = '';
+  for (const place of places) {
+    const part = parts[place] ?? (prepared.totalOrder.some((by) => by.place === place) ? after?.get(place) : undefined);
+    if (part === undefined) break;
+    prefix += part;
+  }
+  return prefix;
 }

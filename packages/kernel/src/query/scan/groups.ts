@@ -114,9 +114,10 @@ export class Groups implements Sink {
   private readonly by: readonly number[];
   private readonly folds: readonly Slotted[];
   private readonly effort: Effort;
-  private readonly keys: KeyTable;
+  /** Both tables are made on demand, because that takes longer than a short aggregation. */
+  private keys: KeyTable | null = null;
   /** The values seen by `countDistinct`, owned by their slot. */
-  private readonly distinct: KeyTable;
+  private distinct: KeyTable | null = null;
   private readonly slotsPerGroup: number;
   private numbers: Float64Array;
   /** By slot, the terms of sums that two doubles cannot hold exactly. */
@@ -136,14 +137,12 @@ export class Groups implements Sink {
     this.places = places;
     this.by = by;
     this.effort = effort;
-    this.keys = new KeyTable(effort);
-    this.distinct = new KeyTable(effort);
     this.decimals = new DecimalSums(effort);
   }
 
   /** Without `groupBy` there is one group, even if it has no rows. */
   get size(): number {
-    return this.by.length === 0 ? 1 : this.keys.size;
+    return this.by.length === 0 ? 1 : (this.keys?.size ?? 0);
   }
 
   take({ cells }: Offer): void {
@@ -163,7 +162,7 @@ export class Groups implements Sink {
         else if (tag === tags.largeInt) this.addRemainder(slot, data.getBigInt64(at + 1));
         else this.addTerm(slot, tag === tags.float ? data.getFloat64(at + 1) : int64At(data, at + 1));
       } else if (kind === 'min' || kind === 'max') this.compareExtreme(slot, cells, place, kind === 'min');
-      else if (kind === 'countDistinct' && this.distinct.size !== this.distinct.add(slot, cells, [place])) continue;
+      else if (kind === 'countDistinct' && !this.isNew(slot, cells, place)) continue;
       (numbers[slot] as number) += 1;
     }
   }
@@ -172,7 +171,7 @@ export class Groups implements Sink {
   row(group: number, version: number): RowView {
     const from = result.reset().beginLength();
     result.i64(version);
-    if (this.by.length > 0) result.raw(this.keys.cellsOf(group));
+    if (this.keys !== null) result.raw(this.keys.cellsOf(group));
     for (const fold of this.folds) {
       const slot = group * this.slotsPerGroup + fold.slot;
       const count = this.numbers[slot] as number;
@@ -186,7 +185,13 @@ export class Groups implements Sink {
     return new RowView(result, from, 0);
   }
 
+  private isNew(slot: number, cells: Cells, place: number): boolean {
+    this.distinct ??= new KeyTable(this.effort);
+    return this.distinct.size === this.distinct.add(slot, cells, [place]);
+  }
+
   private groupOf(cells: Cells): number {
+    this.keys ??= new KeyTable(this.effort);
     const { size } = this.keys;
     const group = this.keys.add(0, cells, this.by);
     if (group === size) {

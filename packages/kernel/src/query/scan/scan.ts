@@ -1,16 +1,16 @@
-import { assert } from '@kimberlite/base';
 import type { StoredRow } from '@kimberlite/language';
-import { compareKey, isHashedAt, keyAt, type Memory, valueAt } from '@kimberlite/language/packed';
+import { isHashedAt, keyAt, type Memory, valueAt } from '@kimberlite/language/packed';
 import type { Cells } from '../../conditions/cells.ts';
 import { Matcher } from '../../conditions/matcher.ts';
 import { anyRow } from '../../conditions/predicate.ts';
 import { rowChecks } from '../../rows/row-record.ts';
 import type { QueryTable } from '../../state/state.ts';
-import { readRowKey } from '../../storage/pages/entry-map.ts';
 import { RecordMap } from '../../storage/pages/record-map.ts';
 import { bytesPerWork, type Effort, lookupWork } from '../plan/effort.ts';
 import type { KeyRange } from '../plan/key-ranges.ts';
 import type { Leg, Route } from '../plan/routes.ts';
+import { IndexedRows } from './indexed-rows.ts';
+import { RangeEnd } from './range-end.ts';
 
 /** The row that a sink is being offered. */
 export interface Offer {
@@ -19,12 +19,25 @@ export interface Offer {
   row(): StoredRow;
 }
 
+/** Takes each row as it is, so that a scan without a filter need not locate any cells. */
+export interface RowList {
+  /** The keys of the rows that it has taken. Without `needsAllKeys`, a scan may leave out all but the last. */
+  readonly keys: string[];
+  readonly needsAllKeys: boolean;
+  /** The most rows that it can still take. */
+  readonly rowsLeft: number;
+  /** Returns false if the row does not fit. */
+  add(row: StoredRow): boolean;
+}
+
 /** Receives the matching rows. */
 export interface Sink {
   /** The cells that it reads. */
   readonly places: readonly number[];
   /** Whether all further rows are unwanted. Only a route in the sink's order can end early. */
   readonly isSatisfied: (() => boolean) | null;
+  /** A scan may use it in place of `take`. */
+  readonly list?: RowList | undefined;
   take(offer: Offer): void;
 }
 
@@ -44,7 +57,9 @@ export class Scan implements Offer {
   private readonly sink: Sink | null;
   private readonly effort: Effort;
   private legIndex = -1;
+  /** A leg uses one of these two, unless it only counts keys. */
   private matcher: Matcher | null = null;
+  private list: RowList | undefined = undefined;
   /** The current leg's remaining ranges. The next one is last. */
   private ranges: KeyRange[] = [];
   private costMax = 0;
@@ -131,31 +146,45 @@ export class Scan implements Offer {
     const leg = this.route.legs[++this.legIndex];
     this.isDone = leg === undefined;
     if (leg === undefined) return;
-    this.ranges = this.route.descending ? [...leg.ranges] : [...leg.ranges].reverse();
-    if (this.sink !== null) this.matcher = new Matcher(leg.filter ?? anyRow, this.table, this.sink.places);
+    this.ranges = this.route.descending || leg.ranges.length < 2 ? leg.ranges.slice() : leg.ranges.toReversed();
+    const { sink, table } = this;
+    this.memory = null;
+    this.list = leg.filter === null && table.rows instanceof RecordMap ? sink?.list : undefined;
+    if (sink !== null && this.list === undefined) this.matcher = new Matcher(leg.filter ?? anyRow, table, sink.places);
   }
 
   /** Returns the key at which it paused, if it did. */
-  private scanRecords(map: RecordMap<unknown>, leg: Leg, { low, high }: KeyRange): string | undefined {
+  private scanRecords(map: RecordMap<unknown>, leg: Leg, range: KeyRange): string | undefined {
+    const { sink, list } = this;
     const { descending } = this.route;
+    const { low, high } = range;
     const isIndex = leg.access.entries !== undefined;
     const rowCost = isIndex ? lookupWork : 1;
-    const end = descending ? (low === '' ? undefined : low) : high;
-    const cursor = map.records(low, high).seek(descending ? high : low, !descending, end);
+    const end = new RangeEnd(range, descending);
+    const cursor = map.records(low, high).seek(descending ? high : low, !descending, end.key);
+    const indexed =
+      isIndex && sink !== null ? new IndexedRows(this.table.rows as RecordMap<StoredRow>, cursor, end) : null;
+    let isPaused = false;
     for (let isFirst = true; cursor.memory !== null; isFirst = false, cursor.next()) {
-      const { memory, at } = cursor;
-      if (end !== undefined && compareKey(memory.data, at, end, 0) < 0 === descending) break;
-      if (this.pausesBeforeRow(isFirst)) return keyAt(memory.data, at);
-      if (this.sink === null) this.count(rowCost);
-      else if (this.endsEarly(this.sink)) break;
+      if (end.excludes(cursor.memory.data, cursor.at)) break;
+      isPaused = this.pausesBeforeRow(isFirst);
+      if (isPaused || (sink !== null && this.endsEarly(sink))) break;
+      if (sink === null) {
+        this.count(rowCost);
+        continue;
+      }
+      // Other sinks can end the scan at any row, so it looks only as far ahead as it has come.
+      const memory = indexed === null ? cursor.memory : indexed.next(list?.rowsLeft ?? this.examined);
+      const at = indexed === null ? cursor.at : indexed.at;
+      if (list !== undefined) this.append(list, memory, at, rowCost);
       else {
-        if (isIndex) this.lookUp(readRowKey(memory, at));
-        else this.load(memory, at);
-        if (this.offer(this.sink, leg, rowCost)) continue;
-        return keyAt(memory.data, at);
+        this.load(memory, at);
+        isPaused = !this.offer(sink, leg, rowCost);
+        if (isPaused) break;
       }
     }
-    return undefined;
+    if (list !== undefined) this.appendKey(list);
+    return isPaused ? keyAt((cursor.memory as Memory).data, cursor.at) : undefined;
   }
 
   private scanObjects(leg: Leg, { low, high }: KeyRange): string | undefined {
@@ -182,11 +211,22 @@ export class Scan implements Offer {
     if (this.examined % entriesPerWork === 0) this.effort.work += 1;
   }
 
-  private lookUp(key: string): void {
-    const records = (this.table.rows as RecordMap<StoredRow>).records(key, key);
-    const memory = records.find(key);
-    assert(memory !== null, 'an index entry leads to a row');
-    this.load(memory, records.foundAt);
+  /** Counts the same work as `offer`. The row becomes the current one if the list takes it. */
+  private append(list: RowList, memory: Memory, at: number, rowCost: number): void {
+    const { effort } = this;
+    this.examined += 1;
+    this.cost += rowCost;
+    effort.work += rowCost;
+    if (effort.relatedRows !== 0) this.countRelated();
+    if (!list.add((this.table.rows as RecordMap<StoredRow>).read(memory, at))) return;
+    this.memory = memory;
+    this.at = at;
+    if (list.needsAllKeys) this.appendKey(list);
+  }
+
+  private appendKey(list: RowList): void {
+    if (this.memory !== null) list.keys.push(this.key());
+    this.memory = null;
   }
 
   private load(memory: Memory, at: number): void {

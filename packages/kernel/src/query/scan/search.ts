@@ -77,13 +77,14 @@ export function plan({ accesses, effort }: Source, wanted: Wanted): readonly Rou
   return routes;
 }
 
-/** Continues a scan until it is done, over a limit, or has cost `costMax`. */
-export function* advanceScan(scan: Scan, effort: Effort, costMax = Number.POSITIVE_INFINITY): Steps<void> {
-  for (;;) {
-    scan.advance(costMax);
-    if (scan.isDone || scan.isOverLimit || scan.cost >= costMax || effort.isOverMemory) return;
-    yield;
-  }
+/** Continues a scan for the rest of the slice. Returns true once it is done, over a limit, or has cost `costMax`. */
+export function advanceSlice(scan: Scan, effort: Effort, costMax = Number.POSITIVE_INFINITY): boolean {
+  scan.advance(costMax);
+  return scan.isDone || scan.isOverLimit || scan.cost >= costMax || effort.isOverMemory;
+}
+
+export function* advanceScan(scan: Scan, effort: Effort, costMax?: number): Steps<void> {
+  while (!advanceSlice(scan, effort, costMax)) yield;
 }
 
 /** A route with a count of its keys and a scan of its rows, both made on demand. */
@@ -125,7 +126,7 @@ class Candidate<S extends Sink> {
     const sink = this.attempt?.sink ?? this.wanted.sinkFor(this.route);
     this.attempt ??= { sink, scan: new Scan(table, this.route, joins?.around(sink) ?? sink, effort) };
     const { scan } = this.attempt;
-    yield* advanceScan(scan, effort, costMax);
+    while (!advanceSlice(scan, effort, costMax)) yield;
     return scan.isDone && !scan.isOverLimit;
   }
 }

@@ -6,7 +6,7 @@ import type { Effort, Steps } from '../plan/effort.ts';
 import { Page } from '../plan/page.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
 import type { After, Order } from '../plan/routes.ts';
-import type { Offer, Sink } from './scan.ts';
+import type { Offer, RowList, Sink } from './scan.ts';
 
 /** Work to add a row to the heap or take it out, and to build one row of the answer apart from its bytes. */
 export const heapWork = 16;
@@ -25,8 +25,10 @@ interface Entry {
 
 export function afterOf({ table, order, after }: Prepared): After | undefined {
   if (after === undefined) return undefined;
-  const places = [...table.keyPlaces, ...order.map(({ place }) => place)];
-  return new Map([...after.key, ...after.order].map((part, i) => [places[i] as number, part]));
+  const parts = new Map<number, string>();
+  table.keyPlaces.forEach((place, i) => parts.set(place, after.key[i] as string));
+  order.forEach(({ place }, i) => parts.set(place, after.order[i] as string));
+  return parts;
 }
 
 /** Fetches a row again after each pause, until its counts are complete. */
@@ -42,11 +44,13 @@ export function* awaitRow(fetch: (key: string) => StoredRow, key: string, effort
 }
 
 /** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `offset + limit` of them. */
-export class Selection implements Sink {
+export class Selection implements Sink, RowList {
   readonly places: readonly number[];
   readonly isSatisfied: (() => boolean) | null;
   readonly page: Page;
-  /** Whether rows may follow the page, and the keys of its rows. */
+  readonly list: RowList | undefined;
+  readonly needsAllKeys: boolean;
+  /** Whether rows may follow the page. */
   hasMore = false;
   keys: string[] = [];
   private readonly prepared: Prepared;
@@ -75,6 +79,8 @@ export class Selection implements Sink {
     this.heap = orderedColumns === this.order.length ? null : [];
     this.places = this.heap === null && this.after === undefined ? [] : this.order.map(({ place }) => place);
     this.orderedColumns = orderedColumns;
+    this.list = this.heap === null && this.after === undefined && prepared.offset === 0 ? this : undefined;
+    this.needsAllKeys = prepared.query.with !== undefined;
     const isSatisfied = (): boolean => {
       const isPast = this.heap === null ? this.page.isFull : this.hasPassedHeap;
       this.hasMore ||= isPast;
@@ -96,6 +102,15 @@ export class Selection implements Sink {
       const row = offer.row();
       if (!this.effort.isWaiting) this.show(offer.key(), row);
     }
+  }
+
+  get rowsLeft(): number {
+    return this.page.rowsLeft;
+  }
+
+  /** Whether the page is empty until `finish` has run. */
+  get needsSorting(): boolean {
+    return this.heap !== null;
   }
 
   /** Sorts the heap into the page. `fetch` returns the row of an offered key. */
@@ -134,13 +149,18 @@ export class Selection implements Sink {
     this.sortedBytes = 0;
   }
 
-  private show(key: string, row: StoredRow): boolean {
+  add(row: StoredRow): boolean {
     const { page } = this;
     const { bytes } = page;
     const fits = page.add(row);
     this.effort.work += rowWork + Math.floor((page.bytes - bytes) / answerBytesPerWork);
+    if (!fits) this.hasMore = true;
+    return fits;
+  }
+
+  private show(key: string, row: StoredRow): boolean {
+    const fits = this.add(row);
     if (fits) this.keys.push(key);
-    else this.hasMore = true;
     return fits;
   }
 

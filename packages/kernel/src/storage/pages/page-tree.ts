@@ -74,6 +74,15 @@ export class PageTree extends PageDirectory implements RecordSource {
     return page.isGap ? (this.origin.base as StoredBase).cache.load(this, `${key}\u0000`) : page;
   }
 
+  /** The page or gap of each key. It loads none, but brings what a search will read into the processor's caches. */
+  prefetch(keys: readonly string[]): readonly Page[] {
+    const pages = keys.map((key) => this.pages.floor(key));
+    for (const page of pages) page.usedAt = pageLoads.count;
+    for (const page of pages) page.prefetchBlock();
+    for (let i = 0; i < keys.length; i++) (pages[i] as Page).prefetchRecord(keys[i] as string);
+    return pages;
+  }
+
   /** The page whose range has the keys just below the bound. */
   pageBelow(bound: string | undefined): Page {
     let page = bound === undefined ? undefined : this.pages.floor(bound);
@@ -244,7 +253,7 @@ export class PageTree extends PageDirectory implements RecordSource {
   }
 }
 
-class PageCursor implements RecordCursor {
+export class PageCursor implements RecordCursor {
   memory: Block | null = null;
   at = 0;
   private readonly tree: PageTree;
@@ -263,6 +272,12 @@ class PageCursor implements RecordCursor {
   next(): void {
     assert(this.memory?.stamp === this.stamp, 'a cursor moves only while its page is unchanged');
     this.moveTo(this.index + this.step);
+  }
+
+  /** The offset of the record that is this many steps ahead, or -1 if it is not in `memory`. */
+  peek(steps: number): number {
+    const index = this.index + steps * this.step;
+    return index >= 0 && index < this.page.count ? this.page.offset(index) : -1;
   }
 
   /** Finds the next page by key, because any miss may change the directory. */

@@ -221,6 +221,23 @@ export class Page implements KeyRange {
     return index;
   }
 
+  /** Reads the objects that lead to the page's bytes. */
+  prefetchBlock(): void {
+    prefetched.bits = this.data.getUint8(this.firstSlot) | (this.block.bytes[this.firstSlot] as number);
+  }
+
+  /** Reads the start of the key's record if its place can be guessed, and otherwise the slots. */
+  prefetchRecord(key: string): void {
+    const guessed = this.guess(headOfKey(key, this.skip));
+    if (guessed < 0) return this.prefetch();
+    const { data } = this;
+    const sizeBytes = (this.used / this.count) | 0;
+    const last = guessed * sizeBytes + Math.min(sizeBytes, 8 * cacheLineBytes) - 1;
+    let bits = this.word(guessed) | data.getUint8(last);
+    for (let at = guessed * sizeBytes; at < last; at += cacheLineBytes) bits |= data.getUint8(at);
+    prefetched.bits = bits;
+  }
+
   /** The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots. */
   private guess(head: number): number {
     if (this.headSpan === 0) return -1;
