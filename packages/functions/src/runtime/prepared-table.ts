@@ -12,13 +12,13 @@ import {
 import {
   type Column,
   isName,
-  type Row,
   type RowMethod,
   type RowReader,
   rowReaderOf,
   TableCalls,
   type TableState,
 } from '@kimberlite/kernel';
+import { QueryTemplates } from './query-templates.ts';
 import type { Session } from './session.ts';
 
 // What all calls of handlers on one table share. A termination can interrupt any method, so a cache takes only finished entries.
@@ -38,6 +38,7 @@ export class PreparedTable {
   readonly name: string;
   readonly mapping: RowMapping;
   readonly calls: TableCalls;
+  readonly queries: QueryTemplates;
   /** Null if the name is invalid. */
   readonly methods: Readonly<Record<'insert' | 'upsert' | 'update' | 'increment' | 'delete', RowMethod>> | null;
   readonly keyColumns: readonly string[];
@@ -61,6 +62,7 @@ export class PreparedTable {
     this.timestamps = this.layout?.names.filter((name) => this.layout?.types.get(name) === 'timestamp') ?? [];
     this.times = this.timestamps.length === 0 ? undefined : { names: this.timestamps, convert: toDate };
     this.omitsUndefined = !isUntyped;
+    this.queries = new QueryTemplates(this.name, this.mapping);
     this.calls = new TableCalls(this.name, this);
     const method = (type: RowMethod['form']['type']): RowMethod => this.calls.method(type, this.mapping.generatedKey);
     this.methods = isName(this.name)
@@ -109,14 +111,6 @@ export class PreparedTable {
     }
     return matches;
   }
-
-  /** Converts a whole row of a matching table. */
-  readonly withDates = (row: Row): Row => {
-    if (this.timestamps.length === 0) return row;
-    const converted: Record<string, unknown> = { ...row };
-    for (const name of this.timestamps) if (row[name] !== null) converted[name] = toDate(row[name] as number | bigint);
-    return converted as Row;
-  };
 }
 
 /** Names that are kept. The bound matters only if a handler takes them from its input. */

@@ -34,6 +34,7 @@ import type { Page } from '../table-types.ts';
 import { sameNames } from './module-tables.ts';
 import type { PreparedTable } from './prepared-table.ts';
 import { RenamedCall } from './renamed-call.ts';
+import { convertDates, resultDates } from './result-dates.ts';
 import { type Session, unknownVersion } from './session.ts';
 import { unknownColumns, withKeptColumns } from './unknown-columns.ts';
 
@@ -69,13 +70,11 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
 
   query(given: object = {}): Page<Row> {
     const { tenantId } = this.#session.reader;
-    const { name: table, mapping } = this.#table;
+    const { queries } = this.#table;
     const session = this.#session;
     session.ids?.noteSearch();
     try {
-      return session.step(() =>
-        this.#read(mapping.input(Object.assign({}, given, { tenantId, table })), Object(given)[ofPage]),
-      );
+      return session.step(() => this.#read(session.take(queries.check(given, tenantId)), given));
     } catch (error) {
       if (!(ofPage in Object(given) && error instanceof KimberliteError && error.details['path'] === 'cursor'))
         throw error;
@@ -106,7 +105,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     session.ids?.noteGet(name, rowOfFields(key));
     const stored = reader.table?.(name);
     if (select !== undefined || stored === undefined) {
-      const { rows } = this.#read(keyQuery(reader.tenantId, name, rowOfFields(key), select));
+      const query = session.take(validateQuery(keyQuery(reader.tenantId, name, rowOfFields(key), select)));
+      const { rows } = this.#read(copyInput(query));
       if (rows.length > 1) throw new TypeError(`key: matches several rows of "${name}"; give the whole primary key`);
       return rows[0] ?? null;
     }
@@ -119,13 +119,14 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return row && mapping.output(undefined, this.#checkLoose.bind(this))(renamed?.shown(row) ?? row);
   }
 
-  #read(given: object, until?: unknown): Page<Row> {
+  #read(valid: Query, given?: object): Page<Row> {
     const session = this.#session;
-    const { name, mapping, withDates } = this.#table;
-    let query: Query = copyInput(session.take(validateQuery(given)));
+    const { name } = this.#table;
+    let query = valid;
     if (query.search?.match === 'any') {
       if (session.recording !== null && !isInForce('wider-search', session.recording.version))
         throw new Error(needsVersion('search.match', features['wider-search']).message);
+      const until: unknown = Object(given)[ofPage];
       if (typeof until === 'string') query = rankedLike(query, until);
     }
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
@@ -137,12 +138,22 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const renamed = this.#renamed(true);
     const { rows: found, cursor } =
       renamed === null ? session.take(session.reader.query(query)) : this.#readRenamed(query, renamed);
-    const isAsDefined = renamed === null && this.#isAsDefined(true);
-    if (!isAsDefined) this.#expect(mapping.queryTypes(query), renamed);
-    if (session.showsOwnVersion(found, query)) throw unknownVersion();
-    const areWhole = (query.select ?? query.groupBy ?? query.aggregates ?? query.computed) === undefined;
-    const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query, this.#checkLoose.bind(this)));
+    const rows = this.#shownRows(found, query, renamed);
     return cursor === undefined ? { rows } : { rows, cursor };
+  }
+
+  #shownRows(rows: readonly Row[], query: Query, renamed: RenamedCall | null): readonly Row[] {
+    const session = this.#session;
+    const table = this.#table;
+    const { mapping, layout } = table;
+    const { state } = session.reader;
+    const stored = layout === null || renamed !== null ? undefined : session.reader.table?.(table.name);
+    const dates = state && stored ? resultDates(state, table, stored, query) : null;
+    if (dates === null && (renamed !== null || !this.#isAsDefined(true)))
+      this.#expect(mapping.queryTypes(query), renamed);
+    if (session.showsOwnVersion(rows, query)) throw unknownVersion();
+    if (dates !== null) convertDates(rows, dates);
+    return dates !== null || layout === null ? rows : rows.map(mapping.output(query, this.#checkLoose.bind(this)));
   }
 
   #readRenamed(written: Query, renamed: RenamedCall): Pick<QueryAnswer, 'rows' | 'cursor'> {
