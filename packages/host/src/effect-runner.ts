@@ -93,6 +93,8 @@ export class EffectRunner<State> {
         return timers.cancel(effect.timer);
       case 'write-to-log': {
         const { op, id } = effect.prepare.header;
+        // The backups have the longer way to go, and the thread that starts this write may take the processor.
+        host.ports.network.transmit?.();
         return log.append(effect.prepare, () => {
           scrub.appended(op, id);
           post({ type: 'log-written', op, id });

@@ -14,6 +14,7 @@ import {
   type ReplicaStatus,
   logTimeUs,
   replicaStatus,
+  type StateReport,
   step,
   wantedIds,
   type Timing,
@@ -25,6 +26,7 @@ import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import type { SingleCall } from './clients/single-calls.ts';
 import { EffectRunner } from './effect-runner.ts';
+import { withoutEarlyCommit } from './grouped-commits.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './context/host-options.ts';
 import type { SpareSpace } from './memory/spare-space.ts';
 import { ArchiveHold } from './monitors/archive-hold.ts';
@@ -37,6 +39,8 @@ import { HostSegments } from './segments/host-segments.ts';
 
 /** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */
 const badFramesPerLogLine = 1000;
+/** How long after a query a replica expects further ones. */
+const readersUs = 10_000_000;
 
 /**
  * Connects one replica to its log and clients. The node or simulator supplies inputs, and the host handles each to
@@ -65,6 +69,9 @@ export class Host<State> {
   private draining = false;
   private whenStopped: (() => void)[] = [];
   private badPeerFrames = 0;
+  private readersUntilUs = 0;
+  /** The latest report that an ack has carried. */
+  private ackedReport: StateReport | null = null;
   /** The last op that was in the log before the boot. */
   private headAtBoot = 0;
   /** True once this replica has been removed from the cluster. */
@@ -360,7 +367,14 @@ export class Host<State> {
   }
 
   private annotate(message: Message): Message {
-    if (message.type === 'prepare-ok' && this.clients.watches.hasAny) return { wantsCommit: true, ...message };
+    if (message.type === 'prepare-ok') {
+      const { type, from, view, op, id, round, checkpoint } = message;
+      // A report changes rarely, and costs more to decode than the rest. If this ack is lost, heartbeats' answers repeat it.
+      const report = message.report === this.ackedReport ? null : message.report;
+      this.ackedReport = message.report;
+      const ack = { type, from, view, op, id, round, checkpoint, report };
+      return this.clients.watches.hasAny ? { wantsCommit: true, ...ack } : ack;
+    }
     const hasVitals = message.type === 'heartbeat-ok' || message.type === 'pong';
     if (!hasVitals || this.replica === undefined) return message;
     return { vitals: this.monitors.quorumHealth.vitals(this.replica, this.spareSpace), ...message };
@@ -452,7 +466,8 @@ export class Host<State> {
       const event = this.queue[next] as Event;
       const { applied, head } = replica;
       packCheck.observe(replica, event);
-      const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
+      const effects = step(replica, this.revise(replica, event), this.ports.clock.read());
+      if (event.type === 'client-queries') this.readersUntilUs = replica.now + readersUs;
       if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') quorumHealth.observe(replica, event.message);
       // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
@@ -460,6 +475,7 @@ export class Host<State> {
       if (divergence.isQuarantined) divergence.check(replica);
       this.effects.executeStep(effects);
       if (replica.head > head && this.segments.expectsLongOp(replica, head)) this.ports.network.flush?.();
+      if (replica.head > head || event.type === 'client-queries') this.ports.timers.noteCallWaits?.();
       divergence.check(replica);
       if (divergence.isQuarantined) this.clients.responses.withholdAnswers();
       if (this.phase === 'failed' || this.phase === 'stopped') break;
@@ -469,6 +485,14 @@ export class Host<State> {
     this.monitors.logProgress(replica);
     if (this.phase !== 'failed') this.actions.check(replica);
     this.monitors.check(replica, this.phase);
+  }
+
+  /** Leaves out what the replica should not see: requests that exceed the memory, and commits that nothing here waits for. */
+  private revise(replica: Replica<State>, event: Event): Event {
+    if (event.type !== 'message') return this.guardMemory(replica, event);
+    if (replica.now < this.readersUntilUs || this.clients.watches.hasAny) return event;
+    const message = withoutEarlyCommit(replica, event.message);
+    return message === event.message ? event : { type: 'message', message, incarnation: event.incarnation ?? 0 };
   }
 
   private guardMemory(replica: Replica<State>, event: Event): Event {

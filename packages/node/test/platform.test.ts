@@ -178,6 +178,28 @@ describe('timers', () => {
     }
   });
 
+  it('start audit slices only while a steady caller waits anyway, and go on without it', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const startMs = performance.now();
+    const firedMs: number[] = [];
+    const timers = new NodeTimers(() => {
+      firedMs.push(performance.now() - startMs);
+      timers.set('audit', 25);
+    });
+    timers.set('audit', 25);
+    for (let call = 0; call < 40; call++) {
+      vi.advanceTimersByTime(7);
+      timers.fireIfDue('audit');
+      timers.noteCallWaits();
+      await new Promise((resolve) => process.nextTick(resolve));
+    }
+    expect(firedMs).toEqual([18 * 7, 36 * 7]);
+    vi.advanceTimersByTime(160);
+    expect(firedMs).toHaveLength(4);
+    timers.close();
+  });
+
   it('run background work with the next other work, or alone after a short wait', () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());

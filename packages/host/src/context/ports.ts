@@ -11,6 +11,8 @@ export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
   /** Transmits buffered frames now, because reads may block the process for long. Omit it if `send` buffers nothing. */
   readonly flush?: () => void;
+  /** The same, if the process will not block. */
+  readonly transmit?: () => void;
   /** Asks the peers to extend their failure timeouts, because this process may block. */
   readonly expectPause?: () => void;
   /** Reports the durable incarnation and view of a message's sender. Omit it if no peer history is kept. */
@@ -57,6 +59,8 @@ export interface Timers {
   readonly cancel: (timer: HostTimer) => void;
   /** Runs a callback after the current input, so that the work of one event-loop iteration can be batched. */
   readonly defer: (callback: () => void) => void;
+  /** Reports that a call has begun to wait for the disk or the peers. Background work delays it least now. */
+  readonly noteCallWaits?: () => void;
 }
 
 /** A `write` is a request of one or more commands, and a `read` is a query. */

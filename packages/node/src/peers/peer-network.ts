@@ -223,6 +223,8 @@ export class PeerNetwork implements Network {
     flushCorked();
   };
 
+  readonly transmit = flushCorked;
+
   readonly versionTo = (to: ReplicaId): number => this.peers[to]?.version ?? ownVersions.newest;
 
   /** Each replica's last handshake message; null for this replica, and for one that has never connected. */

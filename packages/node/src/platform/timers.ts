@@ -9,6 +9,11 @@ export const backgroundSlackMs = 75;
 const backgroundDelayMsMin = 250;
 /** The audit yields to a busy event loop: its next slice waits this multiple of the time by which the last was late, up to a limit. */
 const auditYield = { factor: 8, lateMsMin: 2, msMax: 100 } as const;
+/**
+ * While calls follow each other within `gapMsMax`, the audit has the pace of a busy event loop, and each slice starts when a call
+ * waits anyway. If no call comes within `graceMs`, the slice starts without one.
+ */
+const auditBetweenCalls = { gapMsMax: 10, everyMs: 125, graceMs: 25 } as const;
 
 interface Armed {
   timeout: NodeJS.Timeout | undefined;
@@ -23,6 +28,9 @@ interface Armed {
   /** How long `allowDelay` has postponed it. Only a longer allowance postpones it again. */
   delayedMs?: number;
 }
+
+const earliestMs = (armed: Armed | undefined): number =>
+  armed === undefined ? Number.POSITIVE_INFINITY : Math.max(armed.dueMs, armed.heldUntilMs);
 
 /** A timer that is due before `untilMs` fires `delayMs` later. */
 interface Allowance {
@@ -41,6 +49,7 @@ export class NodeTimers implements Timers {
   private readonly allowances = new Map<HostTimer, readonly Allowance[]>();
   private closed = false;
   private auditYieldMs = 0;
+  private lastCallMs = Number.NEGATIVE_INFINITY;
   /** No background timer is due before this time. */
   private backgroundDueMs = Number.POSITIVE_INFINITY;
 
@@ -107,13 +116,25 @@ export class NodeTimers implements Timers {
     this.fireBackground();
   };
 
-  private run(timer: HostTimer, { dueMs, hasSlack }: Armed): void {
+  private run(timer: HostTimer, { dueMs, heldUntilMs, hasSlack }: Armed): void {
     if (timer === 'audit' && !hasSlack) {
-      const lateMs = Math.max(0, performance.now() - dueMs - auditYield.lateMsMin);
+      const lateMs = Math.max(0, performance.now() - Math.max(dueMs, heldUntilMs) - auditYield.lateMsMin);
       this.auditYieldMs = Math.min(auditYield.factor * lateMs, auditYield.msMax);
     }
     this.fired(timer);
   }
+
+  readonly noteCallWaits = (): void => {
+    const nowMs = performance.now();
+    const isSteady = nowMs - this.lastCallMs <= auditBetweenCalls.gapMsMax;
+    this.lastCallMs = nowMs;
+    const audit = this.armed.get('audit');
+    if (!isSteady || audit === undefined) return;
+    const startMs = Math.max(audit.dueMs, audit.setMs + auditBetweenCalls.everyMs);
+    audit.heldUntilMs = nowMs < startMs ? startMs + auditBetweenCalls.graceMs : startMs;
+    // After the current step, whose messages must leave first.
+    if (nowMs >= startMs) process.nextTick(() => this.fireIfDue('audit'));
+  };
 
   /** For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the same. */
   allowDelay(timer: HostTimer, delayMs: number, forMs: number): void {
@@ -146,14 +167,14 @@ export class NodeTimers implements Timers {
   fireBackground(): void {
     if (performance.now() < this.backgroundDueMs) return;
     for (const timer of backgroundTimers) this.fireIfDue(timer);
-    const dueMs = backgroundTimers.map((timer) => this.armed.get(timer)?.dueMs ?? Number.POSITIVE_INFINITY);
+    const dueMs = backgroundTimers.map((timer) => earliestMs(this.armed.get(timer)));
     this.backgroundDueMs = Math.min(...dueMs);
   }
 
   /** Fires a due timer without waiting for the sockets. Never use it for a timeout. Returns whether it fired. */
   fireIfDue(timer: HostTimer): boolean {
     const handle = this.armed.get(timer);
-    if (handle === undefined || performance.now() < handle.dueMs) return false;
+    if (handle === undefined || performance.now() < earliestMs(handle)) return false;
     this.cancel(timer);
     this.run(timer, handle);
     return true;
