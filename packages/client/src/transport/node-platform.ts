@@ -24,6 +24,25 @@ function refusalOf(statusCode: number | undefined, text: string): string {
   return `HTTP ${statusCode ?? 'error'}${why === '' ? '' : `: ${why.slice(0, refusalLengthMax)}`}`;
 }
 
+/** Bytes up to which copying a payload after its header costs less than writing the two separately. */
+const copiedBytesMax = 4_000;
+const finalBinary = 0x82;
+const masked = 0x80;
+/** From this length on, the length follows in 16 bits. */
+const extendedLength = 126;
+
+/** A client's binary WebSocket frame (RFC 6455, 5.2) in one buffer, with a mask of zeros. */
+function webSocketFrame(payload: Uint8Array): Buffer {
+  const { length } = payload;
+  const maskAt = length < extendedLength ? 2 : 4;
+  const frame = Buffer.allocUnsafe(maskAt + 4 + length);
+  frame[0] = finalBinary;
+  frame[1] = masked | Math.min(length, extendedLength);
+  if (length >= extendedLength) frame.writeUInt16BE(length, 2);
+  frame.set(payload, frame.writeUInt32BE(0, maskAt));
+  return frame;
+}
+
 function createResolver(): NameResolver {
   let hasWarned = false;
   return new NameResolver({
@@ -74,6 +93,8 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
       generateMask: (mask) => mask.fill(0),
     });
     let reason = 'the connection was closed';
+    let stream: Duplex | undefined;
+    socket.once('upgrade', (response) => (stream = response.socket));
     socket.on('open', () => {
       lostTrust.opened(endpoint);
       listener.onOpen();
@@ -100,7 +121,10 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
     return {
       send: (frame) => {
         if (address !== undefined) silent.asked(address);
-        socket.send(frame);
+        // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
+        if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN)
+          stream.write(webSocketFrame(frame));
+        else socket.send(frame);
       },
       unsentBytes: () => socket.bufferedAmount,
       close: () =>

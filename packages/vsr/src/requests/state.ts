@@ -109,5 +109,16 @@ export const cloneIntakeState = (intake: IntakeState): IntakeState => ({
   due: { ...intake.due },
 });
 
-export const admissionKey = (request: Pick<ClientRequest, 'client' | 'session'>): string =>
-  `${request.client}/${request.session}`;
+export function admissionKey({ client, session }: Pick<ClientRequest, 'client' | 'session'>): string {
+  const known = latestKeys.get(client);
+  if (known?.session === session) return known.key;
+  if (latestKeys.size === latestKeysMax) latestKeys.clear();
+  const key = `${client}/${session}`;
+  latestKeys.set(client, { session, key });
+  return key;
+}
+
+/** By client. A request needs its key several times, and a new string must be flattened and hashed for each lookup. */
+const latestKeys = new Map<string, { readonly session: number; readonly key: string }>();
+/** About 2 MiB. */
+const latestKeysMax = 8192;

@@ -96,7 +96,8 @@ export function sessionFacts<S>(
     belowFloor: request.number < floor,
     outcome: outcome === undefined ? 'none' : outcome.checksum === request.checksum ? 'same' : 'other',
     beyondWindow: request.number >= floor + sessionWindowMax,
-    ...primary,
+    inFlight: primary.inFlight,
+    queueFull: primary.queueFull,
   };
 }
 

@@ -11,11 +11,15 @@ const noResult = 0;
 const replaced = 1;
 const inserted = 2;
 const transaction = 3;
+/** A result that a run cannot hold. */
+const other = 4;
 
-/** Undefined if a run cannot hold the result. */
-function codeOf(result: CommandResult | null | undefined): number | undefined {
+/** Reused by each reply. */
+const codes: number[] = [];
+
+function codeOf(result: CommandResult | null | undefined): number {
   if (result === undefined || result === null) return noResult;
-  if (!('inserted' in result) || 'row' in result) return undefined;
+  if (!('inserted' in result) || 'row' in result) return other;
   return result.inserted ? inserted : replaced;
 }
 
@@ -24,17 +28,22 @@ export function encodeOutcomeRun(outcomes: readonly Outcome[], takesTransactions
   const [first] = outcomes;
   if (first?.ok !== true) return null;
   const { position, op, timestamp } = first;
-  const codes: (number | undefined)[] = [];
+  let count = 0;
   for (let i = 0; i < outcomes.length; i++) {
     const outcome = outcomes[i] as Outcome;
     if (!outcome.ok || outcome.isReplay || outcome.position !== position + i) return null;
     const { result } = outcome;
     if (takesTransactions && result !== undefined && 'results' in result) {
-      codes.push(transaction, result.results.length - 1);
-      for (const part of result.results) codes.push(codeOf(part));
-    } else codes.push(codeOf(result));
+      const { results } = result;
+      codes[count++] = transaction;
+      codes[count++] = results.length - 1;
+      for (let part = 0; part < results.length; part++)
+        if ((codes[count++] = codeOf(results[part])) === other) return null;
+    } else if ((codes[count++] = codeOf(result)) === other) return null;
   }
-  return codes.includes(undefined) ? null : packStable([position, op, timestamp, new Uint8Array(codes as number[])]);
+  const bytes = new Uint8Array(count);
+  for (let i = 0; i < count; i++) bytes[i] = codes[i] as number;
+  return packStable([position, op, timestamp, bytes]);
 }
 
 const resultOfCode = (code: number): CommandResult | null =>

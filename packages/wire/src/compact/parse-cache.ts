@@ -6,6 +6,8 @@ const inputBytesMax = 2_048;
 interface Entry<T> {
   readonly input: Uint8Array;
   readonly parsed: T;
+  /** The slot of the input that followed it last time. The shapes of a call come in a fixed order. */
+  nextSlot: number;
 }
 
 function matches(input: Uint8Array, bytes: Uint8Array, from: number, to: number): boolean {
@@ -26,7 +28,9 @@ export class ParseCache<T> {
   }
 
   get(bytes: Uint8Array, from: number, to: number): T | null {
-    if (this.last !== undefined && matches(this.last.input, bytes, from, to)) return this.last.parsed;
+    const { last } = this;
+    const expected = last && this.entries[last.nextSlot];
+    if (expected !== undefined && matches(expected.input, bytes, from, to)) return (this.last = expected).parsed;
     let slot = 0;
     for (let i = from; i < to; i++) slot = (slot * 31 + (bytes[i] as number)) & (slots - 1);
     let entry = this.entries[slot];
@@ -34,9 +38,10 @@ export class ParseCache<T> {
       const input = new Uint8Array(bytes.subarray(from, to));
       const parsed = this.parse(input);
       if (parsed === null || input.length > inputBytesMax) return parsed;
-      entry = { input, parsed };
+      entry = { input, parsed, nextSlot: slot };
       this.entries[slot] = entry;
     }
+    if (last !== undefined) last.nextSlot = slot;
     this.last = entry;
     return entry.parsed;
   }

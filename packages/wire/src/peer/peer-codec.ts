@@ -3,7 +3,6 @@ import {
   checkpointPartBytes,
   checkpointPartsMax,
   type Checksum,
-  concatBytes,
   decodePrepare,
   decodePrepareHeader,
   decodeUtf8,
@@ -42,6 +41,7 @@ import {
   type SuffixMark,
   type Vitals,
 } from '@kimberlite/vsr';
+import { SlabWriter } from '../compact/slab-writer.ts';
 import { frameHeaderBytes } from '../frame.ts';
 import { headersPerMessageMax, peerTextBytesMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -90,7 +90,8 @@ assert(
   'the longest list of headers fits into a frame',
 );
 
-const headerRoom = new Uint8Array(frameHeaderBytes);
+const fixedFields = /* @__PURE__ */ new Uint8Array(fixedBytesMax + peerTextBytesMax);
+const frames = /* @__PURE__ */ new SlabWriter();
 
 function encodeText(writer: FixedWriter, text: string): void {
   const bytes = encodeUtf8(text);
@@ -271,12 +272,17 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
 
 /** Encodes the message after space for a frame header. */
 export function encodePeerBody(message: Message, incarnation: number, version: number): Uint8Array {
-  const writer = new FixedWriter(frameHeaderBytes + fixedBytesMax + peerTextBytesMax);
-  writer.raw(headerRoom).u8(codes[message.type]).u8(message.from).u32(incarnation);
+  const writer = new FixedWriter(fixedFields);
+  writer.u8(codes[message.type]).u8(message.from).u32(incarnation);
   const parts = encodeParts(message, writer, version);
   assert(parts.length <= headersPerMessageMax, 'a message lists no more headers than its bound');
-  const fields = writer.bytes.subarray(0, writer.offset);
-  return parts.length === 0 ? fields : concatBytes([fields, ...parts]);
+  let sizeBytes = frameHeaderBytes + writer.offset;
+  for (const part of parts) sizeBytes += part.length;
+  frames.begin(sizeBytes);
+  frames.skip(frameHeaderBytes);
+  frames.range(fixedFields, 0, writer.offset);
+  for (const part of parts) frames.raw(part);
+  return frames.finish();
 }
 
 /** Reads one message. An invalid field sets `failed`, which is checked once at the end. */
