@@ -1,4 +1,5 @@
 import { unreachable } from '@kimberlite/base';
+import { YoungMap } from '@kimberlite/base/internal';
 import { KimberliteError } from '@kimberlite/client/internal';
 import { type Action, type Functions, reject, type RouteContext } from '@kimberlite/functions';
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
@@ -55,8 +56,8 @@ async function endWith(returned: unknown, run: RunContext): Promise<RunEnd> {
 export class Executor {
   private readonly functions: Functions;
   private readonly send: (message: FromExecutor) => void;
-  private readonly runs = new Map<number, Running>();
-  private readonly inbox = new Set<ToExecutor>();
+  private readonly runs = new YoungMap<number, Running>();
+  private readonly inbox: ToExecutor[] = [];
   private readonly spool: Spool;
   private readonly idle = new IdleWatch(
     (run) => isWaiting(this.runs.get(run)),
@@ -73,7 +74,7 @@ export class Executor {
   receive(message: ToExecutor): void {
     // Dropping a response frees memory, which the runs in the inbox may need.
     if (message.type === 'abort') this.runs.get(message.run)?.exchange?.cancel();
-    if (this.inbox.add(message).size === 1) setImmediate(this.beginSlice);
+    if (this.inbox.push(message) === 1) setImmediate(this.beginSlice);
   }
 
   private readonly beginSlice = (): void => {
@@ -83,10 +84,9 @@ export class Executor {
 
   private readonly next = (): void => {
     if (performance.now() > this.sliceEndMs) return void setImmediate(this.beginSlice);
-    const message = this.inbox.values().next().value as ToExecutor;
-    this.inbox.delete(message);
+    const message = this.inbox.shift() as ToExecutor;
     // A tick from a microtask follows all other microtasks, so the slice counts what a handler does after an `await`.
-    if (this.inbox.size > 0) void Promise.resolve(this.next).then(process.nextTick);
+    if (this.inbox.length > 0) void Promise.resolve(this.next).then(process.nextTick);
     this.handle(message);
   };
 

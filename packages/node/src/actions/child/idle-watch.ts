@@ -1,4 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
+import { YoungMap } from '@kimberlite/base/internal';
 
 /** A run is idle after this many checks. Counting them leaves out the time in which the process is blocked. */
 const checks = { everyMs: 100, count: 8 } as const;
@@ -15,7 +16,7 @@ export function usedBytes(): number {
 export class IdleWatch {
   private readonly isWaiting: (run: number) => boolean;
   private readonly report: (run: number) => void;
-  private readonly runs = new Map<number, { readonly startBytes: number; checks: number }>();
+  private readonly runs = new YoungMap<number, { readonly startBytes: number; checks: number }>();
   private timer: NodeJS.Timeout | undefined;
   private lastBytes = 0;
 
