@@ -22,7 +22,14 @@ export { commandOptions, type Draft, finishCommand, moveOptions, returnGenerated
 export { actionsPath } from './driver/action-link.ts';
 export type { CallArguments, FunctionTypes, MutationOutcome } from './functions/function-types.ts';
 export { decodeFailure, encodeInput, finishCall } from './functions/results.ts';
-export { bytesOfBase64, decodeValue, encodeMember, encodeValue, withoutMicroseconds } from './functions/values.ts';
+export {
+  bytesOfBase64,
+  decodeByWalk,
+  decodeValue,
+  encodeMember,
+  encodeValue,
+  withoutMicroseconds,
+} from './functions/values.ts';
 export type { None } from './schema/columns.ts';
 export type { Computing } from './schema/computed-types.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';

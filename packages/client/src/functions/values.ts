@@ -104,3 +104,22 @@ export function decodeValue(text: string): unknown {
   if (text === '') return undefined;
   return hasTags(text) ? JSON.parse(text, revive) : JSON.parse(text);
 }
+
+/** Revives the innermost values first, and deletes a member that becomes undefined, as `JSON.parse` does with a reviver. */
+function reviveAll(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const members = value as Record<string, unknown>;
+  for (const name of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const member = members[name];
+    const revived = reviveAll(member);
+    if (revived === undefined) delete members[name];
+    else if (revived !== member) members[name] = revived;
+  }
+  return revive('', value);
+}
+
+/** `decodeValue` for nodes. A reviver makes `JSON.parse` several times slower, but takes less code, which suits browsers. */
+export function decodeByWalk(text: string): unknown {
+  if (text === '') return undefined;
+  return hasTags(text) ? reviveAll(JSON.parse(text)) : JSON.parse(text);
+}

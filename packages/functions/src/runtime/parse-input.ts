@@ -1,5 +1,5 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { bytesOfBase64, decodeValue, parseIsoTime } from '@kimberlite/client/internal';
+import { bytesOfBase64, decodeByWalk, parseIsoTime } from '@kimberlite/client/internal';
 import { type FieldError, inputFieldsMax } from '@kimberlite/kernel';
 import type { z } from 'zod';
 import { wrapperMark } from '../standard-schema.ts';
@@ -95,7 +95,7 @@ function parseLong(schema: z.ZodType, input: unknown, budget: IssueBudget): z.Zo
 export function parseInput(schema: z.ZodType, text: string): Result<unknown, InputProblem> {
   const holder: { input?: unknown } = {};
   try {
-    holder.input = decodeValue(text);
+    holder.input = decodeByWalk(text);
   } catch {
     return refused('must be JSON text');
   }

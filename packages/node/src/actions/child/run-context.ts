@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { err, requestBodyBytesMax } from '@kimberlite/base';
-import { decodeValue, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
+import { decodeByWalk, encodeInput, finishCall, KimberliteError } from '@kimberlite/client/internal';
 import type { ActionCallOptions, ActionContext, Functions } from '@kimberlite/functions';
 import { CallKeys, editionHas, withClaims } from '@kimberlite/functions/runtime';
 import { callsPerRunMax } from '../protocol/limits.ts';
@@ -157,7 +157,7 @@ export class RunContext {
     const reply = await this.ask({ type: 'call', name, input, idempotencyKey, retryRejected, token });
     if ('payload' in reply) {
       this.see(reply);
-      const result = decodeValue(reply.payload);
+      const result = decodeByWalk(reply.payload);
       return reply.isQuery ? result : { ok: true, result, position: reply.position, timestamp: reply.timestamp };
     }
     const { result, isQuery } = valueOf(reply) as CallReply;
