@@ -3,8 +3,31 @@ import { KimberliteError } from '../session/failure.ts';
 
 // Converts between `Date`, which holds milliseconds, and timestamps, which hold microseconds.
 
-/** The microseconds that did not fit into a Date. They let a row that was read be addressed by its key again. */
-const remainders = new WeakMap<Date, { readonly timeMs: number; readonly restUs: number }>();
+/** Returns its argument from `new`, so that a subclass adds its private fields to that object. */
+class Adopter {
+  constructor(date: Date) {
+    return date;
+  }
+}
+
+/**
+ * The microseconds that did not fit into a Date. They let a row that was read be addressed by its key again. Private fields are as
+ * invisible as the entry of a WeakMap, and cost the garbage collector far less.
+ */
+class Remainder extends Adopter {
+  readonly #timeMs: number;
+  readonly #restUs: number;
+
+  constructor(date: Date, restUs: number) {
+    super(date);
+    this.#timeMs = date.getTime();
+    this.#restUs = restUs;
+  }
+
+  static of(date: Date): number {
+    return #timeMs in date && date.#timeMs === date.getTime() ? date.#restUs : 0;
+  }
+}
 
 /** Rounds down to the millisecond, also before 1970. */
 export function toDate(timeUs: number | bigint): Date {
@@ -17,15 +40,11 @@ export function toDate(timeUs: number | bigint): Date {
 /** Returns a Date that remembers a microsecond, from 0 to 999, within its millisecond. */
 export function preciseDate(timeMs: number, restUs: number): Date {
   const date = new Date(timeMs);
-  if (restUs !== 0) remainders.set(date, { timeMs: date.getTime(), restUs });
-  return date;
+  return restUs === 0 ? date : (new Remainder(date, restUs) as unknown as Date);
 }
 
 /** The microsecond that the Date remembers, or 0 if it has been changed. */
-export function restUsOf(date: Date): number {
-  const known = remainders.get(date);
-  return known?.timeMs === date.getTime() ? known.restUs : 0;
-}
+export const restUsOf = Remainder.of;
 
 /**
  * Returns microseconds since 1970.
