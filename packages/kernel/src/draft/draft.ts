@@ -97,6 +97,8 @@ export class Draft {
   /** The most recently used table and tenant. Most batches use only one. */
   private lastTable: TableState | undefined;
   private lastTenant: TenantState | undefined;
+  /** The latest table with each name, once the draft has used more than one. */
+  private usedTables: Map<string, TableState> | undefined;
   /** The change log that was written last. */
   lastLog: ChangeLog | undefined;
   /** The innermost savepoint. */
@@ -135,6 +137,7 @@ export class Draft {
     this.uuidCounts = state.spent.op === state.op ? state.spent.uuidCounts : null;
     this.lastRunPosition = state.spent.op === state.op ? state.spent.lastRunPosition : -1;
     this.lastTable = undefined;
+    this.usedTables = undefined;
     this.lastTenant = undefined;
     this.lastLog = undefined;
     this.setOpChangeBytes(state.spent.op === state.op ? state.spent.changeBytes : 0);
@@ -233,12 +236,20 @@ export class Draft {
   table(tenantId: number, name: string): TableState | undefined {
     const last = this.lastTable;
     if (last !== undefined && last.tenantId === tenantId && last.name === name) return last;
+    const used = this.usedTables?.get(name);
+    if (used === undefined || used.tenantId !== tenantId) return this.searchTable(tenantId, name);
+    this.lastTable = used;
+    return used;
+  }
+
+  private searchTable(tenantId: number, name: string): TableState | undefined {
     const known = tableKeys.get(name);
     const isKnown = known?.tenantId === tenantId;
     const found = this.tables.get(isKnown ? known.key : namedKey(tenantId, name));
     if (found === undefined) return undefined;
     if (tableKeys.size === tablesPerTenantMax) tableKeys.clear();
     if (!isKnown) tableKeys.set(found.name, { tenantId, key: found.key });
+    if (this.lastTable !== undefined) (this.usedTables ??= new Map()).set(name, found);
     this.lastTable = found;
     return found;
   }
@@ -333,6 +344,7 @@ export class Draft {
     if (table.edit === this.edit || this.takesOver(table, copyTable)) return table;
     const own = copyTable(table, this.edit);
     this.tables = this.tables.set(table.key, own, this.edit);
+    this.usedTables?.set(own.name, own);
     this.lastTable = own;
     return own;
   }
@@ -372,8 +384,9 @@ export class Draft {
     return own;
   }
 
-  /** Clears the cached lookups. Call it after removing a table or tenant. */
+  /** Clears the cached lookups. Call it after removing or replacing a table or tenant. */
   forget(): void {
+    this.usedTables = undefined;
     this.lastTable = undefined;
     this.lastTenant = undefined;
   }

@@ -52,7 +52,7 @@ function referencesProblem(draft: Draft, table: TableState, key: string, row: Ro
     const parentKey = parentKeyOf(table, reference, row);
     if (parentKey === null || (old !== null && parentKey === parentKeyOf(table, reference, old))) continue;
     if (parentKey === key && reference.table === table.name) continue;
-    if (parentOf(draft, table, reference).rows.has(parentKey)) continue;
+    if (draft.table(table.tenantId, reference.table)?.rows.has(parentKey) === true) continue;
     if (!draft.hasSavepoint) return referenceProblem(draft, table, reference, row);
     draft.defer(() => {
       const child = linkedTable(draft, table.key);
