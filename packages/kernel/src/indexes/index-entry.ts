@@ -28,7 +28,6 @@ const keys = /* @__PURE__ */ new KeyBuilder();
 
 /** The joined key parts of some columns of a row. */
 export function indexPartsKey(table: Layout, places: readonly number[], row: StoredRow): string {
-  if (places.length === 1) return keyPartAt(table, row, places[0] as number);
   keys.begin();
   for (const place of places) {
     const at = row instanceof RowView ? row.locate(place) : -1;

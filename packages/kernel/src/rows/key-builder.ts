@@ -1,5 +1,5 @@
 import type { Column } from '@kimberlite/language';
-import { byteStringAt, type Packed, packedKeyPart, tags } from '@kimberlite/language/packed';
+import { byteStringAt, type Packed, packedKeyPart, tags, writeSlackBytes } from '@kimberlite/language/packed';
 import { columnRules } from '@kimberlite/language/values';
 
 const pendingBytesMax = 128;
@@ -7,7 +7,7 @@ const pendingBytesMax = 128;
 /** Joins key parts. Adjacent integers and short texts become one flat string, because V8 must copy a joined one before a search can read it. */
 export class KeyBuilder {
   private key = '';
-  private readonly pending = new DataView(new ArrayBuffer(pendingBytesMax));
+  private readonly pending = new DataView(new ArrayBuffer(pendingBytesMax + writeSlackBytes));
   private length = 0;
 
   begin(): void {

@@ -1,7 +1,7 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { Column, KernelError, StoredRow } from '@kimberlite/language';
 import { afterPrefix, namedKey, nullPart } from '@kimberlite/language/packed';
-import { keyPartAt } from '../indexes/index-entry.ts';
+import { indexPartsKey, keyPartAt } from '../indexes/index-entry.ts';
 import { ambiguousRelation } from '../rejections/reject-constraint.ts';
 import type { StoredReference } from '../state/schema-records.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
@@ -41,6 +41,7 @@ export function parentKeyOf(
   { places }: StoredReference,
   row: StoredRow,
 ): string | null {
+  if (!places.some((place) => (child.columns[place] as Column).nullable)) return indexPartsKey(child, places, row);
   let key = '';
   for (const place of places) {
     const part = keyPartAt(child, row, place);

@@ -94,6 +94,15 @@ export function readCell(packed: Packed, at: number, lengthMin?: number): Cell {
   return data.getInt32(at + 1) === low >> 31 ? low : int64At(data, at + 1);
 }
 
+/** From this many bytes on, `decodeUtf8` is faster than a text's bytes as arguments. */
+const shortTextBytes = 32;
+
+function isAscii(bytes: Uint8Array, from: number, to: number): boolean {
+  let bits = 0;
+  for (let at = from; at < to; at++) bits |= bytes[at] as number;
+  return bits < 0x80;
+}
+
 function readOtherCell({ bytes, data }: Packed, at: number, lengthMin = Number.POSITIVE_INFINITY): Cell {
   const tag = data.getUint8(at);
   if (tag <= tags.true) return tag === tags.null ? null : tag === tags.true;
@@ -105,6 +114,7 @@ function readOtherCell({ bytes, data }: Packed, at: number, lengthMin = Number.P
   // A UTF-16 unit takes at most three bytes. The cut must not fall inside a character.
   let to = Math.min(end, from + 3 * lengthMin);
   while (to < end && (data.getUint8(to) & 0xc0) === 0x80) to++;
+  if (to - from < shortTextBytes && isAscii(bytes, from, to)) return byteStringAt(data, from, to);
   const text = decodeUtf8(bytes, from, to);
   assert(text !== undefined, 'stored text is UTF-8');
   return text;

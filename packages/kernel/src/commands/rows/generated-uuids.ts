@@ -27,7 +27,13 @@ function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): numb
   return hash.a >>> 0;
 }
 
-const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
+/** The characters of the next uuid. One call makes a flat string of them, which is faster to build and to read than a joined one. */
+const units = Array.from('00000000-0000-7000-0000-000000000000', (character) => character.charCodeAt(0));
+
+/** Writes the lowest digits of a value, eight at most. */
+function writeHex(at: number, digits: number, value: number): void {
+  for (let i = 0; i < digits; i++) units[at + digits - 1 - i] = '0123456789abcdef'.charCodeAt((value >>> (4 * i)) & 15);
+}
 
 /** The number of uuids that the tenant has generated in this op. */
 export const uuidCount = (draft: Draft, tenantId: number): number => draft.uuidCounts?.get(tenantKey(tenantId)) ?? 0;
@@ -41,9 +47,13 @@ export function setUuidCount(draft: Draft, tenantId: number, count: number): voi
 export function nextUuid(draft: Draft, tenantId: number): string {
   const count = uuidCount(draft, tenantId);
   setUuidCount(draft, tenantId, count + 1);
-  const ms = hex(Math.floor(draft.timestamp / 1000), 12);
-  const fraction = hex(Math.floor(((draft.timestamp % 1000) * 0x1000) / 1000), 3);
-  const counter = hex(variant + (hashOf(draft, tenantId, -1) & counterStartMask) + count, 8);
-  const tail = hex(hashOf(draft, tenantId, count), 8);
-  return `${ms.slice(0, 8)}-${ms.slice(8)}-7${fraction}-${counter.slice(0, 4)}-${counter.slice(4)}${tail}`;
+  const ms = Math.floor(draft.timestamp / 1000);
+  const counter = variant + (hashOf(draft, tenantId, -1) & counterStartMask) + count;
+  writeHex(0, 8, Math.floor(ms / 0x1_0000));
+  writeHex(9, 4, ms);
+  writeHex(15, 3, Math.floor(((draft.timestamp % 1000) * 0x1000) / 1000));
+  writeHex(19, 4, counter >>> 16);
+  writeHex(24, 4, counter);
+  writeHex(28, 8, hashOf(draft, tenantId, count));
+  return Reflect.apply(String.fromCharCode, null, units);
 }
