@@ -1,17 +1,17 @@
 import { isWellFormed } from '@kimberlite/base';
-import { type Cell, columnsMax, type Value } from '@kimberlite/language';
-import { type ColumnList, PackedFields, type PackedWriter, writeScalar } from '@kimberlite/language/packed';
-import { currentRoots, freeSlab, type Step } from '@kimberlite/language/shapes';
-import { valueProblem } from '@kimberlite/language/validation';
+import { columnsMax } from '@kimberlite/language';
+import { type ColumnList, PackedFields, type PackedWriter } from '@kimberlite/language/packed';
+import { currentRoots, freeSlab, type Step, writeValue } from '@kimberlite/language/shapes';
 import { isRecord } from '@kimberlite/language/values';
 
-/** How a handler's arguments become those of a command. The results must share no object with the handler. */
+/** How a handler's arguments become those of a command. */
 export interface ArgumentRules {
   /** The columns that every key must have. */
   readonly keyColumns: readonly string[];
   /** Whether an undefined value counts as absent, except in a key. */
   readonly omitsUndefined?: boolean;
   value(value: unknown, column: string): unknown;
+  /** The result must share no object with the handler. */
   guard(where: unknown): unknown;
 }
 
@@ -23,17 +23,18 @@ const noNames: readonly string[] = [];
 /** A text's tag and length. */
 const textHeaderBytes = 5;
 
-/** Returns false if the value is invalid. */
+/** Returns false if the value needs the full validation. */
 export function packValue(slab: PackedWriter, value: unknown): boolean {
-  if (Number.isSafeInteger(value)) slab.intCell(value as number);
-  else if (typeof value === 'string') {
-    const asciiEnd = slab.length + textHeaderBytes + value.length;
-    slab.cell(value);
-    return slab.length === asciiEnd || isWellFormed(value);
-  } else if (valueProblem(value) !== undefined) return false;
-  else if (typeof value === 'object') slab.plain(value as Value);
-  else writeScalar(slab, value as Cell);
-  return true;
+  if (Number.isSafeInteger(value)) {
+    slab.intCell(value as number);
+    return true;
+  }
+  // The handler's own bytes could misstate their length.
+  if (typeof value !== 'string')
+    return writeValue(slab, value instanceof Uint8Array ? new Uint8Array(value) : value, 0);
+  const asciiEnd = slab.length + textHeaderBytes + value.length;
+  slab.cell(value);
+  return slab.length === asciiEnd || isWellFormed(value);
 }
 
 /**
@@ -62,16 +63,13 @@ export class FieldPacker {
     const { last, rules } = this;
     const expected = last === null ? noNames : last.names;
     const slab = freeSlab();
-    const from = slab.length;
+    const { length: from, stamp } = slab;
     // Null for as long as the names are the expected ones.
     let step: Step | null = null;
     let count = 0;
     for (const name in given) {
       if (!hasOwnProperty.call(given, name)) continue;
-      const { length } = slab;
       const value = rules.value(given[name], name);
-      // A getter may have made a call of its own.
-      if (slab.length !== length) return null;
       if (value === undefined && this.omitsUndefined && name !== '__proto__') continue;
       if ((value === null && !this.takesNull) || !packValue(slab, value)) return null;
       if (step !== null || count === expected.length || expected[count] !== name) {
@@ -81,6 +79,8 @@ export class FieldPacker {
       }
       count++;
     }
+    // A getter or a proxy may have made a call of its own.
+    if (slab.stamp !== stamp) return null;
     if (step === null && last !== null && count === expected.length)
       return new PackedFields(expected, slab.bytes, slab.data, from, last);
     const list = (step ?? this.stepAfter(expected, count)).columns();

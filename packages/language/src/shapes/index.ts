@@ -5,3 +5,4 @@ export * from './prepare-shape.ts';
 export * from './read-call.ts';
 export * from './shape-trie.ts';
 export * from './write-call.ts';
+export { writeValue } from './write-value.ts';

@@ -25,9 +25,10 @@ let slab = /* @__PURE__ */ new PackedWriter(slabBytes);
 
 const { hasOwnProperty } = Object.prototype;
 
-/** The buffer for the values that follow. */
+/** The buffer for the values that follow. Each call changes its `stamp`, so that a writer notices if another has interrupted it. */
 export function freeSlab(): PackedWriter {
   if (slab.length > slabBytes - freeBytesMin) slab = new PackedWriter(slabBytes);
+  slab.stamp += 1;
   return slab;
 }
 

@@ -1,9 +1,8 @@
-import { features, isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimberlite/base';
-import { PackedWriter, tags } from '../packed/packed.ts';
+import { features, isNatural, nestingMax } from '@kimberlite/base';
+import { PackedWriter } from '../packed/packed.ts';
 import { columnsMax, conditionsMax } from '../limits/limits.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { writeScalar } from '../packed/packed-fields.ts';
 import {
   itemPosition,
   type Member,
@@ -16,6 +15,7 @@ import {
 import type { PreparedShape } from './prepare-shape.ts';
 import { close, currentRoots, type Heading, openList, openRecord, type Step } from './shape-trie.ts';
 import { operatorRules } from '../queries/operators.ts';
+import { expandedBytesMax, writeValue } from './write-value.ts';
 
 // Checks a data command or query and packs its values in one pass:
 //   call: tenant id i64 · item
@@ -23,8 +23,6 @@ import { operatorRules } from '../queries/operators.ts';
 //   list: count u16 · items
 // It accepts only what `validate` accepts. For anything else the caller uses `validate`, which words the error.
 
-/** Leaves space in a request for the tags around the call. */
-const expandedBytesMax = requestBodyBytesMax - 64;
 /** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
 const stepsMax = 16 * conditionsMax;
 /** The same for the records within one item. A valid `with` has fewer members. */
@@ -171,13 +169,13 @@ export class CallWriter {
       case 'record':
         return isRecord(value) ? this.record(step, value, member.members) : value === true ? step.to(value) : null;
       case 'json':
-        return typeof value !== 'bigint' && !(value instanceof Uint8Array) && this.value(value, 0)
+        return typeof value !== 'bigint' && !(value instanceof Uint8Array) && writeValue(this.values, value, 0)
           ? step.to(placeholder)
           : null;
       case 'list':
         return this.list(value, member, itemPosition(name, type)) ? step.to(openList).to(close) : null;
       case 'value':
-        return member.accepts(value, type) && this.value(value, 0) ? step.to(member.placeholder) : null;
+        return member.accepts(value, type) && writeValue(this.values, value, 0) ? step.to(member.placeholder) : null;
     }
   }
 
@@ -208,7 +206,7 @@ export class CallWriter {
     for (const name in fields) {
       if (!hasOwnProperty.call(fields, name)) continue;
       const value = fields[name];
-      if (++count > columnsMax || (value === null && !takesNull) || !this.value(value, 0)) return null;
+      if (++count > columnsMax || (value === null && !takesNull) || !writeValue(this.values, value, 0)) return null;
       step = step.to(name).to(placeholder);
     }
     return step.to(close);
@@ -273,44 +271,6 @@ export class CallWriter {
 
   private operand(step: Step, value: unknown): Step | null {
     const isScalar = typeof value !== 'object' || value === null || value instanceof Uint8Array;
-    return isScalar && this.value(value, 0) ? step.to(placeholder) : null;
-  }
-
-  /** Writes a value, unless it is invalid or too large. Within a list or record, only JSON is valid. */
-  private value(value: unknown, depth: number): boolean {
-    const { values } = this;
-    if (typeof value === 'number') {
-      if (!Number.isFinite(value)) return false;
-    } else if (typeof value === 'string') {
-      if (!this.fits(value.length) || !isWellFormed(value)) return false;
-    } else if (typeof value === 'bigint') {
-      if (depth > 0 || BigInt.asIntN(64, value) !== value) return false;
-    } else if (value instanceof Uint8Array) {
-      if (depth > 0 || !this.fits(value.length)) return false;
-    } else if (value !== null && typeof value !== 'boolean') return depth < nestingMax && this.json(value, depth + 1);
-    writeScalar(values, value);
-    return true;
-  }
-
-  private fits(bytes: number): boolean {
-    return this.values.length + bytes <= expandedBytesMax;
-  }
-
-  private json(value: unknown, depth: number): boolean {
-    const { values } = this;
-    const names = isRecord(value) ? Object.keys(value).sort() : null;
-    const count = names?.length ?? (Array.isArray(value) ? value.length : -1);
-    if (count < 0 || !this.fits(count)) return false;
-    values.u8(names === null ? tags.list : tags.record);
-    values.u32(count);
-    for (let i = 0; i < count; i++) {
-      const name = names === null ? i : (names[i] as string);
-      if (typeof name === 'string') {
-        if (name === '__proto__' || !this.fits(name.length) || !isWellFormed(name)) return false;
-        values.text(name);
-      }
-      if (!this.value((value as Unknowns)[name], depth)) return false;
-    }
-    return true;
+    return isScalar && writeValue(this.values, value, 0) ? step.to(placeholder) : null;
   }
 }
