@@ -3,6 +3,7 @@ import type { FollowedRelation, KernelError, Query, QueryAnswer, Row } from '@ki
 import {
   type Fields,
   namedKey,
+  type PackedFields,
   rowOfFields,
   type RowReader,
   rowReaderOf,
@@ -36,6 +37,11 @@ export interface Reader {
   isAltered?(name: string): boolean;
   /** The row with this validated primary key, or null. `shown` must be for the table's present columns. */
   get(table: string, key: Fields, shown?: RowReader): Result<Row | null, KernelError>;
+  /**
+   * Reads some columns of a row. Undefined means that it takes a query, for example because the key is incomplete.
+   * @internal
+   */
+  select?(table: TableState, key: PackedFields, shown: RowReader): Row | null | undefined;
   /** Runs a validated query. */
   query(query: Query): Result<QueryAnswer, KernelError>;
 }
@@ -142,6 +148,15 @@ export class StateReader implements Reader {
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     return ok(row === undefined ? null : (shown ?? rowReaderOf(table.columns)).read(row));
+  }
+
+  /** @internal */
+  select(table: TableState, fields: PackedFields, shown: RowReader): Row | null | undefined {
+    const key = checkedKey(table, fields);
+    if (typeof key !== 'string') return undefined;
+    this.sources.push({ table: table.name, key: rowOfFields(fields) });
+    const found = table.rows.get(key);
+    return found === undefined ? null : shown.read(found);
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {

@@ -24,7 +24,7 @@ import { parseCommand, parseFields, plainCommand } from '@kimberlite/language/sh
 import type { ExpectedTypes } from '@kimberlite/language/values';
 import { handlerOf } from '../apply/transaction.ts';
 import { applyRow, applyRowCommand, checkedKey, type RowWrite } from '../commands/rows/apply-row.ts';
-import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/rows/check-read.ts';
+import { digestedQuery, isSmallRow, rowDigest, rowReadProblem, writeDigest } from '../commands/rows/check-read.ts';
 import { FoundRows } from '../commands/rows/found-rows.ts';
 import type { Draft } from '../draft/draft.ts';
 import { rowChecks } from '../rows/row-record.ts';
@@ -153,6 +153,20 @@ export class Recording implements Reader {
     if (row === undefined) return ok(null);
     this.found.add(table, key, row);
     return ok((shown ?? rowReaderOf(table.columns)).read(row));
+  }
+
+  /** @internal */
+  select(table: TableState, fields: PackedFields, shown: RowReader): Row | null | undefined {
+    // Without a guard, the read of a row would also conflict with changes to its other columns.
+    const key = this.run && checkedKey(table, fields, this.draft.version);
+    if (typeof key !== 'string') return undefined;
+    rowChecks.bytesLeft = checkedBytesMax.read;
+    const row = table.rows.get(key);
+    if (row === undefined) return null;
+    // Only a query counts the work of the selected columns alone.
+    if (!isSmallRow(row)) return undefined;
+    this.found.add(table, key, row);
+    return shown.read(row);
   }
 
   private addRowRead(table: string, key: Row, row: RowView | undefined): KernelError | undefined {

@@ -10,7 +10,7 @@ const rowsBeforeLiteral = 64;
 
 /** Builds rows that have the same names. */
 export class RowMaker {
-  private readonly names: readonly string[];
+  readonly names: readonly string[];
   private literal: MakeObject | null = null;
   private made = 0;
 
@@ -52,6 +52,9 @@ function defaultOf(column: Column): unknown {
 const namedPlaces = (columns: readonly Column[]): number[] =>
   columns.map((_, place) => place).filter((place) => columns[place]?.name !== '');
 
+/** The selections that a reader keeps. */
+const selectionsMax = 8;
+
 /** Turns stored rows into objects as `showRow` does, in one pass over their bytes. */
 export class RowReader {
   readonly columns: readonly Column[];
@@ -59,6 +62,7 @@ export class RowReader {
   /** In the order of their places. */
   private readonly shown: readonly ShownColumn[];
   private readonly maker: RowMaker;
+  private selections: readonly RowReader[] = [];
 
   /** `places` are the columns to show, in the order of the result's members. */
   constructor(columns: readonly Column[], places: readonly number[] = namedPlaces(columns), times?: ShownTimes) {
@@ -71,6 +75,20 @@ export class RowReader {
     this.times = times;
     this.maker = new RowMaker(shown.map(({ column }) => column.name));
     this.shown = shown.sort((a, b) => a.place - b.place);
+  }
+
+  /** The reader of some of its columns. Null unless `given` is a list of their names, without repeats. */
+  select(given: unknown): RowReader | null {
+    if (!Array.isArray(given) || given.length > this.shown.length) return null;
+    for (const known of this.selections) {
+      const { names } = known.maker;
+      if (names.length === given.length && names.every((name, i) => given[i] === name)) return known;
+    }
+    const places = [...given].map((name) => this.shown.find(({ column }) => column.name === name)?.place ?? -1);
+    if (places.length === 0 || places.some((place, i) => place < 0 || places.indexOf(place) < i)) return null;
+    const reader = new RowReader(this.columns, places, this.times);
+    this.selections = [reader, ...this.selections].slice(0, selectionsMax);
+    return reader;
   }
 
   read(row: RowView): Row {

@@ -17,9 +17,11 @@ import { checkedKey } from './apply-row.ts';
 /** Hashing a row up to this size costs no more than finding it. */
 const smallRowBytes = 1_024;
 
+export const isSmallRow = (row: RowView): boolean => row.to - row.cellsAt <= smallRowBytes;
+
 /** Counts the work of reading a row, or returns why the command or its op has none left. */
 export function rowReadProblem(draft: Draft, row: RowView | undefined): KernelError | undefined {
-  if (row === undefined || row.to - row.cellsAt <= smallRowBytes) return undefined;
+  if (row === undefined || isSmallRow(row)) return undefined;
   const problem = workProblem(draft, 'small');
   if (problem === undefined) spend(draft, Math.ceil((row.to - row.cellsAt) * bulkWork.byte));
   return problem;
