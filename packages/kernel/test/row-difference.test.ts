@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ChangeLog, changesOf } from '../src/history/change-log.ts';
 import { checkChangeLog } from '../src/history/check-log.ts';
-import { compareRows, writeDifference } from '../src/history/row-difference.ts';
+import { compareRows, writeDifference } from '../src/storage/pages/row-difference.ts';
 import { RowRecord } from '../src/rows/row-record.ts';
 import { applyBatch, type CommandInput, initialState } from '../src/index.ts';
 import { tenantKey } from '../../language/src/packed/key.ts';

@@ -3,8 +3,8 @@ import type { SharedCells } from '@kimberlite/language/mutations';
 import { byteStringAt, copyRange, RowView, valueLengthBytes, writeByteString } from '@kimberlite/language/packed';
 import { type ColumnsHash, columnsHash } from '../rows/entry-hash.ts';
 import { Block, blockBytes, logBlockBytes } from '../storage/pages/block.ts';
+import { compareRows, restoreRow, rowEnd, writeDifference } from '../storage/pages/row-difference.ts';
 import { Pageable } from './pageable.ts';
-import { compareRows, restoreRow, rowEnd, writeDifference } from './row-difference.ts';
 
 // Changes are stored one after another in chunks:
 //   f64 position, op, timestamp, session · u16 shape · u16 key length · key · row before · row after

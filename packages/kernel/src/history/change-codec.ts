@@ -20,9 +20,9 @@ import { isRecord } from '@kimberlite/language/values';
 import { readColumns } from '../rows/decode-columns.ts';
 import { columnsHash, columnsPlain, rowSeed } from '../rows/entry-hash.ts';
 import { RowRecord } from '../rows/row-record.ts';
+import { restoreRow, rowEnd } from '../storage/pages/row-difference.ts';
 import { hasDifference, keyEnd, keyStart, opAt, positionAt, sessionAt, shapeAt, timestampAt } from './change-chunk.ts';
 import { appendChange, type ChangeLog, emptyChangeLog } from './change-log.ts';
-import { restoreRow, rowEnd } from './row-difference.ts';
 import { readTrimmed } from './trimmed-channels.ts';
 
 // A change in an encoded state is the packed list [op, timestamp, session, shape, key, before, after].

@@ -1,6 +1,7 @@
 import { type Lanes, nameLengthMax } from '@kimberlite/language';
 import { Digest, PackedWriter, valueLengthBytes, writeByteString, zeroDigest } from '@kimberlite/language/packed';
 import { rowSeed } from '../rows/entry-hash.ts';
+import { isValidDifference, restoreRow, rowEnd } from '../storage/pages/row-difference.ts';
 import {
   changeEnd,
   type FilledBlock,
@@ -15,7 +16,6 @@ import {
   shapeAt,
   timestampAt,
 } from './change-chunk.ts';
-import { isValidDifference, restoreRow, rowEnd } from './row-difference.ts';
 
 // The hashes of a log's changes form a chain, so the newest link stands for all of them in the state hash.
 

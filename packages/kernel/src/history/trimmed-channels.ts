@@ -2,8 +2,8 @@ import { isNatural } from '@kimberlite/base';
 import { messagesTable } from '@kimberlite/language/mutations';
 import { type Plain, RowView, valueLengthBytes } from '@kimberlite/language/packed';
 import type { Block } from '../storage/pages/block.ts';
+import { rowEnd } from '../storage/pages/row-difference.ts';
 import { changeEnd, type FullChunk, keyEnd, positionAt, shapeAt } from './change-chunk.ts';
-import { rowEnd } from './row-difference.ts';
 
 // From protocol version 3, a change log records how far trimming has reached into each table, topic and inbox. A reader that
 // resumes below the log's floor can then continue if none of the trimmed changes was meant for it.

@@ -4,7 +4,14 @@ import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChu
 import { Digest, tenantKey, zeroDigest } from '@kimberlite/language/packed';
 import type { Draft } from '../../draft/draft.ts';
 import { copyChangeLog } from '../../draft/mutable-copies.ts';
-import { ChangeView, type FullChunk, type RowChange, wholeChangeBytes } from '../../history/change-chunk.ts';
+import {
+  ChangeView,
+  type FullChunk,
+  hasDifference,
+  keyEnd,
+  type RowChange,
+  wholeChangeBytes,
+} from '../../history/change-chunk.ts';
 import {
   appendChange,
   type ChangeLog,
@@ -22,6 +29,7 @@ import { noteChangedRow } from '../../schema/journal.ts';
 import { type SignOutCells, withSignOut } from '../../state/sign-outs.ts';
 import { effectiveBudgetBytes, type TableState } from '../../state/state.ts';
 import { forkBranch } from '../../storage/collections/ordered-map.ts';
+import type { RecordAt } from '../../storage/pages/page-tree.ts';
 
 // How commands add to the change logs and trim them.
 
@@ -65,17 +73,21 @@ export const tableDropped: RowChange = {
   afterHash: zeroDigest,
 };
 
+/** Where history has an update's old row, if it has stored that as a difference. */
+type Difference = RecordAt | undefined;
+
 /** Stores and emits a change that the current command has made. Timers and actions have no history. */
-export function recordChange(draft: Draft, table: TableState, change: RowChange, textWork = 0): void {
+export function recordChange(draft: Draft, table: TableState, change: RowChange, textWork = 0): Difference {
   if (table.name === signOutsTable && change.after !== null)
     draft.revocations = withSignOut(draft.revocations, (change.after.cells as SignOutCells)[1]);
   const phase = draft.tenant(table.tenantId)?.move?.phase;
   // A copy receives the source's history.
-  if (phase === 'arriving') return;
+  if (phase === 'arriving') return undefined;
   if (phase === 'leaving') noteChangedRow(draft, table, change.key, textWork);
-  if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
-  else if (table.name === readyActionsTable && change.after !== null)
+  if (!isInternalTable(table.name)) return storeChange(draft, table, change, null);
+  if (table.name === readyActionsTable && change.after !== null)
     draft.emit({ type: 'BroadcastMessage', topic: `actions/${table.tenantId}`, position: draft.position });
+  return undefined;
 }
 
 const valueBytes = (row: RowChange['after']): number => (row === null ? 0 : row.to - row.from);
@@ -86,7 +98,7 @@ export function storeChange(
   { tenantId, name, columns }: Pick<TableState, 'tenantId' | 'name' | 'columns'>,
   change: RowChange,
   effect: Effect | null,
-): void {
+): Difference {
   draft.counters.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
   // Nothing reads the history of a fork.
   if (draft.edit.branch === forkBranch)
@@ -104,6 +116,7 @@ export function storeChange(
     draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
   else draft.emit(effect ?? new ChangeView(tenantId, shapes, block, at));
   if (isNewChunk) applyRetention(draft, log);
+  return hasDifference(block.data, at) ? { data: block.data, at: keyEnd(block.data, at) } : undefined;
 }
 
 /** Removes the oldest full chunks for as long as `isExcess` holds. */

@@ -114,8 +114,9 @@ export function storeRow(
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
-  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash, keyed: row, shared }, words?.work);
-  own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit, old === null);
+  const change = { key, before: old, after: row, beforeHash, afterHash, keyed: row, shared };
+  const difference = recordChange(draft, own, change, words?.work);
+  own.rows = own.rows.put(key, row.memory.data, recordAt(row), draft.edit, old === null, difference);
 }
 
 /** Returns the work in text indexes, which the caller must count. */

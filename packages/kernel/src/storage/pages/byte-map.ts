@@ -7,7 +7,7 @@ import { Overlay } from './overlay.ts';
 import { PageTree, type RecordAt } from './page-tree.ts';
 import type { Page } from './page.ts';
 import { type ReadRecord, RecordMap } from './record-map.ts';
-import { UndoLog, type UndoReader } from './undo-log.ts';
+import { type SavedRecord, UndoLog, type UndoReader, wholeRecord } from './undo-log.ts';
 
 // A persistent ordered map of records. Successive versions share one tree, which the newest changes in place. An older
 // version reads that tree through an overlay built from the undo log, so a checkpoint in progress costs memory only for the
@@ -49,9 +49,11 @@ function copyOf(source: PageTree, edit: Edit): Lineage {
 }
 
 /** The first later write to a key replaced the old version's record. */
-function undoInto({ changes }: Overlay, { data, at }: UndoReader): void {
-  const key = keyAt(data, at);
-  if (changes.find(key) === null) changes.put(key, data, at);
+function undoInto({ changes }: Overlay, saved: UndoReader): void {
+  const key = keyAt(saved.data, saved.at);
+  if (changes.find(key) !== null) return;
+  const { data, at } = wholeRecord(saved);
+  changes.put(key, data, at);
 }
 
 export class ByteMap<V> extends RecordMap<V> {
@@ -213,9 +215,9 @@ export class ByteMap<V> extends RecordMap<V> {
 
   /**
    * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. A caller that knows
-   * whether the key `isNew` spares a fork the search.
+   * whether the key `isNew` spares a fork the search. The replaced row's `difference` in history can spare the undo log its copy.
    */
-  put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean): ByteMap<V> {
+  put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean, difference?: RecordAt): ByteMap<V> {
     const map = this.writable(edit);
     if (map.forked !== null) {
       // The search also loads the page, for which the commit would otherwise have to wait.
@@ -224,7 +226,7 @@ export class ByteMap<V> extends RecordMap<V> {
       return map;
     }
     const { tree, undo } = map.lineage as Lineage;
-    undo?.save(tree, key);
+    if (undo?.save(tree, key, difference) === false) undo.saveAbsent(tree, source, from);
     tree.countRewrite(key);
     tree.put(key, source, from);
     map.size = tree.size;
@@ -243,7 +245,10 @@ export class ByteMap<V> extends RecordMap<V> {
       const { data, at } = records[i] as RecordAt;
       const key = keyAt(data, at);
       tree.countRewrite(key);
-      for (const end = tree.insertSorted(records, i, key); i < end; i++) undo?.saveAbsent(tree, records[i] as RecordAt);
+      for (const end = tree.insertSorted(records, i, key); i < end; i++) {
+        const record = records[i] as RecordAt;
+        undo?.saveAbsent(tree, record.data, record.at);
+      }
     }
     return map;
   }
@@ -285,9 +290,12 @@ export class ByteMap<V> extends RecordMap<V> {
     const { later } = this;
     if (later === null) return;
     if (this.overlay !== null) return this.detach();
-    const saved: [DataView, number][] = [];
-    while (later.next()) saved.push([later.data, later.at]);
-    for (const [data, at] of saved.reverse()) this.newestTree.restore(data, at);
+    const saved: SavedRecord[] = [];
+    while (later.next()) saved.push({ data: later.data, at: later.at, history: later.history });
+    for (const record of saved.reverse()) {
+      const { data, at } = wholeRecord(record);
+      this.newestTree.restore(data, at);
+    }
     this.restoreTotals(this.newestTree);
     this.later = null;
   }

@@ -1,63 +1,108 @@
 import {
   copyAsAbsent,
   copyRange,
-  keyOffset,
+  hashBytes,
+  isHashedAt,
+  PackedWriter,
   recordBytes,
   valueAt,
+  valueEnd,
   valueLengthBytes,
-  writeAbsent,
   writeSlackBytes,
 } from '@kimberlite/language/packed';
 import { logBlockBytes } from './block.ts';
 import type { PageTree, RecordAt } from './page-tree.ts';
+import { restoreRow } from './row-difference.ts';
 
-// What each write replaced in a tree, oldest first. The log holds only its newest buffer and buffers link forwards, so a
+// What each write replaced in a tree, oldest first. The log holds only its newest span and spans link forwards, so a
 // buffer is freed once no old version needs it.
+//
+// History has just stored an updated row, in bytes that never change. For a wide row, the log therefore saves only a reference:
+// a record with the row's key and hash, whose value is the offset of its difference in a block of history. The changed bytes alone
+// would not do, because undoing a write must not have to load the rest of the row from an evicted page.
 
 const bufferBytesMin = 1_024;
+/** The newest buffer and block are not counted against the budget, so each stays below this share of the tree. */
+const keptShare = 1 / 32;
+/** A shorter record is as cheap to copy. */
+const referencedBytesMin = 256;
+/** The value of a reference. That of a row is longer, because it starts with the version. */
+const referenceBytes = 4;
 
-interface UndoBuffer {
+/** Consecutive records in one buffer. */
+interface Span {
   readonly data: DataView;
   readonly sizeBytes: number;
-  length: number;
-  next: UndoBuffer | null;
+  readonly from: number;
+  to: number;
+  /** The block that its references point into. */
+  readonly history: DataView | null;
+  next: Span | null;
 }
 
-const newBuffer = (sizeBytes: number): UndoBuffer => ({
-  data: new DataView(new ArrayBuffer(sizeBytes)),
-  sizeBytes,
-  length: 0,
+const newSpan = (data: DataView, from: number, history: DataView | null): Span => ({
+  data,
+  sizeBytes: data.byteLength,
+  from,
+  to: from,
+  history,
   next: null,
 });
 
+const noBuffer: DataView = /* @__PURE__ */ new DataView(new ArrayBuffer(0));
+
+/** A record or a reference. Only its key can be read in place. */
+export interface SavedRecord extends RecordAt {
+  readonly history: DataView | null;
+}
+
+const whole = /* @__PURE__ */ new PackedWriter();
+
+/** The record that was replaced. It is valid until the next call. */
+export function wholeRecord(saved: SavedRecord): RecordAt {
+  const { data, at, history } = saved;
+  const from = valueAt(data, at);
+  const to = valueEnd(data, at);
+  if (history === null || !isHashedAt(data, at) || to - from !== referenceBytes) return saved;
+  const row = restoreRow(history, data.getInt32(from), 0);
+  whole.reset().range(data, at, from - valueLengthBytes);
+  whole.range(row.memory.data, row.from - valueLengthBytes, row.to);
+  whole.range(data, to, to + hashBytes);
+  return { data: whole.data, at: 0 };
+}
+
 /** A reader's position in an undo log. */
-export class UndoReader {
+export class UndoReader implements SavedRecord {
   data: DataView;
   /** The offset of the record that `next` moved to. */
   at = 0;
-  private buffer: UndoBuffer;
+  private span: Span;
   private end: number;
 
-  constructor(buffer: UndoBuffer) {
-    this.buffer = buffer;
-    this.data = buffer.data;
-    this.end = buffer.length;
+  constructor(span: Span) {
+    this.span = span;
+    this.data = span.data;
+    this.end = span.to;
+  }
+
+  get history(): DataView | null {
+    return this.span.history;
   }
 
   /** Another reader from the same position. */
   copy(): UndoReader {
-    const copy = new UndoReader(this.buffer);
+    const copy = new UndoReader(this.span);
     copy.end = this.end;
     return copy;
   }
 
   /** Moves to the next record. Returns false if there is none yet. */
   next(): boolean {
-    while (this.end === this.buffer.length) {
-      if (this.buffer.next === null) return false;
-      this.buffer = this.buffer.next;
-      this.data = this.buffer.data;
-      this.end = 0;
+    while (this.end === this.span.to) {
+      if (this.span.next === null) return false;
+      this.span = this.span.next;
+      this.data = this.span.data;
+      this.end = this.span.from;
     }
     this.at = this.end;
     this.end += recordBytes(this.data, this.at);
@@ -67,56 +112,104 @@ export class UndoReader {
 
 export class UndoLog {
   records = 0;
+  /** The memory that it has kept alive, including blocks of history. */
   bytes = 0;
-  private tail = newBuffer(0);
+  private tail = newSpan(noBuffer, 0, null);
+  /** The block of history that got the last wide row, and the bytes of this log's wide rows in it. */
+  private lastHistory = noBuffer;
+  private bytesInHistory = 0;
 
   /** A reader of everything that is saved from now on. */
   reader(): UndoReader {
     return new UndoReader(this.tail);
   }
 
-  /** Saves the key's record, or that it has none, before a write to the tree. */
-  save(tree: PageTree, key: string): void {
-    const found = tree.find(key);
-    const sizeBytes =
-      found === null ? keyOffset + key.length + valueLengthBytes : recordBytes(found.data, tree.foundAt);
-    const { data, length } = this.reserve(tree, sizeBytes);
-    if (found === null) writeAbsent(data, length - sizeBytes, key);
-    else copyRange(data, length - sizeBytes, found.data, tree.foundAt, sizeBytes);
-  }
-
-  /** Saves that the tree did not have this record's key. */
-  saveAbsent(tree: PageTree, record: RecordAt): void {
-    const sizeBytes = valueAt(record.data, record.at) - record.at;
-    const { data, length } = this.reserve(tree, sizeBytes);
-    copyAsAbsent(data, length - sizeBytes, record.data, record.at);
-  }
-
-  /** Returns a buffer that ends with the space for one more record. */
-  private reserve(tree: PageTree, sizeBytes: number): UndoBuffer {
-    let { tail } = this;
-    const neededBytes = sizeBytes + writeSlackBytes;
-    if (tail.length + neededBytes > tail.sizeBytes) {
-      // The newest buffer is not counted against the budget, so it stays small beside the tree.
-      const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes / 32)));
-      this.extend(Math.max(neededBytes, usualBytes));
-      tail = this.tail;
-      if (neededBytes > usualBytes) this.extend(0);
+  /** Saves the key's record before a write to the tree. Returns false if it has none. */
+  save(tree: PageTree, key: string, difference?: RecordAt): boolean {
+    const source = tree.find(key)?.data;
+    if (source === undefined) return false;
+    const from = tree.foundAt;
+    const sizeBytes = recordBytes(source, from);
+    if (
+      difference !== undefined &&
+      sizeBytes >= referencedBytesMin &&
+      this.refersTo(tree, difference.data, sizeBytes)
+    ) {
+      this.saveReference(tree, source, from, difference.at);
+    } else {
+      const { data, to } = this.reserve(tree, sizeBytes);
+      copyRange(data, to - sizeBytes, source, from, sizeBytes);
     }
-    tail.length += sizeBytes;
-    this.records += 1;
-    this.bytes += sizeBytes;
-    return tail;
+    return true;
+  }
+
+  /** Saves that the tree did not have the key of the record at `from`. */
+  saveAbsent(tree: PageTree, source: DataView, from: number): void {
+    const sizeBytes = valueAt(source, from) - from;
+    const { data, to } = this.reserve(tree, sizeBytes);
+    copyAsAbsent(data, to - sizeBytes, source, from);
   }
 
   /** Drops the newest buffer, so that a map which is no longer written keeps none. */
   shrink(): void {
-    if (this.tail.sizeBytes > 0) this.extend(0);
+    if (this.tail.sizeBytes > 0 || this.tail.history !== null) this.extend(noBuffer, 0, null);
+    this.lastHistory = noBuffer;
   }
 
-  private extend(sizeBytes: number): void {
-    const buffer = newBuffer(sizeBytes);
-    this.tail.next = buffer;
-    this.tail = buffer;
+  /**
+   * Counts a wide row, and returns whether to save a reference. That keeps the whole block alive, so the log refers to a block only
+   * if its own rows filled half of the previous one.
+   */
+  private refersTo(tree: PageTree, history: DataView, rowBytes: number): boolean {
+    if (history !== this.lastHistory) {
+      if (history.byteLength > tree.liveBytes * keptShare) return false;
+      const halfBytes = history.byteLength >> 1;
+      const spareBytes = this.bytesInHistory - halfBytes;
+      if (spareBytes >= 0) {
+        this.extend(this.tail.data, this.tail.to, history);
+        this.bytes += history.byteLength;
+      }
+      this.lastHistory = history;
+      // A surplus is carried over, because the last block of a chunk is only partly filled.
+      this.bytesInHistory = Math.max(0, Math.min(spareBytes, halfBytes));
+    }
+    this.bytesInHistory += rowBytes;
+    return this.tail.history === history;
+  }
+
+  private saveReference(tree: PageTree, source: DataView, from: number, differenceAt: number): void {
+    const keyBytes = valueAt(source, from) - valueLengthBytes - from;
+    const restBytes = valueLengthBytes + referenceBytes + hashBytes;
+    const { data, to } = this.reserve(tree, keyBytes + restBytes);
+    const lengthAt = to - restBytes;
+    copyRange(data, lengthAt - keyBytes, source, from, keyBytes);
+    data.setInt32(lengthAt, referenceBytes);
+    data.setInt32(lengthAt + valueLengthBytes, differenceAt);
+    copyRange(data, to - hashBytes, source, valueEnd(source, from), hashBytes);
+  }
+
+  /** Returns a span that ends with the space for one more record. */
+  private reserve(tree: PageTree, sizeBytes: number): Span {
+    const neededBytes = sizeBytes + writeSlackBytes;
+    const span = this.tail.to + neededBytes > this.tail.sizeBytes ? this.addBuffer(tree, neededBytes) : this.tail;
+    span.to += sizeBytes;
+    this.records += 1;
+    this.bytes += sizeBytes;
+    return span;
+  }
+
+  private addBuffer(tree: PageTree, neededBytes: number): Span {
+    const usualBytes = Math.min(logBlockBytes, Math.max(bufferBytesMin, Math.floor(tree.liveBytes * keptShare)));
+    const history = this.tail.history === this.lastHistory ? this.lastHistory : null;
+    const span = this.extend(new DataView(new ArrayBuffer(Math.max(neededBytes, usualBytes))), 0, history);
+    if (neededBytes > usualBytes) this.extend(noBuffer, 0, history);
+    return span;
+  }
+
+  private extend(data: DataView, from: number, history: DataView | null): Span {
+    const span = newSpan(data, from, history);
+    this.tail.next = span;
+    this.tail = span;
+    return span;
   }
 }

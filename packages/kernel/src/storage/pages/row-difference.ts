@@ -1,6 +1,6 @@
 import type { SharedCells } from '@kimberlite/language/mutations';
 import { copyRange, equalBytesAfter, equalBytesBefore, RowView, valueLengthBytes } from '@kimberlite/language/packed';
-import { Block, logBlockBytes } from '../storage/pages/block.ts';
+import { Block, logBlockBytes } from './block.ts';
 
 // Most updates change a small part of their row, so history stores the old row as its difference from the new one, which follows it:
 //   u32 length · the old version · u32 equal bytes after the version · u32 equal bytes at the end · the old bytes between those
