@@ -57,12 +57,15 @@ const where = mostly(
   { not: { lt: 1 } },
 );
 const method = (name, ...args) => fc.tuple(fc.constant(name), ...args);
+const names = fc.constantFrom(['n'], ['made', 'meta', 'id'], ['at', '$expiresAt'], ['*'], ['n', 'n'], []);
 const step = fc.oneof(
   { weight: 8, arbitrary: method('get', key) },
   { weight: 3, arbitrary: method('upsert', row, fc.constantFrom(undefined, { merge: true })) },
   { weight: 3, arbitrary: method('update', key, cells) },
   { weight: 2, arbitrary: method('increment', key, some(numbers), fc.record({ where })) },
   method('increment', key, some(numbers)),
+  { weight: 2, arbitrary: method('get', key, fc.record({ select: names })) },
+  method('update', key, cells, fc.record({ returning: names })),
   method('max', key, some(numbers)),
   method('insert', row),
   method('delete', key),
@@ -88,7 +91,7 @@ test.each([
   vi.spyOn(PreparedTable.prototype, 'plainReader').mockReturnValue(null);
   vi.spyOn(FoundRows.prototype, 'take').mockReturnValue(undefined);
   expect(direct).toEqual(outcomesOf(table, version));
-  expect(direct.filter(([outcome]) => Array.isArray(outcome)).length).toBeGreaterThan(200);
+  expect(direct.filter(([outcome]) => Array.isArray(outcome)).length).toBeGreaterThan(150);
 });
 
 const table = (name, more) => ({ type: 'CreateTable', tenantId: 1, table: name, primaryKey: ['id'], ...more });

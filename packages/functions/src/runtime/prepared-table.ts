@@ -12,6 +12,7 @@ import {
 import {
   type Column,
   isName,
+  type Row,
   type RowMethod,
   type RowReader,
   rowReaderOf,
@@ -88,9 +89,18 @@ export class PreparedTable {
   }
 
   value(given: unknown, column: string): unknown {
-    const value = this.timestamps.length > 0 && this.timestamps.includes(column) ? timestampOf(given, column) : given;
-    if (typeof value !== 'object') return value;
-    return copyInput(this.layout === null ? untyped.value(value, column) : value);
+    if (this.layout === null) return typeof given === 'object' ? untyped.value(given, column) : given;
+    return this.timestamps.includes(column) ? timestampOf(given, column) : given;
+  }
+
+  /** Converts some columns of a matching table's row. */
+  withDatesIn(row: Row): Row {
+    let copy: Record<string, unknown> | undefined;
+    for (const name of this.timestamps) {
+      const value = row[name];
+      if (typeof value === 'number' || typeof value === 'bigint') (copy ??= { ...row })[name] = toDate(value);
+    }
+    return (copy ?? row) as Row;
   }
 
   guard(where: unknown): unknown {

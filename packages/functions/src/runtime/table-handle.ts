@@ -19,12 +19,14 @@ import {
   type CommandResult,
   type ExpectedTypes,
   hasRelations,
+  PackedFields,
   type Query,
   type QueryAnswer,
   rankedLike,
   type Row,
   type RowMethod,
   rowOfFields,
+  type TableState,
   validateQuery,
 } from '@kimberlite/kernel';
 import { keyQuery, needsVersion } from '@kimberlite/wire';
@@ -105,6 +107,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     session.ids?.noteGet(name, rowOfFields(key));
     const stored = reader.table?.(name);
     if (select !== undefined || stored === undefined) {
+      const selected = stored && key instanceof PackedFields ? this.#select(stored, key, select) : undefined;
+      if (selected !== undefined) return selected;
       const query = session.take(validateQuery(keyQuery(reader.tenantId, name, rowOfFields(key), select)));
       const { rows } = this.#read(copyInput(query));
       if (rows.length > 1) throw new TypeError(`key: matches several rows of "${name}"; give the whole primary key`);
@@ -117,6 +121,18 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const row = session.take(reader.get(name, renamed?.fields(rowOfFields(key)) ?? key));
     this.#expect(mapping.queryTypes(), renamed);
     return row && mapping.output(undefined, this.#checkLoose.bind(this))(renamed?.shown(row) ?? row);
+  }
+
+  /** Undefined if the read takes a query. */
+  #select(stored: TableState, key: PackedFields, select: unknown): Row | null | undefined {
+    const session = this.#session;
+    const { reader } = session;
+    const shown = this.#table.plainReader(stored, session)?.select(select);
+    // A getter in the list may have written to the table.
+    const table = shown && reader.table?.(this.#table.name);
+    const row = table ? reader.select?.(table, key, shown) : undefined;
+    if (row !== undefined) session.countRead();
+    return row;
   }
 
   #read(valid: Query, given?: object): Page<Row> {
@@ -238,6 +254,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   #shownResult(result: CommandResult, returning: unknown): object {
+    const stored = this.#session.reader.table?.(this.#table.name);
+    const isPlain = stored !== undefined && this.#table.plainReader(stored, this.#session) !== null;
+    if (isPlain && 'row' in result && !('$expiresAt' in result.row))
+      return { row: this.#table.withDatesIn(result.row) };
     const convert = this.#table.mapping.output(returnedShape(returning), this.#checkLoose.bind(this));
     if ('row' in result) return { row: convert(result.row) };
     return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
