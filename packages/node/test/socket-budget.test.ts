@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { SocketBudget } from '../src/network/socket-budget.ts';
-import { downloadsMax, idleAnonymousMax } from '../src/network/socket-limits.ts';
+import { downloadsMax, idleAnonymousMax, loginBurstMax } from '../src/network/socket-limits.ts';
 import { RecordingLogger } from './records.ts';
 
 function start(socketsMax: number, handshakingMax?: number) {
@@ -27,6 +27,12 @@ test('connections that have sent nothing take no place from those that are loggi
   const open = start(100, 2);
   const silent = Array.from({ length: 5 }, () => Object.assign(open('new'), { bytesRead: 0 }));
   expect(dropped([...silent, open('new'), open('new'), open('new')])).toEqual([7]);
+});
+
+test.each([0, 300])('a burst of connections that have sent %i bytes may wait, up to a limit', (bytesRead) => {
+  const open = start(10_000, 2);
+  const burst = Array.from({ length: loginBurstMax + 3 }, () => Object.assign(open('new'), { bytesRead }));
+  expect(dropped(burst)).toEqual([0]);
 });
 
 test('a full port displaces anonymous connections, then idle ones, then handshakes, and never busy ones', () => {

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from '@kimberlite/host';
 import type { PortKey } from '../config/address.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
-import { downloadsMax, idleAnonymousMax, idleKnownMax } from './socket-limits.ts';
+import { downloadsMax, idleAnonymousMax, idleKnownMax, loginBurstMax, openingBytesMin } from './socket-limits.ts';
 
 /** Longer than a login takes over an ordinary link. */
 const handshakeProtectedMs = 1000;
@@ -22,6 +22,8 @@ export class SocketBudget {
   /** New sockets, oldest first, with the time at which each was added. */
   private readonly handshaking = new Map<Duplex, number>();
   private readonly handshakingMax: number;
+  /** Earlier ones that have made way for those, oldest first. */
+  private readonly burst = new Set<Duplex>();
   /** HTTP connections between two requests, longest idle first, by whether the last request was let in. */
   private readonly idleKnown = new Set<Duplex>();
   private readonly idleAnonymous = new Set<Duplex>();
@@ -47,13 +49,14 @@ export class SocketBudget {
     this.sockets.add(socket);
     this.handshaking.set(socket, performance.now());
     socket.once('close', () => this.release(socket));
-    if (this.handshaking.size > this.handshakingMax) this.setSilentAside();
+    if (this.handshaking.size > this.handshakingMax) this.setOldestAside();
     if (this.handshaking.size > this.handshakingMax) {
       // A fresh handshake is kept in preference to the newcomer: otherwise a reconnect storm would let none finish.
       return this.drop(this.staleHandshake() ?? socket, `${this.handshakingMax} are waiting to log in`);
     }
     if (this.sockets.size <= this.socketsMax) return;
-    const unused = this.staleHandshake() ?? oldestOf(this.idleAnonymous) ?? oldestOf(this.idleKnown);
+    const unused =
+      this.staleHandshake() ?? oldestOf(this.idleAnonymous) ?? oldestOf(this.burst) ?? oldestOf(this.idleKnown);
     this.drop(
       unused ?? oldestOf(this.downloads) ?? oldestOf(this.handshaking) ?? socket,
       `its ${this.socketsMax} file descriptors are in use; close unused connections or raise the open file limit (ulimit -n)`,
@@ -101,14 +104,19 @@ export class SocketBudget {
       this.handshaking.delete(socket) ||
       this.idleKnown.delete(socket) ||
       this.idleAnonymous.delete(socket) ||
+      this.burst.delete(socket) ||
       this.downloads.delete(socket)
     );
   }
 
-  /** A connection that a pool opened ahead of its first request is idle too. */
-  private setSilentAside(): void {
+  /** A connection that has sent nothing, or a whole message, is probably waiting for a busy client or for this node. */
+  private setOldestAside(): void {
     const oldest = oldestOf(this.handshaking);
-    if (oldest !== undefined && 'bytesRead' in oldest && oldest.bytesRead === 0) this.idle(oldest);
+    if (oldest === undefined || !('bytesRead' in oldest)) return;
+    if (oldest.bytesRead !== 0 && Number(oldest.bytesRead) < openingBytesMin) return;
+    this.handshaking.delete(oldest);
+    if (this.burst.add(oldest).size > loginBurstMax)
+      this.drop(oldestOf(this.burst) ?? oldest, `${this.handshakingMax + loginBurstMax} are waiting to log in`);
   }
 
   private staleHandshake(): Duplex | undefined {

@@ -9,6 +9,15 @@ export const handshakeTimeoutMs = 2000;
 export const unauthenticatedBytesMax = 32_768;
 /** Connections on the client port that have not logged in yet, when tokens are required. */
 export const unauthenticatedMax = 512;
+/** Further ones that may wait, unless they have stalled in their first bytes. A pool opens all its connections at once. */
+export const loginBurstMax = 3584;
+/** Less than any TLS hello or HTTP request with a token. */
+export const openingBytesMin = 32;
+/**
+ * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. A busy process takes
+ * each step for all its connections before it takes the next.
+ */
+export const openingTimeoutMs = 30_000;
 
 /** HTTP connections that a port keeps between requests. Beyond it the longest idle one is closed, to bound their memory. */
 export const idleKnownMax = 16_384;

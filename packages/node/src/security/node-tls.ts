@@ -10,6 +10,7 @@ import { LogThrottle } from '../logging/log-throttle.ts';
 import type { PortKey } from '../config/address.ts';
 import { inheritAddress, remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
+import { openingBytesMin, openingTimeoutMs } from '../network/socket-limits.ts';
 import { refuseUpgrade } from '../network/websocket-upgrade.ts';
 import { type Certificates, hasName } from './certificates.ts';
 
@@ -26,7 +27,7 @@ export interface NodeTlsOptions {
 
 /** The first byte of a TLS handshake. No HTTP request starts with it. */
 const handshakeRecord = 0x16;
-/** From accepting a connection to the end of its TLS handshake. Allows for a retransmission on a slow link. */
+/** From accepting a connection to the end of its TLS handshake, or to a client's hello. Allows for a retransmission on a slow link. */
 const tlsHandshakeTimeoutMs = 5000;
 
 /** Each takes a few milliseconds. Node accepts one connection per iteration, so only a burst on open connections has to wait. */
@@ -203,7 +204,13 @@ export class NodeTls {
   private limitHandshake(port: PortKey, socket: Socket): () => void {
     const key = `${port} ${connectionKey(socket)}`;
     const destroy = (): void => void socket.destroy();
-    const deadline = setTimeout(destroy, tlsHandshakeTimeoutMs).unref();
+    const expire = (): void => {
+      if (this.handshaking.get(key)?.socket !== socket) return;
+      if (port !== 'client' || socket.bytesRead < openingBytesMin) return destroy();
+      deadline = setTimeout(destroy, openingTimeoutMs - tlsHandshakeTimeoutMs).unref();
+    };
+    // The sockets are read first, so that what arrived while this process was stalled still counts.
+    let deadline = setTimeout(() => setImmediate(expire), tlsHandshakeTimeoutMs).unref();
     const done = (): void => {
       clearTimeout(deadline);
       socket.off('end', destroy).off('close', done);

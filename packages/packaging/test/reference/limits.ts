@@ -197,7 +197,7 @@ once all visitors have used half of their burst of calls, or ${percent(pressureS
     }),
     section('Connections', '`clientsMax` and the open file limit decide how many clients a node serves.', {
       Token: `${count(tokenLengthMax)} characters`,
-      'Connections that have not logged in': `${count(sockets.unauthenticatedMax)}, which may send ${bytes(sockets.unauthenticatedBytesMax)} each`,
+      'Connections that have not logged in': `${count(sockets.unauthenticatedMax + sockets.loginBurstMax)}, which may send ${bytes(sockets.unauthenticatedBytesMax)} each`,
       'Sessions of clients that write': `${count(largeSessionTable.max)}; idle ones are evicted beyond ${count(largeSessionTable.kept)}`,
       'Output that a node keeps for `kimberlite logs`': `${count(outputLengthMax.kept)} characters, and ${count(outputLengthMax.entry)} of one entry`,
       'Watches of a connection': count(base.watchesPerConnectionMax),

@@ -1,6 +1,6 @@
-import { IncomingMessage, type Server, ServerResponse } from 'node:http';
+import { IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { transferTimeoutMs } from '../socket-limits.ts';
+import { openingTimeoutMs, transferTimeoutMs } from '../socket-limits.ts';
 import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
 import { blankLine, readSimpleHead, SimpleRequest } from './simple-request.ts';
 import { type HttpListener, SimpleResponse } from './simple-response.ts';
@@ -11,6 +11,13 @@ export const unansweredMax = 32;
 const sliceBytes = { min: 512, max: 16_384 } as const;
 const noBytes = Buffer.alloc(0);
 const done = { done: true, value: undefined } as const;
+
+/** Node's own statuses for the errors of a connection. Any other gets 400. */
+const errorStatuses: Readonly<Partial<Record<string, number>>> = {
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
+  HPE_HEADER_OVERFLOW: 431,
+};
 
 function afterBlankLine(bytes: Buffer, from: number): number | null {
   const at = from < bytes.length ? bytes.indexOf(blankLine, from) : -1;
@@ -40,14 +47,18 @@ export class HttpIntake {
     server.prependListener('request', (request, response) =>
       this.connections.get(request.socket)?.track(request, response),
     );
+    server.on('clientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
+      const connection = this.connections.get(socket as Socket);
+      if (connection === undefined) socket.destroy();
+      else connection.failed(errorStatuses[code] ?? 400);
+    });
     // Node's own 417 would go on discarding the body without a deadline.
     server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end());
   }
 
   /** Call it in the `upgrade` listener. Bytes that were not parsed stay in the socket. */
   release(socket: Socket): void {
-    const connection = this.connections.get(socket);
-    if (connection !== undefined) socket.off('data', connection.receive);
+    this.connections.get(socket)?.release();
     this.connections.delete(socket);
   }
 }
@@ -68,7 +79,11 @@ class Connection implements Iterator<Step, void> {
   private offered: Buffer | null = null;
   /** The responses to the requests that this turn has parsed. */
   private readonly parsed: ServerResponse[] = [];
-  private unanswered = 0;
+  /** Oldest first. */
+  private readonly unanswered: ServerResponse[] = [];
+  private hasParsed = false;
+  /** Replaces the server's deadline for the headers of the next request. */
+  private extension: NodeJS.Timeout | undefined;
   private isAfterBlankLine = false;
   /**
    * The bytes until the start of the next request. It stays negative once only Node's parser knows that, so that a part of a body can
@@ -93,7 +108,7 @@ class Connection implements Iterator<Step, void> {
     socket.off('data', this.parse).on('data', this.receive);
   }
 
-  readonly receive = (chunk: Buffer): void => {
+  private readonly receive = (chunk: Buffer): void => {
     if (this.state === 'turn') return this.parseSlice(chunk);
     this.options.read?.();
     if (this.state === 'idle' && this.isFull) this.state = 'full';
@@ -124,14 +139,35 @@ class Connection implements Iterator<Step, void> {
   }
 
   track(request: IncomingMessage, response: ServerResponse): void {
-    this.unanswered += 1;
+    clearTimeout(this.extension);
+    this.unanswered.push(response);
     this.parsed.push(response);
     response.on('close', () => {
-      this.unanswered -= 1;
+      this.unanswered.shift();
       if (!request.complete && !this.socket.destroyed) this.limitDiscarding(request);
       this.hasAnswered = true;
       this.readOn();
     });
+  }
+
+  release(): void {
+    clearTimeout(this.extension);
+    this.socket.off('data', this.receive);
+  }
+
+  /** The server's deadline for headers also runs before the first request has begun, and while bytes wait for their turn here. */
+  failed(status: number): void {
+    if (status !== 408 || (this.hasParsed && this.state !== 'queued')) return this.refuse(status);
+    if (this.extension === undefined) this.socket.once('close', () => clearTimeout(this.extension));
+    clearTimeout(this.extension);
+    this.extension = setTimeout(() => this.refuse(status), openingTimeoutMs - this.server.headersTimeout).unref();
+  }
+
+  private refuse(status: number): void {
+    const { socket } = this;
+    if (socket.writable && (this.simple ?? this.unanswered[0])?.headersSent !== true)
+      socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
+    socket.destroy();
   }
 
   private readOn(): void {
@@ -144,7 +180,7 @@ class Connection implements Iterator<Step, void> {
   private serveSimply(chunk: Buffer): boolean {
     const { socket, options } = this;
     const head = readSimpleHead(chunk);
-    const isFree = this.hasAnswered && this.unanswered === 0 && socket.writable;
+    const isFree = this.hasAnswered && this.unanswered.length === 0 && socket.writable;
     if (head?.totalBytes !== chunk.length || !isFree || options.request === undefined) {
       this.owedBytes = head?.totalBytes ?? -1;
       return false;
@@ -168,18 +204,21 @@ class Connection implements Iterator<Step, void> {
 
   /** It avoids waiting in the middle of a request's headers, whose timeout would go on. */
   private get isFull(): boolean {
-    return this.simple !== null || this.unanswered >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax);
+    return (
+      this.simple !== null || this.unanswered.length >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax)
+    );
   }
 
   private parseSlice(chunk: Buffer): void {
     this.state = 'idle';
     if (this.owedBytes === 0 && this.serveSimply(chunk)) return;
     const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
-    const hasSpace = this.unanswered < unansweredMax;
+    const hasSpace = this.unanswered.length < unansweredMax;
     const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
     // A single request takes one turn together with its body.
     const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
     this.isAfterBlankLine = end === after;
+    this.hasParsed = true;
     this.owedBytes -= end;
     this.parse(end === chunk.length ? chunk : chunk.subarray(0, end));
     for (let response = this.parsed.shift(); response !== undefined; response = this.parsed.shift())
