@@ -10,6 +10,9 @@ import { Page } from './page.ts';
 const generationBytesMin = 4_096;
 const generationShare = 1 / 8;
 
+/** Differs from every key, because it is no byte. Comparing strings with null would take V8's general routine. */
+export const noKey = '\u0100';
+
 /** The pages and gaps that divide a tree's keys among them, with the bookkeeping that the cache and checkpoints need. */
 export abstract class PageDirectory {
   size = 0;
@@ -30,7 +33,7 @@ export abstract class PageDirectory {
   /** Marks the next write. */
   generation = 1;
   /** The last search. A write usually follows a lookup of the same key. */
-  protected lastKey: string | null = null;
+  protected lastKey = noKey;
   protected lastPage: Page;
   /** Includes all of `pages` that may differ from the base. Null stands for all of them. */
   private changed: OrderedMap<Page> | null = null;
@@ -125,7 +128,7 @@ export abstract class PageDirectory {
       else if (page === fresh[0]) changed?.delete(page.low, edit);
       lastPage = page;
     }
-    this.lastKey = null;
+    this.lastKey = noKey;
     this.lastPage = lastPage;
     this.pages = pages;
     this.changed = changed;

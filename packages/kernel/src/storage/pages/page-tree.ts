@@ -11,8 +11,8 @@ import {
 } from '@kimberlite/language/packed';
 import type { Block } from './block.ts';
 import type { StoredBase } from './origin.ts';
-import { PageDirectory } from './page-directory.ts';
-import { Page, pageLoads, sharedLength, slotBytes } from './page.ts';
+import { noKey, PageDirectory } from './page-directory.ts';
+import { isBelow, Page, pageLoads, sharedLength, slotBytes } from './page.ts';
 
 /** A page splits above this many bytes, unless it holds one record. */
 const pageBytesMax = 16_384;
@@ -34,6 +34,9 @@ export const rewritten = { bytes: 0 };
 /** A bulk insert fills a page up to this many bytes before it splits it. A larger block would not be reused. */
 const bulkBytesMax = 23_000;
 
+/** Differs from the tags of all pages. */
+const noTag = -1;
+
 export interface RecordAt {
   readonly data: DataView;
   readonly at: number;
@@ -50,9 +53,11 @@ const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pag
 export class PageTree extends PageDirectory implements RecordSource {
   foundAt = 0;
   private lastIndex = 0;
-  /** The range of the page that the newest version last wrote, and the bytes of the tree that it has not counted in `rewritten`. */
-  private writtenLow: string | null = null;
-  private writtenHigh: string | undefined = undefined;
+  /** Whether the last two searches ended in one page, as with rising keys or a small table. The next then tries that page first. */
+  private staysInPage = false;
+  /** The tags of the page that the newest version last wrote, and the bytes of the tree that it has not counted in `rewritten`. */
+  private writtenLow = noTag;
+  private writtenHigh = noTag;
   private uncountedBytes = 0;
 
   find(key: string): Block | null {
@@ -93,7 +98,8 @@ export class PageTree extends PageDirectory implements RecordSource {
 
   /** A checkpoint may store the version before, so the next one counts its pages again. */
   beginVersion(): void {
-    this.writtenLow = null;
+    this.writtenLow = noTag;
+    this.writtenHigh = noTag;
     this.uncountedBytes = this.liveBytes;
   }
 
@@ -101,11 +107,12 @@ export class PageTree extends PageDirectory implements RecordSource {
   countRewrite(key: string): void {
     this.search(key);
     const { lastPage: page, writtenLow: low, writtenHigh: high } = this;
-    if ((page.low === low && page.high === high) || this.uncountedBytes === 0) return;
-    const isNear = low !== null && page.low <= (high ?? page.low) && low <= (page.high ?? low);
+    const { lowTag, highTag } = page;
+    if ((lowTag === low && highTag === high) || this.uncountedBytes === 0) return;
+    const isNear = lowTag === low || lowTag === high || highTag === low || highTag === high;
     const bytes = Math.min(this.uncountedBytes, page.liveBytes + (isNear ? 0 : scatteredWriteBytes));
-    this.writtenLow = page.low;
-    this.writtenHigh = page.high;
+    this.writtenLow = lowTag;
+    this.writtenHigh = highTag;
     this.uncountedBytes -= bytes;
     rewritten.bytes += bytes;
   }
@@ -178,14 +185,20 @@ export class PageTree extends PageDirectory implements RecordSource {
   }
 
   private search(key: string): number {
-    if (key !== this.lastKey) {
-      // A function's run can be terminated in any call, so the result is assigned after the last one.
-      const page = this.pageAt(key);
-      this.lastIndex = page.search(key);
-      this.lastPage = page;
-      this.lastKey = key;
-    } else this.lastPage.usedAt = pageLoads.count;
+    if (key !== this.lastKey) this.searchAnew(key);
+    this.lastPage.usedAt = pageLoads.count;
     return this.lastIndex;
+  }
+
+  private searchAnew(key: string): void {
+    const last = this.lastPage;
+    const page =
+      this.staysInPage && !last.isGap && last.low <= key && isBelow(key, last.high) ? last : this.pageAt(key);
+    // A function's run can be terminated in any call, so the result is assigned after the last one.
+    this.lastIndex = page.search(key);
+    this.staysInPage = page === last;
+    this.lastPage = page;
+    this.lastKey = key;
   }
 
   /** The page of the last search, copied if it is shared. */
@@ -205,7 +218,7 @@ export class PageTree extends PageDirectory implements RecordSource {
   }
 
   private rebalance(page: Page, growthBytes: number): void {
-    this.lastKey = null;
+    this.lastKey = noKey;
     this.liveBytes += growthBytes;
     if (!fits(page.liveBytes, page.count)) this.split(page);
     else if (growthBytes < 0 && !(isUnderfull(page) && this.mergeWithNeighbour(page))) {

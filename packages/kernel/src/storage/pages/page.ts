@@ -84,6 +84,14 @@ function headOfRecord(data: DataView, at: number, skip: number): number {
   return head ^ 0x80000000;
 }
 
+/** A hash of a page's bound, small enough for V8 to store in place. */
+function tagOf(bound: string | undefined): number {
+  if (bound === undefined) return 0;
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < bound.length; i++) hash = Math.imul(hash ^ bound.charCodeAt(i), 0x01000193);
+  return hash & 0x3fffffff;
+}
+
 export class Page implements KeyRange {
   /** The tree with this token may change the page in place. Other trees copy it first. */
   readonly owner: Edit;
@@ -94,6 +102,9 @@ export class Page implements KeyRange {
   generation: number;
   readonly low: string;
   readonly high: string | undefined;
+  /** Equal bounds have equal tags. Estimates compare these, because reading the strings would miss the processor's cache. */
+  readonly lowTag: number;
+  readonly highTag: number;
   /** Leading bytes that all keys in the page's range share. */
   readonly skip: number;
   block: Block;
@@ -105,6 +116,12 @@ export class Page implements KeyRange {
   liveBytes: number;
   /** End of the records, including replaced and removed ones. */
   private used = 0;
+  /**
+   * The first in a list of removed records of one size, or -1. Each starts with the offset of the next. Inserts reuse them, so an
+   * index whose entries move seldom has to compact its pages.
+   */
+  private holeAt: number;
+  private holeBytes: number;
   /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
   private firstHead = 0;
   private headSpan = 0;
@@ -125,6 +142,10 @@ export class Page implements KeyRange {
     this.owner = owner;
     this.generation = 0;
     this.liveBytes = 0;
+    this.lowTag = tagOf(low);
+    this.highTag = tagOf(high);
+    this.holeAt = -1;
+    this.holeBytes = 0;
     this.low = low;
     this.high = high;
     this.startCleared = 0;
@@ -293,20 +314,31 @@ export class Page implements KeyRange {
   }
 
   insert(index: number, source: DataView, from: number, sizeBytes: number): void {
-    if (this.freeBytes() < sizeBytes + slotBytes) this.resize(this.liveBytes + sizeBytes + slotBytes);
-    const { data, block, firstSlot, used } = this;
+    const at = this.allocate(sizeBytes);
+    const { data, block, firstSlot } = this;
     const slot = firstSlot - index * slotBytes;
     const lastSlot = firstSlot - (this.count - 1) * slotBytes;
     if (index < this.count) block.bytes.copyWithin(lastSlot - slotBytes, lastSlot, slot + slotBytes);
-    copyRange(data, used, source, from, sizeBytes);
+    copyRange(data, at, source, from, sizeBytes);
     data.setInt32(slot, headOfRecord(source, from, this.skip), true);
     // The record divides the keys between its neighbours, and deleted ones may lie on either side.
     const cleared = index > 0 ? this.word(index - 1) & clearedFlag : this.startCleared > 0 ? clearedFlag : 0;
-    data.setInt32(slot + 4, used | writtenFlag | cleared | (this.generation << generationShift), true);
-    this.used += sizeBytes;
+    data.setInt32(slot + 4, at | writtenFlag | cleared | (this.generation << generationShift), true);
     this.liveBytes += sizeBytes + slotBytes;
     this.count += 1;
     block.stamp += 1;
+  }
+
+  /** Makes space for one more record and its slot, and returns the record's offset. */
+  private allocate(sizeBytes: number): number {
+    const { holeAt } = this;
+    if (holeAt >= 0 && sizeBytes === this.holeBytes && this.freeBytes() >= slotBytes) {
+      this.holeAt = this.data.getInt32(holeAt, true);
+      return holeAt;
+    }
+    if (this.freeBytes() < sizeBytes + slotBytes) this.resize(this.liveBytes + sizeBytes + slotBytes);
+    this.used += sizeBytes;
+    return this.used - sizeBytes;
   }
 
   /** Replaces a record with one that has the same key. */
@@ -331,7 +363,12 @@ export class Page implements KeyRange {
 
   remove(index: number): void {
     const { block, firstSlot } = this;
-    this.liveBytes -= recordBytes(this.data, this.offset(index)) + slotBytes;
+    const at = this.offset(index);
+    const sizeBytes = recordBytes(this.data, at);
+    this.data.setInt32(at, sizeBytes === this.holeBytes ? this.holeAt : -1, true);
+    this.holeAt = at;
+    this.holeBytes = sizeBytes;
+    this.liveBytes -= sizeBytes + slotBytes;
     this.count -= 1;
     this.markCleared(index - 1, this.generation);
     const lastSlot = firstSlot - this.count * slotBytes;
@@ -424,6 +461,7 @@ export class Page implements KeyRange {
     this.block = takeBlock(withSlack(liveBytes));
     this.data = this.block.data;
     this.firstSlot = this.block.bytes.length - endBytes;
+    this.holeAt = -1;
     const slotsBytes = count * slotBytes;
     if (used + slotsBytes === this.liveBytes) {
       const slotsAt = slotBytes - slotsBytes;
