@@ -11,7 +11,13 @@ export const tickets: readonly Canary[] = [
     ...inTickets,
     id: '44b.13',
     name: "replicas store a mutation's rows, but not its counter of ids",
-    patches: [kernel('noteId(draft, table, value);', '', 'function storeInTable')],
+    patches: [
+      kernel(
+        "import { noteId } from '../commands/rows/generated-columns.js';",
+        'const noteId = () => {};',
+        'function storeInTable',
+      ),
+    ],
     caughtBy: { kind: 'tickets', message: 'gets the id' },
   },
   {

@@ -83,6 +83,7 @@ function encode(command: CommandInput): Uint8Array {
 const withoutRun = (ran: Ran, ending: Ending): CommandInput => transactionOf({ ...ran, ending, recording: null });
 
 const body = new ExpandedBodyWriter();
+const noCommands = new Uint8Array(joinCommands([]));
 
 /** With its chain, and its tag in an expanded body. */
 const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
@@ -157,7 +158,7 @@ export function encodeRequest(
       items.push(isChained ? chainCommand(other) : other);
     }
   }
-  return body.finish(joinCommands(items));
+  return body.finish(items.length === 0 ? noCommands : joinCommands(items));
 }
 
 /** What the kernel, which has no calendar, needs to know of a timer's cron schedule. */

@@ -40,6 +40,17 @@ function mayBeLogged(error: KernelError): boolean {
   return error.code !== 'QuotaExceeded' && names.every((name, i) => (names[i - 1] ?? '') < name);
 }
 
+/** Successive forks append their entries to one buffer, because allocating one costs as much as a small run. */
+const sharedEntriesBytes = 131_072;
+let sharedEntries: PackedWriter | undefined;
+
+function entriesBuffer(): PackedWriter {
+  // A buffer that has begun to grow is not used again, because a termination may have interrupted that.
+  if (sharedEntries?.data.byteLength !== sharedEntriesBytes || sharedEntries.length > (3 / 4) * sharedEntriesBytes)
+    sharedEntries = new PackedWriter(sharedEntriesBytes);
+  return sharedEntries;
+}
+
 /**
  * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones before it. The
  * fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid until the state is written;
@@ -52,7 +63,8 @@ export class Fork {
   readonly sealedRuns = new Map<number, SealedRun>();
   private readonly draft: Draft;
   /** The entries of all runs. */
-  private readonly entries = new PackedWriter(1_024);
+  private readonly entries = entriesBuffer();
+  private readonly entriesFrom = this.entries.length;
   /** The tenants whose runs get no guard. */
   private readonly unguarded = new Set<number>();
   /** Whether the fork's rows may differ from their hashes, so that no guard would be sound. */
@@ -116,7 +128,7 @@ export class Fork {
 
   /** Bytes of the rows and messages that the op has written. */
   get writtenBytes(): number {
-    return Math.max(this.draft.counters.storedChangeBytes, this.entries.length);
+    return Math.max(this.draft.counters.storedChangeBytes, this.entries.length - this.entriesFrom);
   }
 
   /** Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have read. */

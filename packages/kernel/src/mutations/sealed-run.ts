@@ -1,7 +1,7 @@
 import type { Lanes } from '@kimberlite/language';
 import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
 import { checkOf, entryKinds, MutationWriter } from '@kimberlite/language/mutations';
-import { isSameHash, type RowView } from '@kimberlite/language/packed';
+import { equalBytesAfter, isSameHash, type RowView } from '@kimberlite/language/packed';
 import type { EntryMove } from '../commands/rows/entry-moves.ts';
 import type { WordChanges } from '../indexes/text-index.ts';
 import { readRow, recordAt } from '../rows/row-record.ts';
@@ -87,8 +87,7 @@ function hasSameEntries(a: MutationChanges, b: MutationChanges): boolean {
   if (b.to - b.from !== length) return false;
   const x = a.memory.data;
   const y = b.memory.data;
-  let i = 0;
-  while (i + 4 <= length && x.getInt32(a.from + i, true) === y.getInt32(b.from + i, true)) i += 4;
+  let i = equalBytesAfter(x, a.from, y, b.from, length);
   while (i < length && x.getUint8(a.from + i) === y.getUint8(b.from + i)) i += 1;
   return i === length;
 }

@@ -27,15 +27,19 @@ function addDerived({ key, filled, problem }: Derived): void {
 }
 
 function addTable(draft: Draft, table: TableState): void {
+  const { columns, keyPlaces } = table;
   input.lanes(table.seed);
   input.lanes(table.digest);
-  input.lanes(columnsHash(table.columns));
+  input.lanes(columnsHash(columns));
   input.i64(table.created);
   input.cell(table.lastId);
   input.cell(table.alteration !== null);
   // These decide how keys are encoded. The cached hash would hide damage to them.
-  for (const { nullable } of table.columns) input.u8(nullable ? 1 : 0);
-  for (const place of table.keyPlaces) input.u8(place);
+  let at = input.length;
+  input.skip(columns.length + keyPlaces.length);
+  const { bytes } = input;
+  for (let i = 0; i < columns.length; i++) bytes[at++] = columns[i]?.nullable ? 1 : 0;
+  for (let i = 0; i < keyPlaces.length; i++) bytes[at++] = keyPlaces[i] as number;
   addPart(table.references);
   addPart(table.checks);
   for (const key of table.indexes) {
@@ -68,9 +72,8 @@ export function tenantDigest(draft: Draft, tenantId: number): Digest {
   input.cell(tenant?.created ?? null);
   input.cell(tenant?.quotaBytes ?? null);
   input.cell(tenant?.quotaRows ?? null);
-  const prefix = tenantKey(tenantId);
-  for (const at = draft.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next())
-    addTable(draft, at.value);
+  const at = draft.tables.ascend(tenantKey(tenantId));
+  for (; at.key !== undefined && at.value.tenantId === tenantId; at.next()) addTable(draft, at.value);
   const digest = new Digest();
   input.hash(digest, zeroDigest);
   return digest;

@@ -1,6 +1,6 @@
 import type { PackedWriter } from '../packed/packed.ts';
 import { keyBytesMax, runChangeBytesMax } from '../limits/limits.ts';
-import { equalBytesAfter, equalBytesBefore } from '../packed/record.ts';
+import { equalBytesAfter, equalBytesBefore, valueLengthBytes } from '../packed/record.ts';
 import type { RowView } from '../packed/row-view.ts';
 import type { MutationChanges } from '../commands/logged-mutation.ts';
 import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
@@ -56,7 +56,10 @@ export class MutationWriter {
       old === null ? 0 : equalBytesBefore(row.memory.data, row.to, old.memory.data, old.to, sharedMax - head);
     this.head = head;
     this.tail = tail;
-    writeUnits(buffer, key);
+    // The record has the key's bytes, which are quicker to copy than the string.
+    const keyEnd = row.from - valueLengthBytes;
+    writeVarint(buffer, key.length);
+    buffer.range(row.memory.data, keyEnd - key.length, keyEnd);
     buffer.u32(checkOf(row));
     buffer.u8(row.expiresAt === undefined ? 0 : 1);
     if (row.expiresAt !== undefined) writeVarint(buffer, row.expiresAt);

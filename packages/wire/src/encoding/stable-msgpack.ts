@@ -67,11 +67,11 @@ class StableWriter {
       this.#at += value.length;
     } else {
       assert(typeof value === 'object', 'only plain data is packed');
-      const members = Object.entries(value);
-      this.#container(0x80, 0xde, members.length);
-      for (const [name, member] of members) {
+      const names = Object.keys(value);
+      this.#container(0x80, 0xde, names.length);
+      for (const name of names) {
         this.#text(name);
-        this.#value(member);
+        this.#value((value as Record<string, unknown>)[name]);
       }
     }
   }
@@ -95,11 +95,12 @@ class StableWriter {
 
   #text(text: string): void {
     this.#reserve(headerBytesMax + 3 * text.length);
-    const start = this.#at + headerBytesMax;
+    // Up to ten units are sure to have the shortest header, so their bytes need not move.
+    const start = this.#at + (text.length <= 10 ? 1 : headerBytesMax);
     const length = encodeUtf8Into(text, this.#bytes, start) - start;
     if (length < 32) this.#token(0xa0 | length);
     else this.#unsigned(0xd9, length);
-    this.#bytes.copyWithin(this.#at, start, start + length);
+    if (this.#at !== start) this.#bytes.copyWithin(this.#at, start, start + length);
     this.#at += length;
   }
 }

@@ -32,11 +32,17 @@ function readOrdinary({ body, client }: Request, version: number): Result<Logged
   return ok({ commands, chained });
 }
 
+/** Most expanded requests have only calls, so their ordinary body is MessagePack's empty list. */
+const isEmptyList = (body: Uint8Array): boolean => body.length === 1 && body[0] === 0x90;
+const noCommands: Result<Logged, WireError> = ok({ commands: [], chained: undefined });
+
 function readExpanded({ body, client }: Request, version: number): Result<Logged, WireError> {
   const malformed = () => wireError('shape', 'an expanded request is malformed');
   const expanded = readExpandedBody(body);
   if (expanded === null) return malformed();
-  const others = readOrdinary({ body: expanded.ordinary, client }, version);
+  const others = isEmptyList(expanded.ordinary)
+    ? noCommands
+    : readOrdinary({ body: expanded.ordinary, client }, version);
   if (!others.ok) return others;
   const commands: Result<Parsed, KernelError>[] = [];
   const chained: boolean[] = [];

@@ -1,4 +1,4 @@
-import { assert, concatBytes, isNatural, replyBytesMax } from '@kimberlite/base';
+import { assert, isNatural, replyBytesMax } from '@kimberlite/base';
 import {
   eraseOutcome,
   isStoredRejection,
@@ -39,8 +39,10 @@ function store(outcomes: readonly Outcome[], owners: Owners): Uint8Array {
     const packed = packedOutcome(storeOutcome(outcome));
     return owners.size > 0 && owners.has(i) ? [...packed, owners.get(i)] : packed;
   });
-  const bytes = packStable(items);
-  return owners.size === 0 && outcomes.every(({ ok }) => ok) ? bytes : concatBytes([Uint8Array.of(marker), bytes]);
+  if (owners.size === 0 && outcomes.every(({ ok }) => ok)) return packStable(items);
+  const bytes = packStable(items, 1);
+  bytes[0] = marker;
+  return bytes;
 }
 
 const reduced = (outcome: Outcome): Outcome =>

@@ -54,8 +54,8 @@ export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages:
  * is emptied and never written again would keep its last rows alive.
  */
 export function endEdit({ before }: Edit): void {
-  for (const version of before) version.settle?.();
-  before.length = 0;
+  // Setting the length would call into V8's runtime.
+  while (before.length > 0) before.pop()?.settle?.();
 }
 
 /** Discards an edit's maps. Their predecessors take their trees back now, so that the discarded changes are freed. */
