@@ -32,7 +32,7 @@ function askedBy(asker: Asker | undefined, state: KernelState, call: QueryCall):
     state,
     call,
     work,
-    takesAnswer: true,
+    isOneOff: true,
     caller: asker?.caller,
     ranHandler: (tookMs) => asker?.handlers?.ran(call.tenantId, tookMs),
   };

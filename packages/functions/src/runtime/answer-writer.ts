@@ -93,9 +93,10 @@ class AnswerWriter {
   /** Returns false, and leaves nothing written, for an object that needs `encodeMember`. */
   private object(value: object, depth: number): boolean {
     if (Array.isArray(value)) return this.list(value, depth);
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Object.prototype) return this.record(value as Record<string, unknown>, depth);
-    return prototype === Date.prototype && this.date(value as Date);
+    // `Object.getPrototypeOf` calls into V8's runtime. `record` declines an object that inherits members.
+    const { constructor } = value;
+    if (constructor === Object) return this.record(value as Record<string, unknown>, depth);
+    return constructor === Date && value instanceof Date && this.date(value);
   }
 
   private list(items: readonly unknown[], depth: number): true {

@@ -67,17 +67,19 @@ export class PausingReader extends StateReader {
   /** The queries that were read, if they are kept for later runs. */
   readonly asked: Set<PresentQuery> | null;
   private readonly known: KnownQueries | null;
+  private readonly isWatched: boolean;
   private workLeft: number;
 
-  constructor(state: KernelState, tenantId: number, known: KnownQueries | null, workMax: number) {
+  constructor(state: KernelState, tenantId: number, known: KnownQueries | null, workMax: number, isWatched = true) {
     super(state, tenantId);
     this.known = known;
     this.asked = known && new Set();
+    this.isWatched = isWatched;
     this.workLeft = workMax;
   }
 
   override query(query: Query): Answered {
-    const run = this.known?.find(this.state, query) ?? new PresentQuery(this.state, query);
+    const run = this.known?.find(this.state, query) ?? new PresentQuery(this.state, query, this.isWatched);
     this.sources.push(run.source);
     this.asked?.add(run);
     const answered = run.answered ?? this.finish(run);

@@ -23,8 +23,8 @@ export interface AskedQuery {
   /** What the handler gets in place of `callerOf(caller)`. */
   readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
-  /** Whether the run may have an `answer` in place of its result's text. */
-  readonly takesAnswer?: boolean;
+  /** Set unless it is a live query. Its run may have an `answer` in place of the result's text, and incomplete `sources`. */
+  readonly isOneOff?: boolean;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
   readonly ranHandler?: ((tookMs: number) => void) | undefined;
 }
@@ -43,7 +43,7 @@ const missesMax = 2;
 /** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
 const workFactorMax = 5;
 
-function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work, takesAnswer }: AskedQuery): Call {
+function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work, isOneOff }: AskedQuery): Call {
   return {
     kind: 'query',
     tenantId,
@@ -56,7 +56,7 @@ function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, w
     listsFields: true,
     listed: caller?.internalTables ?? caller?.tables,
     work,
-    answersAt: takesAnswer === true ? state : undefined,
+    answersAt: isOneOff === true ? state : undefined,
   };
 }
 
@@ -177,7 +177,7 @@ export function runQueries(
 ): [StartedRun, ...StartedRun[]] {
   const runOf = (query: AskedQuery) => ({
     query,
-    reader: new PausingReader(query.state, query.call.tenantId, null, runner.inlineWorkMax),
+    reader: new PausingReader(query.state, query.call.tenantId, null, runner.inlineWorkMax, query.isOneOff !== true),
     ending: notRun,
     tookMs: 0,
     wallMs: null as number | null,

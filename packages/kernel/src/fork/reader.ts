@@ -82,8 +82,9 @@ export class PresentQuery {
   answered: Answered | undefined;
   private running: SlicedWork<Answered> | null;
 
-  constructor(state: KernelState, query: Query) {
-    const followed: FollowedRelation[] | undefined = query.with && [];
+  /** Without `isWatched`, its source lacks the levels of its `with`, which only a live query needs. */
+  constructor(state: KernelState, query: Query, isWatched = true) {
+    const followed: FollowedRelation[] | undefined = isWatched ? query.with && [] : undefined;
     this.source = followed === undefined ? { query } : { query, followed };
     this.running = new SlicedWork((effort) => {
       followed?.splice(0);

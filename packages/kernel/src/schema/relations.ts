@@ -103,12 +103,15 @@ export interface Relation {
 
 /** The references to a table, each with the name that the table knows it by. Those that are still being added are left out. */
 export function inverseRelations(state: Tables, parent: Named): (Relation & { readonly name: string })[] {
-  return parent.referrers.flatMap((key) => {
+  const relations = [];
+  for (const key of parent.referrers) {
     const table = linkedTable(state, key);
-    return table.references
-      .filter((reference) => reference.table === parent.name)
-      .map((reference) => ({ isMany: true, reference, table, name: reference.inverse ?? table.name }));
-  });
+    for (const reference of table.references) {
+      if (reference.table === parent.name)
+        relations.push({ isMany: true, reference, table, name: reference.inverse ?? table.name });
+    }
+  }
+  return relations;
 }
 
 /** The relation of this name: one of the table's references, or else the inverse of a reference to it. */

@@ -24,7 +24,8 @@ import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRel
 import { rulesIn, systemTables } from './rules.ts';
 
 export type SystemTable = (typeof systemTables)[number];
-export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
+export const isSystemTable = (value: unknown): value is SystemTable =>
+  typeof value === 'string' && value[0] === '$' && systemTables.includes(value as SystemTable);
 
 /** Whether a query asks for what timers will do, as an export does. That needs protocol version 3. */
 export const selectsTimerWork = ({ table, select }: Pick<Query, 'table' | 'select'>, version: number): boolean =>

@@ -28,7 +28,8 @@ const uuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 export const parseUuid = (text: string): string | undefined => (uuid.test(text) ? text.toLowerCase() : undefined);
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-const sextets: Readonly<Record<string, number>> = Object.fromEntries([...alphabet].map((c, i) => [c, i]));
+/** By character code. */
+const sextets = Array.from({ length: 128 }, (_, code) => alphabet.indexOf(String.fromCharCode(code)));
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 /** Standard base64 with padding; bits beyond the last byte must be zero, so that each value has one form. */
@@ -40,7 +41,7 @@ export function parseBase64(text: string): Uint8Array | undefined {
   let held = 0;
   let at = 0;
   for (let i = 0; i < text.length - padding; i++) {
-    held = ((held << 6) | (sextets[text.charAt(i)] as number)) & 0xffff;
+    held = ((held << 6) | (sextets[text.charCodeAt(i)] as number)) & 0xffff;
     bits += 6;
     if (bits < 8) continue;
     bits -= 8;

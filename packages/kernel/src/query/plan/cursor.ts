@@ -1,6 +1,15 @@
 import { assert } from '@kimberlite/base';
 import type { Query, StoredRow } from '@kimberlite/language';
-import { Digest, intKey, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
+import {
+  byteStringAt,
+  Digest,
+  intKey,
+  type Plain,
+  scratch,
+  tags,
+  unpack,
+  zeroDigest,
+} from '@kimberlite/language/packed';
 import { parseBase64, toBase64 } from '@kimberlite/language/values';
 import { keyPartAt } from '../../indexes/index-entry.ts';
 import { lineageOf } from '../../state/lineage.ts';
@@ -120,9 +129,8 @@ function byteStrings(value: Plain | undefined, count: number): readonly string[]
   const texts: string[] = [];
   for (const item of value) {
     if (!(item instanceof Uint8Array)) return undefined;
-    let text = '';
-    for (const byte of item) text += String.fromCharCode(byte);
-    texts.push(text);
+    scratch.reset().raw(item);
+    texts.push(byteStringAt(scratch.data, 0, item.length));
   }
   return texts;
 }

@@ -9,6 +9,8 @@ import { conjunctsOf, type Compound, type Predicate } from '../../conditions/pre
 export interface KeyRange {
   readonly low: string;
   readonly high: string | undefined;
+  /** Set if it is known to hold no other key than `low`. */
+  readonly isOneKey?: true;
 }
 
 /** Key parts of one column from `low` up to, but not including, `high`. */

@@ -259,6 +259,8 @@ export class WithRows {
 interface LinkRoute extends Route {
   /** What follows the prefix in the keys of all matching rows. */
   readonly rest: KeyRange;
+  /** Whether the prefix is the whole key of the only row. */
+  readonly isByKey: boolean;
   /** Higher is better. */
   readonly rank: number;
 }
@@ -282,6 +284,7 @@ function routeBehind(source: Source, prepared: Prepared, linked: readonly number
     orderedColumns: unordered === undefined ? total.length : orderedColumns && total.indexOf(unordered),
     descending,
     rest,
+    isByKey: access.kind === 'primary-key' && access.places.length === linked.length,
     rank: 2 * score + orderRank,
   };
 }
@@ -297,7 +300,7 @@ function linkRoute(source: Source, prepared: Prepared, linked: readonly number[]
   return best;
 }
 
-const rangeBehind = ({ rest: { low, high } }: LinkRoute, prefix: string): KeyRange => ({
-  low: prefix + low,
-  high: high === undefined ? afterPrefix(prefix) : prefix + high,
-});
+function rangeBehind({ rest: { low, high }, isByKey }: LinkRoute, prefix: string): KeyRange {
+  if (isByKey) return { low: prefix, high: `${prefix}\u0000`, isOneKey: true };
+  return { low: prefix + low, high: high === undefined ? afterPrefix(prefix) : prefix + high };
+}

@@ -17,7 +17,8 @@ const batchedBytesMin = 262_144;
  * It therefore takes each step for several rows before the next, which lets those waits overlap. It is valid as long as its cursor.
  */
 export class IndexedRows {
-  /** The offset of the row that `next` has found. */
+  /** The key and the offset of the row that `next` has found. */
+  key = '';
   at = 0;
   private readonly rows: RecordMap<unknown>;
   private readonly cursor: RecordCursor;
@@ -52,6 +53,7 @@ export class IndexedRows {
     if (page.isGap) return this.find(key);
     const slot = page.search(key);
     assert(slot >= 0, 'an index entry leads to a row');
+    this.key = key;
     this.at = page.offset(slot);
     return page.block;
   }
@@ -72,6 +74,7 @@ export class IndexedRows {
     const records = this.rows.records(key, key);
     const memory = records.find(key);
     assert(memory !== null, 'an index entry leads to a row');
+    this.key = key;
     this.at = records.foundAt;
     return memory;
   }

@@ -148,7 +148,6 @@ export class Scan implements Offer {
     if (leg === undefined) return;
     this.ranges = this.route.descending || leg.ranges.length < 2 ? leg.ranges.slice() : leg.ranges.toReversed();
     const { sink, table } = this;
-    this.memory = null;
     this.list = leg.filter === null && table.rows instanceof RecordMap ? sink?.list : undefined;
     if (sink !== null && this.list === undefined) this.matcher = new Matcher(leg.filter ?? anyRow, table, sink.places);
   }
@@ -158,6 +157,7 @@ export class Scan implements Offer {
     const { sink, list } = this;
     const { descending } = this.route;
     const { low, high } = range;
+    if (range.isOneKey && sink !== null && list !== undefined) return this.listRecord(map, sink, list, low);
     const isIndex = leg.access.entries !== undefined;
     const rowCost = isIndex ? lookupWork : 1;
     const end = new RangeEnd(range, descending);
@@ -165,6 +165,8 @@ export class Scan implements Offer {
     const indexed =
       isIndex && sink !== null ? new IndexedRows(this.table.rows as RecordMap<StoredRow>, cursor, end) : null;
     let isPaused = false;
+    let lastListed: Memory | null = null;
+    let lastListedAt = 0;
     for (let isFirst = true; cursor.memory !== null; isFirst = false, cursor.next()) {
       if (end.excludes(cursor.memory.data, cursor.at)) break;
       isPaused = this.pausesBeforeRow(isFirst);
@@ -176,15 +178,28 @@ export class Scan implements Offer {
       // Other sinks can end the scan at any row, so it looks only as far ahead as it has come.
       const memory = indexed === null ? cursor.memory : indexed.next(list?.rowsLeft ?? this.examined);
       const at = indexed === null ? cursor.at : indexed.at;
-      if (list !== undefined) this.append(list, memory, at, rowCost);
-      else {
+      if (list === undefined) {
         this.load(memory, at);
         isPaused = !this.offer(sink, leg, rowCost);
         if (isPaused) break;
+      } else if (this.append(list, memory, at, rowCost)) {
+        if (list.needsAllKeys) list.keys.push(indexed?.key ?? keyAt(memory.data, at));
+        else lastListed = memory;
+        lastListedAt = at;
       }
     }
-    if (list !== undefined) this.appendKey(list);
+    if (lastListed !== null) list?.keys.push(keyAt(lastListed.data, lastListedAt));
     return isPaused ? keyAt((cursor.memory as Memory).data, cursor.at) : undefined;
+  }
+
+  /** Does what `scanRecords` would do with a range of one key, without a cursor. */
+  private listRecord(map: RecordMap<unknown>, sink: Sink, list: RowList, key: string): string | undefined {
+    const records = map.records(key, key);
+    const memory = records.find(key);
+    if (memory === null) return undefined;
+    if (this.mustPause()) return key;
+    if (!this.endsEarly(sink) && this.append(list, memory, records.foundAt, 1)) list.keys.push(key);
+    return undefined;
   }
 
   private scanObjects(leg: Leg, { low, high }: KeyRange): string | undefined {
@@ -211,22 +226,14 @@ export class Scan implements Offer {
     if (this.examined % entriesPerWork === 0) this.effort.work += 1;
   }
 
-  /** Counts the same work as `offer`. The row becomes the current one if the list takes it. */
-  private append(list: RowList, memory: Memory, at: number, rowCost: number): void {
+  /** Counts the same work as `offer`. Returns whether the list has taken the row. */
+  private append(list: RowList, memory: Memory, at: number, rowCost: number): boolean {
     const { effort } = this;
     this.examined += 1;
     this.cost += rowCost;
     effort.work += rowCost;
     if (effort.relatedRows !== 0) this.countRelated();
-    if (!list.add((this.table.rows as RecordMap<StoredRow>).read(memory, at))) return;
-    this.memory = memory;
-    this.at = at;
-    if (list.needsAllKeys) this.appendKey(list);
-  }
-
-  private appendKey(list: RowList): void {
-    if (this.memory !== null) list.keys.push(this.key());
-    this.memory = null;
+    return list.add((this.table.rows as RecordMap<StoredRow>).read(memory, at));
   }
 
   private load(memory: Memory, at: number): void {
