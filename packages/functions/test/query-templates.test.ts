@@ -37,6 +37,11 @@ const operands = [
   undefined,
   1n,
   new Date(5),
+  {
+    get eq() {
+      throw new Error('a getter');
+    },
+  },
   [1],
   {},
 ];

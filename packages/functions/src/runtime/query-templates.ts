@@ -28,6 +28,15 @@ class SplitQuery {
   cursor: string | undefined = undefined;
 
   read(given: unknown): boolean {
+    try {
+      return this.members(given);
+    } catch {
+      // A getter or a proxy has thrown, which the general path reports.
+      return false;
+    }
+  }
+
+  private members(given: unknown): boolean {
     if (!isRecord(given)) return false;
     for (const name in given) {
       const member = given[name];
