@@ -94,6 +94,17 @@ test('a body that looks like a request stays a body', async () => {
   expect(await expectAsNode([post('x') + sized, inner])).toEqual([]);
 });
 
+test('a request that arrives with the end of its connection is served', async () => {
+  const urls = [];
+  const socket = new Duplex({ read: () => {}, write: (_bytes, _, written) => written() });
+  serverOf(({ url }, response) => urls.push(url) && empty(response)).emit('connection', socket);
+  socket.push(head('GET /first'));
+  await iteration();
+  for (const chunk of [post('x'), null]) socket.push(chunk);
+  await once(socket, 'close');
+  expect(urls).toEqual(['/first', '/']);
+});
+
 test('a response has the bytes that Node would send', async () => {
   const cases = fc.record({
     method: fc.constantFrom('GET', 'HEAD'),

@@ -34,16 +34,32 @@ export interface HttpIntakeOptions {
   readonly read?: (() => void) | undefined;
 }
 
+/** Runs work after all sockets have been read. In a row, requests find their code in the processor's caches, which each read would disturb. */
+class Batch {
+  private readonly works: (() => void)[] = [];
+
+  add(work: () => void): void {
+    if (this.works.push(work) === 1) setImmediate(this.run);
+  }
+
+  private readonly run = (): void => {
+    for (const work of this.works.splice(0)) work();
+  };
+}
+
 /**
  * Makes a server parse and dispatch requests in the scheduler's turns. By itself, Node parses all that it can read, up
  * to 60,000 requests of each connection, before any timer can fire.
  */
 export class HttpIntake {
   private readonly connections = new WeakMap<Socket, Connection>();
+  private readonly batch = new Batch();
 
   /** Call it before putting TLS in front of the server. */
   constructor(server: Server, options: HttpIntakeOptions) {
-    server.on('connection', (socket) => this.connections.set(socket, new Connection(server, socket, options)));
+    server.on('connection', (socket) =>
+      this.connections.set(socket, new Connection(server, socket, this.batch, options)),
+    );
     server.prependListener('request', (request, response) =>
       this.connections.get(request.socket)?.track(request, response),
     );
@@ -70,6 +86,7 @@ export class HttpIntake {
 class Connection implements Iterator<Step, void> {
   private readonly server: Server;
   private readonly socket: Socket;
+  private readonly batch: Batch;
   private readonly options: HttpIntakeOptions;
   private readonly account: InputAccount;
   private readonly parse: (bytes: Buffer) => void;
@@ -94,10 +111,13 @@ class Connection implements Iterator<Step, void> {
   private hasAnswered = false;
   /** No further request is parsed until this response has been sent. */
   private simple: SimpleResponse | null = null;
+  /** Its request, until that has had a turn. */
+  private unserved: SimpleRequest | null = null;
   /** Shows the server that the connection is busy meanwhile, or it would close it as idle. */
   private placeholder: ServerResponse | undefined;
 
-  constructor(server: Server, socket: Socket, options: HttpIntakeOptions) {
+  constructor(server: Server, socket: Socket, batch: Batch, options: HttpIntakeOptions) {
+    this.batch = batch;
     this.server = server;
     this.socket = socket;
     this.options = options;
@@ -106,6 +126,8 @@ class Connection implements Iterator<Step, void> {
     // The server has just added its listener. Adding another makes it stop reading the socket natively.
     this.parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void;
     socket.off('data', this.parse).on('data', this.receive);
+    // A caller may close its connection together with its last request.
+    socket.on('end', this.queueSimple);
   }
 
   private readonly receive = (chunk: Buffer): void => {
@@ -113,6 +135,7 @@ class Connection implements Iterator<Step, void> {
     this.options.read?.();
     if (this.state === 'idle' && this.isFull) this.state = 'full';
     if (this.state === 'idle') {
+      if (this.takeSimple(chunk)) return;
       this.state = 'queued';
       this.offered = chunk;
       this.options.inputs.add(this.account, this);
@@ -152,7 +175,7 @@ class Connection implements Iterator<Step, void> {
 
   release(): void {
     clearTimeout(this.extension);
-    this.socket.off('data', this.receive);
+    this.socket.off('data', this.receive).off('end', this.queueSimple);
   }
 
   /** The server's deadline for headers also runs before the first request has begun, and while bytes wait for their turn here. */
@@ -176,8 +199,9 @@ class Connection implements Iterator<Step, void> {
     this.socket.resume();
   }
 
-  /** Takes a chunk that starts a request. Returns false if Node must parse it. */
-  private serveSimply(chunk: Buffer): boolean {
+  /** Returns false if Node must parse the chunk. Finding that out needs no turn, because it costs about as much as the read did. */
+  private takeSimple(chunk: Buffer): boolean {
+    if (this.owedBytes !== 0) return false;
     const { socket, options } = this;
     const head = readSimpleHead(chunk);
     const isFree = this.hasAnswered && this.unanswered.length === 0 && socket.writable;
@@ -185,16 +209,27 @@ class Connection implements Iterator<Step, void> {
       this.owedBytes = head?.totalBytes ?? -1;
       return false;
     }
-    const request = new SimpleRequest(socket, head, chunk);
-    this.simple = new SimpleResponse(request, this.server.keepAliveTimeout);
+    this.unserved = new SimpleRequest(socket, head, chunk);
+    this.simple = new SimpleResponse(this.unserved, this.server.keepAliveTimeout);
     this.simple.on('close', this.endSimple);
     this.placeholder ??= new ServerResponse(new IncomingMessage(socket))
       .on('timeout', () => {})
       .on('close', () => this.simple?.close());
     this.placeholder.assignSocket(socket);
-    options.request(request, this.simple);
+    this.batch.add(this.queueSimple);
     return true;
   }
+
+  private readonly queueSimple = (): void => {
+    if (this.unserved !== null) this.options.inputs.add(this.account, { next: this.serveSimple });
+  };
+
+  private readonly serveSimple = (): typeof done => {
+    const { unserved, simple } = this;
+    this.unserved = null;
+    if (unserved !== null && simple !== null) this.options.request?.(unserved, simple);
+    return done;
+  };
 
   private readonly endSimple = (): void => {
     this.simple = null;
@@ -211,7 +246,7 @@ class Connection implements Iterator<Step, void> {
 
   private parseSlice(chunk: Buffer): void {
     this.state = 'idle';
-    if (this.owedBytes === 0 && this.serveSimply(chunk)) return;
+    if (this.takeSimple(chunk)) return;
     const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
     const hasSpace = this.unanswered.length < unansweredMax;
     const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
