@@ -1,7 +1,5 @@
-import type { Caller } from '@kimberlite/base';
-import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
+import { Share, YoungMap } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
-import type { Action, Route } from '@kimberlite/functions';
 import { type Answer, errorAnswer, stoppingMessage } from '../callers/answers.ts';
 import { resultBytesOf } from '../gateway/encoded-answer.ts';
 import { expire } from '../platform/expire.ts';
@@ -17,45 +15,11 @@ import {
   tokenCheckMs,
   waitMsMax,
 } from './protocol/limits.ts';
-import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd, SentToExecutor } from './protocol/messages.ts';
+import type { FromExecutor, Question, Reply, ResponsePart, RunEnd, SentToExecutor } from './protocol/messages.ts';
 import { RouteMemory } from './route-memory.ts';
+import { Run, type RunRequest } from './run.ts';
 import { WaitingRuns } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
-
-/** The HTTP side of a route's run. */
-export interface RouteCaller {
-  /** The request's body, unless it is empty or streams. */
-  readonly body: Uint8Array | undefined;
-  /** Resolves with the next chunk of a body that streams, or with none at its end. */
-  pull(): Promise<Uint8Array | undefined>;
-  respond(part: ResponsePart): void;
-  /** Aborts the run, and answers in the handler's place. */
-  refuse(answer: Answer): void;
-}
-
-/** Consecutive calls of a run that can be sent together: queries, or mutations with one token. */
-export interface Stage {
-  readonly isMutation: boolean;
-  readonly token: string | undefined;
-  readonly results: Promise<Reply>[];
-  /** Resolves when the stage before has ended. Null from then on, and for a run's first stage. */
-  begins: Promise<unknown> | null;
-}
-
-export interface RunRequest {
-  readonly job: Job;
-  readonly definition: Action | Route;
-  readonly account: Account;
-  /** The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted caller. */
-  readonly holder?: Caller | undefined;
-  /** Returns why the caller has lost its access, or null. The run then ends. */
-  readonly lapsed?: ((ignoresSignOut?: boolean) => string | null) | undefined;
-  /** When the caller's token expires. The run goes on, because ending it could leave its work half done. */
-  readonly expiresAtMs?: number | undefined;
-  readonly route?: RouteCaller | undefined;
-  /** `RunCalls` keeps it here, because a `WeakMap` would carry each result through a collection. */
-  lastStage?: Stage | undefined;
-}
 
 export interface RunHandle {
   readonly ended: Promise<RunEnd>;
@@ -76,24 +40,6 @@ export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'end
   /** Never rejects. */
   readonly answer: (request: RunRequest, question: Question) => Promise<Reply>;
   readonly observe: (request: RunRequest, end: RunEnd, tookMs: number) => void;
-}
-
-interface Run extends RunRequest {
-  readonly id: number;
-  readonly resolve: (end: RunEnd) => void;
-  /** Limits the wait, and then the run. */
-  timer: NodeJS.Timeout | undefined;
-  /** Whether the handler waits for its request's body, which has a timeout of its own. */
-  isPulling: boolean;
-  /** Whether its response has begun. */
-  hasHead: boolean;
-  /** Whether its response's body has begun. A head alone does not show the size. */
-  hasBody: boolean;
-  /** Its calls with the caller's token that have no reply yet. */
-  asking: number;
-  /** When its last mutation ended. */
-  mutatedMs: number;
-  begun: { readonly process: ActionProcess; readonly atMs: number } | null;
 }
 
 export const tooManyRuns = 'this node has too many waiting actions and routes; try again shortly';
@@ -189,28 +135,10 @@ export class ActionRuns {
 
   submit(request: RunRequest): RunHandle {
     const id = ++this.lastId;
-    const { job, definition, account, holder, lapsed, expiresAtMs, route } = request;
+    const { account, job } = request;
     const ended = new Promise<RunEnd>((resolve) => {
       const fits = bytesOf(request) <= this.bytes.available(account);
-      const run: Run = {
-        id,
-        resolve,
-        begun: null,
-        timer: undefined,
-        isPulling: false,
-        hasHead: false,
-        hasBody: false,
-        asking: 0,
-        mutatedMs: -Infinity,
-        lastStage: undefined,
-        job,
-        definition,
-        account,
-        holder,
-        lapsed,
-        expiresAtMs,
-        route,
-      };
+      const run = new Run(id, request, resolve);
       this.runs.set(id, run);
       this.bytes.add(account, bytesOf(request));
       if (this.isStopping || !fits) return this.abort(id, this.isStopping ? stoppingMessage : tooManyRuns);

@@ -1,4 +1,5 @@
-import type { ActionRuns, RunHandle, RunRequest } from './action-runs.ts';
+import type { ActionRuns, RunHandle } from './action-runs.ts';
+import type { RunRequest } from './run.ts';
 import type { RunEnd } from './protocol/messages.ts';
 
 interface Attempt {

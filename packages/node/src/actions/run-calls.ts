@@ -6,7 +6,8 @@ import { runCaller, type StartedCalls } from '@kimberlite/functions/runtime';
 import { isName } from '@kimberlite/kernel';
 import { describeThrown } from '../containment/places.ts';
 import { type FunctionResult, type Gateway, linearizable } from '../gateway/gateway.ts';
-import { failureOf, type RunRequest, type Stage } from './action-runs.ts';
+import { failureOf } from './action-runs.ts';
+import type { RunRequest, Stage } from './run.ts';
 import type { Question, Reply } from './protocol/messages.ts';
 import type { TokenSigner } from './token-signer.ts';
 

@@ -1,6 +1,7 @@
 import { decodeFailure, KimberliteError } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
-import type { RouteCaller, RunHandle } from '../actions/action-runs.ts';
+import type { RunHandle } from '../actions/action-runs.ts';
+import type { RouteCaller } from '../actions/run.ts';
 import type { ResponseHead, ResponsePart, RouteRequest, RunEnd } from '../actions/protocol/messages.ts';
 import type { Answer } from '../callers/answers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
