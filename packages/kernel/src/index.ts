@@ -147,7 +147,7 @@ export { findMove } from './draft/move-record.ts';
 export { beforeRequest } from './draft/write-limits.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
 export { type KeptFork, KeptForks } from './fork/kept-forks.ts';
-export { OptimisticBatch } from './apply/optimistic-batch.ts';
+export { type Caution, OptimisticBatch } from './apply/optimistic-batch.ts';
 export { catchUpTenant, PresentQuery, type Reader, type ReadState, type Source, StateReader } from './fork/reader.ts';
 export type { Recording } from './fork/recording.ts';
 export { type RowMethod, TableCalls } from './fork/table-calls.ts';

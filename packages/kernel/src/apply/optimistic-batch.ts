@@ -4,35 +4,62 @@ import { Draft } from '../draft/draft.ts';
 import type { SealedRuns } from '../mutations/sealed-run.ts';
 import { storeChanges, storeSealed } from '../mutations/store-mutation.ts';
 import type { KernelState } from '../state/state.ts';
-import { dropEdit } from '../storage/collections/ordered-map.ts';
+import { dropEdit, type Edit } from '../storage/collections/ordered-map.ts';
 import { Batch, type CommittedCommand } from './apply.ts';
 
-const misfit = new Error('the changes of a run do not fit the state');
+const misfit = new Error('a command without a savepoint must be undone');
+
+/** What a replica remembers between batches. It affects only their speed. */
+export interface Caution {
+  /** The number of transactions that must still succeed in a row before any does without its savepoint. */
+  transactions: number;
+}
+
+/** What a rejected transaction sets that to: a base, and more for each command that starting again repeats. */
+const cautious = { base: 256, perCommand: 32 } as const;
+
+const isRowWrite = ({ type }: { readonly type: string }): boolean =>
+  type === 'Increment' || type === 'Update' || type === 'Insert' || type === 'Upsert' || type === 'Delete';
 
 /**
  * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the cluster's
  * budget can reject it. The batch then starts again as an ordinary one, so the results are always equal. Read its effects last.
+ *
+ * Transactions that write single rows do the same while none has been rejected lately.
  */
 export class OptimisticBatch extends Batch {
   private readonly firstState: KernelState;
   private readonly firstPrevious: Outcome | undefined;
   private readonly sealed: SealedRuns | undefined;
+  private readonly caution: Caution | undefined;
+  /** Null after a command that may be costly to repeat. Only the first edit can be undone cheaply. */
+  private cheapEdit: Edit | null;
   /** The commands so far, each followed by its denial. Null once the batch has started again. */
   private applied: (CommittedCommand<Parsed> | KernelError | undefined)[] | null = [];
 
   /** `sealed` has the runs that this replica has made for the op, as its primary. */
-  constructor(state: KernelState, previous?: Outcome, onTextWork?: (work: number) => void, sealed?: SealedRuns) {
+  constructor(
+    state: KernelState,
+    previous?: Outcome,
+    onTextWork?: (work: number) => void,
+    sealed?: SealedRuns,
+    caution?: Caution,
+  ) {
     super(state, previous, onTextWork);
     this.firstState = state;
     this.firstPrevious = previous;
     this.sealed = sealed;
+    this.caution = caution;
+    this.cheapEdit = this.draft.edit;
   }
 
   override applyParsed(entry: CommittedCommand<Parsed>, denial?: KernelError): Outcome {
     const { draft, applied } = this;
     applied?.push(entry, denial);
     const run = entry.command.type === 'Transaction' ? runOf(entry.command) : undefined;
-    if (run === undefined || applied === null) return super.applyParsed(entry, denial);
+    if (applied === null) return super.applyParsed(entry, denial);
+    if (run === undefined) return this.applyPlain(applied, entry, denial);
+    this.cheapEdit = null;
     const { tenantId } = entry.command as Parsed<'Transaction'>;
     const own = this.sealed?.get(run.position);
     const sealed = own?.compareWith(tenantId, run) === true ? own.changes : null;
@@ -40,13 +67,35 @@ export class OptimisticBatch extends Batch {
       const fits = sealed === null ? storeChanges(draft, tenantId, changes) : storeSealed(draft, tenantId, sealed);
       if (!fits) throw misfit;
     };
+    return this.attempt(applied, entry, denial);
+  }
+
+  private applyPlain(applied: readonly unknown[], entry: CommittedCommand<Parsed>, denial?: KernelError): Outcome {
+    const { draft, caution } = this;
+    const { command } = entry;
+    const isTransaction = command.type === 'Transaction';
+    const isCheap = isTransaction
+      ? command.reads === undefined && command.commands.every(isRowWrite)
+      : isRowWrite(command);
+    // Each command also takes a step of any background work.
+    if (!isCheap || draft.work.size > 0) this.cheapEdit = null;
+    if (!isCheap || !isTransaction || caution === undefined) return super.applyParsed(entry, denial);
+    if (caution.transactions === 0 && draft.edit === this.cheapEdit) draft.context.inPlaceOfRollback = misfit;
+    const outcome = this.attempt(applied, entry, denial);
+    const least = outcome.ok ? 0 : cautious.base + (cautious.perCommand * applied.length) / 2;
+    caution.transactions = Math.max(least, caution.transactions - 1);
+    return outcome;
+  }
+
+  private attempt(applied: readonly unknown[], entry: CommittedCommand<Parsed>, denial?: KernelError): Outcome {
+    const { context } = this.draft;
     try {
       return super.applyParsed(entry, denial);
     } catch (error) {
       if (error !== misfit) throw error;
       return this.startAgain(applied);
     } finally {
-      draft.context.storeOrThrow = undefined;
+      context.storeOrThrow = context.inPlaceOfRollback = undefined;
     }
   }
 

@@ -36,6 +36,8 @@ export class CommandContext {
   mutationWriter: RunWriter | null = null;
   /** Stores the changes of its run without a savepoint. It is set by a batch that can start again. */
   storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
+  /** If set, its savepoint keeps nothing for a rollback, and a rejection throws this. It is set by a batch that can start again. */
+  inPlaceOfRollback: Error | undefined = undefined;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
   /** Undefined if it returns no data. A rollback restores it. */

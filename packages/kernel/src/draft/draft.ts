@@ -273,19 +273,22 @@ export class Draft {
     const deferred: Deferred[] = [];
     this.savepoint = { edit, records, deferred, freedBytes: 0, freedRows: 0, reusesFreed: false };
     const effectCount = effects.length;
-    const saved = this.soFar();
-    this.edit = newEdit(edit.branch);
-    this.edit.copiesPages = edit.copiesPages;
-    this.digest = saved.digest.copy();
+    const saved = context.inPlaceOfRollback === undefined ? this.soFar() : null;
+    if (saved !== null) {
+      this.edit = newEdit(edit.branch);
+      this.edit.copiesPages = edit.copiesPages;
+      this.digest = saved.digest.copy();
+    }
     context.timerMoved = false;
     context.result = undefined;
     let problem = apply(this, command);
     for (let i = 0; i < deferred.length && problem === undefined; i++) problem = (deferred[i] as Deferred)();
     if (problem === undefined) {
-      endEdit(edit);
+      if (saved !== null) endEdit(edit);
       this.savepoint = savepoint;
       return undefined;
     }
+    if (saved === null) throw context.inPlaceOfRollback;
     dropEdit(this.edit);
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
     const { version, rules, session } = this;

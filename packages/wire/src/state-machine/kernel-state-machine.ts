@@ -158,7 +158,10 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   const { op, timestamp } = when;
   const { version, chained, sender, rowsMax, costs } = run;
   const sealed = run.forks?.sealedRunsOf(op);
-  const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), (work) => run.textWork.add(op, work), sealed);
+  // A batch that starts again would blur the costs of its commands.
+  const caution = costs === undefined ? run.staleRuns.caution : undefined;
+  const onTextWork = (work: number): void => run.textWork.add(op, work);
+  const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), onTextWork, sealed, caution);
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as Parsed;

@@ -1,4 +1,4 @@
-import { type KeptForks, type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
+import { type Caution, type KeptForks, type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
 
 /** How long a tenant's mutations go without a guard after one has failed: several round trips of the calls that run again. */
 const unguardedUs = 500_000;
@@ -8,6 +8,8 @@ const unguardedUs = 500_000;
  * starve its mutations. Their reads are therefore checked one by one for a while. This is not replicated.
  */
 export class StaleRuns {
+  /** The same kind of memory for plain transactions. */
+  readonly caution: Caution = { transactions: 0 };
   private readonly failedAt = new Map<number, number>();
   private readonly forks: KeptForks | undefined;
 
