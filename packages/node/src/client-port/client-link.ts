@@ -4,7 +4,7 @@ import { WebSocket } from 'ws';
 import type { ActionConnection } from '../actions/action-connection.ts';
 import type { Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
-import { cork } from '../network/cork-socket.ts';
+import { sendBinary } from '../network/send-binary.ts';
 import { clientSilentTicksMax, closeGraceMs, controlFramesMax, unhandledBytesMax } from '../network/socket-limits.ts';
 import { plainBytes } from '../peers/peer-link.ts';
 import type { Login } from '../security/authenticator.ts';
@@ -121,11 +121,8 @@ export class ClientLink {
     if (this.closing || this.socket.readyState !== WebSocket.OPEN) return true;
     const waiting = this.socket.bufferedAmount;
     if (waiting > this.queueBytesMax) return false;
-    cork(this.raw);
     this.sentBytes += frame.length;
-    // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
-    if (frame.length <= copiedBytesMax) this.raw.write(webSocketFrame(frame));
-    else this.socket.send(frame);
+    sendBinary(this.socket, this.raw, frame);
     if (waiting + frame.length > this.queueBytesMax / 4) this.socket.pause();
     return true;
   }
@@ -170,27 +167,4 @@ export class ClientLink {
     if (this.closing || !this.socket.isPaused || this.isBehind) return;
     if (this.socket.bufferedAmount <= this.queueBytesMax / 4) this.socket.resume();
   }
-}
-
-/** Bytes up to which copying a payload after its header costs less than writing the two separately. */
-const copiedBytesMax = 16_384;
-
-const finalBinary = 0x82;
-/** From this length on, the length follows in 16 bits. */
-const extendedLength = 126;
-
-let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
-
-/** A server's binary WebSocket frame (RFC 6455, 5.2) in one buffer. A payload that goes to many clients in a row is framed once. */
-function webSocketFrame(payload: Uint8Array): Buffer {
-  if (last?.payload === payload) return last.frame;
-  const { length } = payload;
-  const headerBytes = length < extendedLength ? 2 : 4;
-  const frame = Buffer.allocUnsafe(headerBytes + length);
-  frame[0] = finalBinary;
-  frame[1] = Math.min(length, extendedLength);
-  if (length >= extendedLength) frame.writeUInt16BE(length, 2);
-  frame.set(payload, headerBytes);
-  last = { payload, frame };
-  return frame;
 }

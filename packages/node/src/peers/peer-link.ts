@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../network/close-codes.ts';
 import { cork } from '../network/cork-socket.ts';
+import { sendBinary } from '../network/send-binary.ts';
 import { bulkReadBytesMin } from './bulk-arrivals.ts';
 import { decodePauseNotice, encodePauseNotice } from './pause-notices.ts';
 import type { PeerFigures } from './peer-figures.ts';
@@ -49,6 +50,7 @@ export const plainBytes = (data: Buffer): Uint8Array => new Uint8Array(data.buff
 export class PeerLink {
   private readonly socket: WebSocket;
   private raw: Duplex | null = null;
+  private readonly isDialer: boolean;
   private readonly events: PeerLinkEvents;
   private readonly queueBytesMax: number;
   private handshake: PeerHandshake | null;
@@ -74,6 +76,7 @@ export class PeerLink {
     options: { readonly handshake: HandshakeOptions; readonly queueBytesMax: number; readonly events: PeerLinkEvents },
   ) {
     this.socket = socket;
+    this.isDialer = options.handshake.side === 'dialer';
     this.events = options.events;
     this.queueBytesMax = options.queueBytesMax;
     this.handshake = new PeerHandshake(options.handshake);
@@ -180,8 +183,8 @@ export class PeerLink {
   }
 
   private write(frame: Uint8Array): void {
-    if (this.raw !== null) cork(this.raw);
-    this.socket.send(frame);
+    if (this.raw === null) this.socket.send(frame);
+    else sendBinary(this.socket, this.raw, frame, this.isDialer);
   }
 
   private onMessage(data: Buffer, isBinary: boolean): void {
