@@ -196,7 +196,11 @@ export class TransactionBuilder {
 }
 
 /** Replaces the handles that a callback returned with their results. Undefined if it returned anything else. */
-export function resolvePending(built: unknown, { pending }: Recording, results: readonly unknown[]): unknown {
+export function resolvePending(
+  built: unknown,
+  { pending }: Pick<Recording, 'pending'>,
+  results: readonly unknown[],
+): unknown {
   const resultOf = (handle: unknown): unknown => results[pending?.get(handle) ?? -1];
   if (!Array.isArray(built) && !isRecord(built)) return pending === null ? undefined : resultOf(built);
   if (!Object.values(built).every((handle) => pending?.has(handle))) return undefined;
@@ -241,6 +245,23 @@ export function scheduleCommand(
 
 type Done = TransactionResult & { readonly returned?: unknown };
 
+/**
+ * The part of a recording that its results need. If many pending transactions kept all of theirs, V8 would allocate later ones in
+ * its old generation, where they keep their contents alive until a full collection. It does that only for literals.
+ */
+class SentWrites {
+  declare readonly targets: Recording['targets'];
+  declare readonly pending: Recording['pending'];
+  /** Only their `returning` matters, and a command that has one also has a handle. */
+  declare readonly commands: readonly object[] | null;
+
+  constructor({ targets, pending, commands }: Recording) {
+    this.targets = targets.slice();
+    this.pending = pending;
+    this.commands = pending && commands;
+  }
+}
+
 /** Sends what `build` records. It is not an async function, which would add a suspended frame to every pending transaction. */
 export function runTransaction(
   database: Executor,
@@ -250,7 +271,10 @@ export function runTransaction(
 ): Promise<Done> {
   try {
     const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
-    return database.exec(tx.close(tenantId), options).then((done) => withResults(done, built, recording, options));
+    const sent = new SentWrites(recording);
+    // A chain of writes ends with a handle, which refers to the recording.
+    const wanted = sent.pending === null && built instanceof TransactionTable ? undefined : built;
+    return database.exec(tx.close(tenantId), options).then((done) => withResults(done, wanted, sent, options));
   } catch (error) {
     return Promise.reject(error);
   }
@@ -260,7 +284,7 @@ export function runTransaction(
 export function withResults(
   done: WriteResult,
   built: unknown,
-  recording: Recording,
+  recording: SentWrites,
   options: WriteOptions | undefined,
 ): Done | Promise<Done> {
   const results = resultsOf(done.result);
@@ -270,7 +294,7 @@ export function withResults(
 
 async function convertResults(
   given: Done['results'],
-  { targets, commands }: Recording,
+  { targets, commands }: SentWrites,
   options: WriteOptions | undefined,
 ): Promise<Done['results']> {
   const results = [...given];
@@ -278,12 +302,12 @@ async function convertResults(
   for (const [i, target] of targets.entries()) {
     const result = results[i];
     if (target !== undefined && result != null)
-      results[i] = await convertResult(target, commands[i], result, options, known);
+      results[i] = await convertResult(target, commands?.[i] ?? {}, result, options, known);
   }
   return results;
 }
 
-function doneOf(done: WriteResult, results: Done['results'], built: unknown, recording: Recording): Done {
+function doneOf(done: WriteResult, results: Done['results'], built: unknown, recording: SentWrites): Done {
   const { position, timestamp, op, isReplay, result } = done;
   const returned = resolvePending(built, recording, results);
   const whole = { position, timestamp, op, isReplay, result, results } as Done;
