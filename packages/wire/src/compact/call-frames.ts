@@ -16,7 +16,7 @@ import { messagesPerFrameMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
 import { compactMarker } from './marker.ts';
-import { slabBytes, SlabWriter } from './slab-writer.ts';
+import { slabBytes, SlabWriter } from '../slabs/slab-writer.ts';
 
 // From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body: `compactMarker`,
 // then for each message a tag byte, its numbers as i64, and its body after a u32 length.

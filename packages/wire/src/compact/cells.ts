@@ -1,7 +1,7 @@
 import { decodeUtf8, isWellFormed } from '@kimberlite/base';
 import type { Cell } from '@kimberlite/language';
 import type { ByteReader } from './byte-reader.ts';
-import type { SlabWriter } from './slab-writer.ts';
+import type { SlabWriter } from '../slabs/slab-writer.ts';
 
 // Single values in the kernel's packed form (language/src/packed/packed.ts). Each value has one encoding, and the readers
 // refuse any other, so the kernel can store and hash the bytes as they are.

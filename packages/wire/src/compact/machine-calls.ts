@@ -1,5 +1,5 @@
 import { pack } from '../encoding/msgpack.ts';
-import { SlabWriter } from './slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 
 const writer = new SlabWriter();
 /** MessagePack's token for a text with a 32-bit length. */

@@ -15,7 +15,7 @@ import {
   shapedValuesAt,
 } from './shaped-calls.ts';
 import { compactMarker, isCompact } from './marker.ts';
-import { SlabWriter } from './slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 
 // A compact request body is `compactMarker` and 1 to `commandsPerRequestMax` commands, each in one of these forms:
 //   `msgpackTag` · length u32 · any command in MessagePack

@@ -4,7 +4,7 @@ import type { Expecting, Query } from '@kimberlite/language';
 import { type ByteReader, i32At, viewOf } from './byte-reader.ts';
 import { ParseCache } from './parse-cache.ts';
 import { compactMarker } from './marker.ts';
-import { SlabWriter } from './slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 
 // From protocol version 3, every data command can be sent as a shape and packed values (see language/src/shapes). Until it joins
 // a request, a shaped call is:

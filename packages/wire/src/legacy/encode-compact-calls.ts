@@ -2,7 +2,7 @@ import { encodeUtf8, isNatural } from '@kimberlite/base';
 import { type Cell, checkRow, validate } from '@kimberlite/kernel';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import { compactMarker } from '../compact/marker.ts';
-import { SlabWriter } from '../compact/slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 import { kinds, optionNames, readCompactGet } from './read-compact-calls.ts';
 
 // Released exports, with which tests and the simulator stand in for older clients. The SDK does not use them. Both return null for

@@ -41,7 +41,7 @@ import {
   type SuffixMark,
   type Vitals,
 } from '@kimberlite/vsr';
-import { SlabWriter } from '../compact/slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 import { frameHeaderBytes } from '../frame.ts';
 import { headersPerMessageMax, peerTextBytesMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';

@@ -13,7 +13,7 @@ import {
 import { sentType } from '../legacy/sent-type.ts';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import { compactMarker } from '../compact/marker.ts';
-import { SlabWriter } from '../compact/slab-writer.ts';
+import { SlabWriter } from '../slabs/slab-writer.ts';
 
 // Answers a read by key by copying the row's stored cells. compact/row-answer.ts has the layout.
 
