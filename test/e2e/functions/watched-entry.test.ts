@@ -8,7 +8,10 @@ import { expect, test } from 'vitest';
 const program = fileURLToPath(new URL('watched-process.mjs', import.meta.url));
 
 test.concurrent.each([
-  ['the watchdog terminates any endless handler, and nothing else', ['results', 'endless', 'queues', 'late', 'race']],
+  [
+    'the watchdog terminates any endless handler, and nothing else',
+    ['results', 'endless', 'queues', 'late', 'race', 'lost'],
+  ],
   [
     'signals and logging work as usual, and so does the timeout if the watchdog sleeps or has gone',
     ['signal', 'logged', 'asleep', 'unwatched'],

@@ -108,6 +108,17 @@ const scenarios = {
       for (const endMs = performance.now() + 10; performance.now() < endMs; ) run(() => spin((round % 8) / 200), 0);
     }
   },
+  async lost() {
+    // The end of an inner timeout cancels every termination, which now and then includes the watchdog's.
+    const withTimeouts = () => {
+      while (word('entry') > entryStates.none) assert.throws(() => runInThisContext('for (;;);', { timeout: 1 }));
+    };
+    for (let round = 0; round < rounds; round++) run(withTimeouts, 1);
+    isTerminated(spin);
+    await new Promise(setImmediate);
+    scenarios.results();
+    isTerminated(spin);
+  },
   async late() {
     run(() => setTimeout(spin), ampleMs);
     await until(() => isTerminated(spin) ?? faults.length > 0);

@@ -36,12 +36,15 @@ let session: Session | null | undefined;
 let current: Entry | null = null;
 let lastId = 0;
 let hasPrinted = false;
+/** After a termination that did not reach the evaluation, V8 refuses further ones until the stack has been empty. */
+let hasLostTermination = false;
 
 /** Returns only if the watchdog could not send the termination, or if a `vm` timeout inside the work has cancelled it. */
 function awaitTermination(): void {
   while (load(activity, words.entry) === entryStates.claimed)
     wait(activity, words.entry, entryStates.claimed, arrival.eachMs);
   for (let i = 0; i < arrival.waits; i++) wait(activity, words.entry, entryStates.sent, arrival.eachMs);
+  hasLostTermination = true;
 }
 
 function runCurrent(): void {
@@ -84,7 +87,7 @@ function connect({ Session }: NonNullable<typeof inspector>): Session | null {
 /** A debugger's own evaluations could take a termination, and it would be notified of every entry. */
 function usableSession(): Session | null {
   if (inspector === null || current !== null || load(activity, words.isTiming) === 0) return null;
-  if (inspector.url() !== undefined) return null;
+  if (hasLostTermination || inspector.url() !== undefined) return null;
   if (session === undefined) session = connect(inspector);
   return session;
 }
@@ -105,6 +108,7 @@ export function enterWatched(work: () => void, timeoutMs: number): 'done' | 'ter
     store(activity, words.entry, entryStates.none);
   }
   if (hasPrinted) discardPrinted();
+  if (hasLostTermination) runAs(null, () => setImmediate(() => (hasLostTermination = false)));
   if (entry.state === 'threw') throw entry.error;
   return entry.state === 'returned' ? 'done' : entry.state === 'running' ? 'terminated' : 'unavailable';
 }
