@@ -1,4 +1,5 @@
 // Prints what handlers would observe of requests and responses: with the argument `lazy` as in the child, and otherwise natively.
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { inspect } from 'node:util';
 import { installLazyBodies } from '../../../packages/node/dist/actions/child/lazy-bodies.js';
@@ -77,6 +78,8 @@ const responses = {
     () => new Response('x', { status: 204 }),
     () => new Response('x', { status: 99 }),
     () => new (class Own extends Response {})('x'),
+    () => new Response('', { headers: { 'content-length': '5' } }),
+    () => new Response('plain', { headers: { 'content-encoding': 'gzip', 'content-length': '9' } }),
     () => Response.json([1]),
     () =>
       Response.json(
@@ -107,6 +110,28 @@ for (let round = 0; round < Number(process.env.ROUNDS ?? 600); round++) {
   const made = Promise.resolve().then(pick(makers));
   for (const use of [pick(uses), pick(uses), pick(uses)])
     observed.push(`${round} ${use}: ${JSON.stringify(await made.then(use).catch(String))?.slice(0, 200)}`);
+}
+
+/** What the node receives of a response. */
+async function sent(method, response) {
+  const parts = [];
+  const exchange = new RouteExchange(1, { method }, undefined, (part) =>
+    setImmediate(() => exchange.more(parts.push(part))),
+  );
+  await exchange.respond(response, true);
+  const last = exchange.last();
+  await new Promise(setImmediate);
+  parts.push(last);
+  return [parts[0].head, hash('sha256', Buffer.concat(parts.map(({ payload }) => Buffer.from(payload))))];
+}
+
+// A static import would load `node:http` as a module, and with it undici.
+const { RouteExchange } = await import('../../../packages/node/dist/actions/child/route-exchange.js');
+for (const method of ['GET', 'HEAD']) {
+  for (const make of responses.makers) {
+    const sending = Promise.resolve().then(() => sent(method, make()));
+    observed.push(`${method} ${make}: ${JSON.stringify(await sending.catch(String))}`);
+  }
 }
 
 const source = sourceOf('POST', '1');

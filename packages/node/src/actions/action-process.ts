@@ -8,7 +8,7 @@ import { Executor } from './child/executor.ts';
 import { Spool, type SpoolOptions } from './child/spool.ts';
 import { Channel } from './protocol/channel.ts';
 import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './protocol/limits.ts';
-import type { FromChild, FromExecutor, Load, Thrown, SentToExecutor } from './protocol/messages.ts';
+import type { FromChild, FromExecutor, Load, Thrown, SentFromExecutor, SentToExecutor } from './protocol/messages.ts';
 import type { Printed } from './protocol/printed.ts';
 
 /** Where the handlers of one module run. */
@@ -30,7 +30,18 @@ export interface ProcessEvents {
 
 /** Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks apply. */
 export function runInThisProcess(functions: Functions, events: ProcessEvents, spool: SpoolOptions): ActionProcess {
-  const executor = new Executor(functions, (message) => void setImmediate(events.message, message), new Spool(spool));
+  const received = (message: SentFromExecutor): FromExecutor => {
+    if (message.type !== 'part') return message;
+    return {
+      ...message,
+      payload: typeof message.payload === 'string' ? Buffer.from(message.payload) : message.payload,
+    };
+  };
+  const executor = new Executor(
+    functions,
+    (message) => void setImmediate(events.message, received(message)),
+    new Spool(spool),
+  );
   const send = (message: SentToExecutor): void =>
     executor.receive(message.type === 'returned' ? { ...message, payload: message.payload.toString() } : message);
   return { isReady: true, send, kill: () => {} };

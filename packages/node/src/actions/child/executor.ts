@@ -4,7 +4,7 @@ import { KimberliteError } from '@kimberlite/client/internal';
 import { type Action, type Functions, reject, type RouteContext } from '@kimberlite/functions';
 import { encodeReturned, isRejection, messageLengthMax, parseInput } from '@kimberlite/functions/runtime';
 import { describeThrown } from '../../containment/places.ts';
-import type { FromExecutor, Job, RunEnd, Thrown, ToExecutor } from '../protocol/messages.ts';
+import type { Job, RunEnd, SentFromExecutor, Thrown, ToExecutor } from '../protocol/messages.ts';
 import { IdleWatch } from './idle-watch.ts';
 import { RouteExchange } from './route-exchange.ts';
 import { RunContext } from './run-context.ts';
@@ -55,7 +55,7 @@ async function endWith(returned: unknown, run: RunContext): Promise<RunEnd> {
 /** Runs the handlers of one module's actions and routes. */
 export class Executor {
   private readonly functions: Functions;
-  private readonly send: (message: FromExecutor) => void;
+  private readonly send: (message: SentFromExecutor) => void;
   private readonly runs = new YoungMap<number, Running>();
   private readonly inbox: ToExecutor[] = [];
   private readonly spool: Spool;
@@ -65,7 +65,7 @@ export class Executor {
   );
   private sliceEndMs = 0;
 
-  constructor(functions: Functions, send: (message: FromExecutor) => void, spool: Spool) {
+  constructor(functions: Functions, send: (message: SentFromExecutor) => void, spool: Spool) {
     this.spool = spool;
     this.functions = functions;
     this.send = send;
@@ -157,7 +157,7 @@ export class Executor {
       address: address?.split('#')[0],
     });
     return Promise.resolve(definition.handler(own, exchange.source.request())).then((response) =>
-      exchange.respond(response),
+      exchange.respond(response, !context.isCalling),
     );
   }
 }

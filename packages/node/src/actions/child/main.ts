@@ -9,7 +9,7 @@ import { loadFunctions } from '../../functions/load-functions.ts';
 import { tapOutput } from '../../logging/handler-output.ts';
 import { Channel } from '../protocol/channel.ts';
 import { heartbeatMs } from '../protocol/limits.ts';
-import type { FromChild, Load, ToExecutor } from '../protocol/messages.ts';
+import type { FromChild, Load, SentFromExecutor, ToExecutor } from '../protocol/messages.ts';
 import { type Printed, PrintedSender } from '../protocol/printed.ts';
 import { Executor, thrownOf } from './executor.ts';
 import { startGuardThread } from './guard-thread.ts';
@@ -28,10 +28,11 @@ const collectFromShare = 1 / 3;
 const largeReadsShare = 1 / 12;
 
 let executor: Executor | undefined;
-const channel = new Channel<FromChild | Printed, Load | ToExecutor>(new Socket({ fd: 3 }), (message) =>
-  message.type === 'load' ? void load(message) : executor?.receive(message),
+const channel = new Channel<FromChild | SentFromExecutor | Printed, Load | ToExecutor>(
+  new Socket({ fd: 3 }),
+  (message) => (message.type === 'load' ? void load(message) : executor?.receive(message)),
 );
-const send = (message: FromChild): void => channel.send(message);
+const send = (message: FromChild | SentFromExecutor): void => channel.send(message);
 // A handler that exits must not take the results of finished runs with it.
 process.on('exit', channel.flush);
 

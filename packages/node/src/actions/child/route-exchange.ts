@@ -13,6 +13,10 @@ const chunksMax = 256;
 /** A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent before that read. */
 const copiedBytesMax = 16_777_216;
 
+/** A UTF-16 unit takes at most three bytes. An encoding must be tested, and the empty body of a HEAD keeps the handler's length. */
+const isSentWhole = (text: string, { encoding }: ResponseHead): boolean =>
+  text !== '' && 3 * text.length <= chunkBytesMax && encoding === undefined;
+
 /** Gives a route its `Request`, and sends its `Response` to the node no faster than the caller reads. */
 export class RouteExchange {
   readonly source: RequestSource;
@@ -32,6 +36,8 @@ export class RouteExchange {
   private isByteStream = false;
   /** Set until it has been sent. */
   private head: ResponseHead | undefined;
+  /** A body that the last part carries as it is. */
+  private wholeText: string | undefined;
   private readonly unsent: UnsentBytes;
   /** The chunks that the response's body has yielded. */
   private chunksRead = 0;
@@ -90,29 +96,36 @@ export class RouteExchange {
     this.reader?.cancel().catch(() => {});
     this.upload?.error(new DOMException('the request has ended before its body was read', 'AbortError'));
     this.upload = undefined;
+    this.wholeText = undefined;
     this.unsent.clear();
     this.pulled?.();
     this.wake?.();
   }
 
-  /** Resolves once the rest fits the last part. It does not keep the response, which has its own copy of the body. */
-  respond(response: unknown): Promise<void> {
+  /**
+   * Resolves once the rest fits the last part. It does not keep the response, which has its own copy of the body.
+   * @param endsRun Whether the run has no calls to wait for, so that the last part follows at once.
+   */
+  respond(response: unknown, endsRun = false): Promise<void> | undefined {
     const unread = unreadResponseOf(response);
     if (!(response instanceof Response) || (unread === undefined && response.type === 'error'))
       throw new TypeError("a route must return a Response, such as new Response('ok')");
     const text = unread?.text ?? unreadTextOf(response);
     if (text === undefined) this.reader = (this.untested = response.body)?.getReader();
-    else this.keep({ done: false, value: text });
     this.adoptSpooledBody();
     this.head = unread?.isPlain === true ? plainHead(unread.contentType) : headOf(response);
     if (this.isCancelled) this.cancel();
+    else if (text !== undefined) {
+      if (endsRun && isSentWhole(text, this.head)) return void (this.wholeText = text);
+      this.keep({ done: false, value: text });
+    }
     return this.pump();
   }
 
   /** The part that completes the response. It also ends the request's body. */
-  last(): ResponsePart {
+  last(): ResponsePart<Uint8Array | string> {
     clearImmediate(this.flushing);
-    const part = this.take(true);
+    const part = this.wholeText === undefined ? this.take(true) : this.takeWhole(this.wholeText);
     if (this.upload !== undefined) this.cancel();
     return part;
   }
@@ -204,6 +217,12 @@ export class RouteExchange {
       this.failure = error;
     }
     if (isHead || this.failure !== undefined) this.cancel();
+  }
+
+  private takeWhole(payload: string): ResponsePart<string> {
+    const { run, head } = this;
+    if (head !== undefined) head.length = Buffer.byteLength(payload);
+    return { type: 'part', run, head, payload, heldBytes: 0, spooledBytes: 0, isLast: true };
   }
 
   private take(isLast: boolean): ResponsePart {

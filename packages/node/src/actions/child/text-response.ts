@@ -29,7 +29,7 @@ export class TextResponse {
     return this.built !== undefined;
   }
 
-  /** A real response without the body. The first call decides its status and headers. */
+  /** A real response with the status and headers, which the first call decides. */
   head(init?: ResponseInit): Response {
     if (this.builtHead !== undefined) return this.builtHead;
     const { headers } = (this.builtHead = new this.Native(null, init));
@@ -39,8 +39,14 @@ export class TextResponse {
 
   /** A real response with the body. It follows the head's headers, which `clone`, `blob` and `formData` read. */
   real(): Response {
-    const head = this.head();
+    const head = this.builtHead;
+    if (head === undefined) {
+      this.built = this.builtHead = new this.Native(Buffer.from(this.text));
+      this.built.headers.set('content-type', this.contentType);
+      return this.built;
+    }
     if (this.built === undefined) return (this.built = new this.Native(Buffer.from(this.text), head));
+    if (this.built === head) return head;
     const { headers } = this.built;
     for (const name of Array.from(headers.keys())) headers.delete(name);
     for (const [name, value] of head.headers) headers.append(name, value);

@@ -104,11 +104,11 @@ export interface ResponseHead {
 }
 
 /** Except for the last part, the executor sends a further one only after `more`. */
-export interface ResponsePart {
+export interface ResponsePart<Body = Uint8Array> {
   readonly type: 'part';
   readonly run: number;
   readonly head: ResponseHead | undefined;
-  readonly payload: Uint8Array;
+  readonly payload: Body;
   /** The memory that the rest of the body takes in the executor. */
   readonly heldBytes: number;
   /** The disk space that it takes. */
@@ -150,6 +150,9 @@ export type FromExecutor = { readonly run: number } & (
   | { readonly type: 'dropped' }
   | ResponsePart
 );
+
+/** The executor may give a whole body as text. The node gets it as UTF-8. */
+export type SentFromExecutor = FromExecutor | ResponsePart<Uint8Array | string>;
 
 /** The first message to a child. It has the texts that the node loaded, because the files may have changed since. */
 export interface Load {
