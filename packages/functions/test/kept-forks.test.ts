@@ -148,6 +148,23 @@ test('the primary reads no entry of its own runs, and then keeps nothing', () =>
   next.mockRestore();
 });
 
+test('a commit finds rows that the op before it has moved to other slots and pages', () => {
+  const primary = start();
+  const bio = 'b'.repeat(500);
+  const users = (...step) => ['users', ...step];
+  primary.send([run(...range(20, (i) => users('insert', { id: 100 * (i + 1), team: 0, bio })))]);
+  for (const count of [1, 40]) {
+    const first = expand(primary, run(...range(count, (i) => users('insert', { id: count + i, team: 0, bio }))));
+    const late = run(users('update', { id: 500 }, { bio: null }), users('insert', { id: 1900 + count, team: 1 }));
+    const second = expandOp(primary, [[late]], [first]);
+    const next = vi.spyOn(MutationReader.prototype, 'next');
+    expect(codes([first, second].flatMap((op) => primary.commit(op)))).toEqual(['ok', 'ok']);
+    // Only the backup has read the two runs, so the primary has not had to start again.
+    expect(new Set(next.mock.contexts).size).toBe(2);
+    next.mockRestore();
+  }
+});
+
 describe('a fork is not kept', () => {
   test('after a termination', () => {
     for (let readings = 2; readings < 20; readings++) {

@@ -255,7 +255,7 @@ export class Fork {
   ): boolean {
     const { draft } = this;
     const { position, usedBytes } = draft;
-    const writer = recording.run === undefined ? null : new SealingWriter(this.entries);
+    const writer = recording.run === undefined ? null : new SealingWriter(this.entries, draft, recording.tenantId);
     const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
     draft.context.mutationWriter = writer;
     const problem = draft.atomically(() => {

@@ -1,17 +1,19 @@
 import type { Lanes } from '@kimberlite/language';
 import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
 import { checkOf, entryKinds, MutationWriter } from '@kimberlite/language/mutations';
-import { equalBytesAfter, isSameHash, type RowView } from '@kimberlite/language/packed';
+import { equalBytesAfter, isSameHash, type PackedWriter, type RowView } from '@kimberlite/language/packed';
 import type { EntryMove } from '../commands/rows/entry-moves.ts';
+import type { Draft } from '../draft/draft.ts';
 import type { WordChanges } from '../indexes/text-index.ts';
 import { readRow, recordAt } from '../rows/row-record.ts';
 import { keepRecord, slab } from '../storage/pages/forked-records.ts';
+import type { KeyPlace } from '../storage/pages/page-tree.ts';
 
 // The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary has done
 // that already on its fork, so it keeps the results until the run commits.
 
 /** An entry of a run, with all that the fork has derived from it. */
-export class SealedChange {
+export class SealedChange implements KeyPlace {
   readonly kind: number;
   readonly table: string;
   readonly tableIndex: number;
@@ -23,6 +25,8 @@ export class SealedChange {
   words: WordChanges | null = null;
   head = 0;
   tail = 0;
+  page: KeyPlace['page'] = null;
+  slot = 0;
 
   constructor(kind: number, table: string, tableIndex: number, key: string, value: number) {
     this.kind = kind;
@@ -36,9 +40,20 @@ export class SealedChange {
 /** Part of a row's hash, cut to the integers that V8 stores without an allocation. */
 export const oldCheck = (old: RowView | null): number => (old === null ? -1 : checkOf(old) >>> 2);
 
+/** The changes of a run that note their row's place. Each may keep a page in memory that the cache has evicted. */
+const placesMax = 256;
+
 /** Writes a run's entries, and keeps a `SealedChange` for each. */
 export class SealingWriter extends MutationWriter {
   readonly changes: SealedChange[] = [];
+  private readonly draft: Draft;
+  private readonly tenantId: number;
+
+  constructor(buffer: PackedWriter, draft: Draft, tenantId: number) {
+    super(buffer);
+    this.draft = draft;
+    this.tenantId = tenantId;
+  }
 
   /** Returns a copy of the row that stays valid. */
   override put(
@@ -78,6 +93,8 @@ export class SealingWriter extends MutationWriter {
   private add(kind: number, table: string, key: string, value: number): SealedChange {
     const change = new SealedChange(kind, table, this.tableIndex, key, value);
     if (this.isComplete) this.changes.push(change);
+    if (key !== '' && this.changes.length <= placesMax)
+      this.draft.table(this.tenantId, table)?.rows.newestTree.notePlace(change);
     return change;
   }
 }

@@ -86,6 +86,7 @@ export function storeChanges(draft: Draft, tenantId: number, { memory, from, to 
 
 function storeSealedRow(draft: Draft, table: TableState, change: SealedChange): boolean {
   const { key, value, row, moves, words } = change;
+  table.rows.newestTree.returnTo(change);
   const old = table.rows.get(key) ?? null;
   if (oldCheck(old) !== value) return false;
   if (words !== null) draft.context.onTextWork?.(words.work);

@@ -112,6 +112,7 @@ export abstract class PageDirectory {
     const pages = isInRead ? this.pages.apart(edit) : this.pages;
     const changed = isInRead ? (this.changed?.apart(edit) ?? null) : this.changed;
     for (const page of old) {
+      page.isReplaced = true;
       gapCount -= Number(page.isGap);
       if (page.isGap) patchBytes -= page.memoryBytes;
       else pageBytes -= page.memoryBytes;

@@ -42,6 +42,13 @@ export interface RecordAt {
   readonly at: number;
 }
 
+/** Where a search for a key has ended. */
+export interface KeyPlace {
+  readonly key: string;
+  page: Page | null;
+  slot: number;
+}
+
 const fits = (liveBytes: number, count: number): boolean =>
   count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
 const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
@@ -65,6 +72,22 @@ export class PageTree extends PageDirectory implements RecordSource {
     if (index < 0) return null;
     this.foundAt = this.lastPage.offset(index);
     return this.lastPage.block;
+  }
+
+  /** Fills in the place if the last search was for its key. */
+  notePlace(place: KeyPlace): void {
+    if (place.key !== this.lastKey) return;
+    place.page = this.lastPage;
+    place.slot = this.lastIndex;
+  }
+
+  /** Spares the next search for the key, unless its page has left the tree. The place may be of any age, and of any tree. */
+  returnTo({ key, page, slot }: KeyPlace): void {
+    if (page === null || page.isReplaced || page.owner !== this.edit) return;
+    const isInSlot = slot >= 0 && slot < page.count && compareKey(page.data, page.offset(slot), key, page.skip) === 0;
+    this.lastIndex = isInSlot ? slot : page.search(key);
+    this.lastPage = page;
+    this.lastKey = key;
   }
 
   seek(bound: string | undefined, up: boolean): RecordCursor {

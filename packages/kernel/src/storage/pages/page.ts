@@ -98,6 +98,8 @@ export class Page implements KeyRange {
   /** A gap has only patches to the base's records in its range (see segments/patches.ts), and never changes. */
   readonly isGap: boolean;
   usedAt = pageLoads.count;
+  /** Set before a tree takes it out of its directory. */
+  isReplaced = false;
   /** At least that of every mark. Writes are marked with it. */
   generation: number;
   readonly low: string;
