@@ -1,4 +1,4 @@
-import { type Canary, functions, kernel, plain, rareSeedsMax, wire } from './canary.ts';
+import { type Canary, functions, kernel, plain, rareSeedsMax, sim, vsr, wire } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
 // Transactions that read, and functions (pitfalls 77 to 79, and 86). The workload of programs finds these.
@@ -134,6 +134,46 @@ export const inFunctions: readonly Canary[] = [
     caughtBy: { kind: 'issue-order' },
     // A query and a later write must be in flight together.
     world: { ...withWorkload({ programRate: 0.8, window: 8, thinkUs: 60_000, bursts: true }), seconds: 1.5 },
+  },
+  {
+    ...plain,
+    id: '79.3',
+    name: "a fork outlives a view change: a former primary commits its own records in place of the new primary's",
+    patches: [
+      vsr('r.machine.discardExpansions?.();', '', 'function leaveView'),
+      kernel('own?.compareWith(tenantId, run) === true', 'own !== undefined'),
+      kernel('this.sealed.find((each) => each.op === op)', 'this.sealed[0]'),
+      kernel('each.op >= op && ', ''),
+    ],
+    caughtBy: { kind: 'state-hash' },
+    world: { ...world, faults: ['partition'], seconds: 4 },
+  },
+  {
+    ...inPrograms,
+    id: '79.4',
+    name: 'a fork outlives a failed guard: the primary commits the records of a run that its backups reject',
+    patches: [
+      wire('this.forks?.discard();', ''),
+      kernel('const own = this.sealed?.get(run.position);', 'const own = (run.own = this.sealed?.get(run.position));'),
+      kernel('if (!isCurrent(draft, tenantId, run))', 'if (!run.own && !isCurrent(draft, tenantId, run))'),
+    ],
+    caughtBy: { kind: 'serializability' },
+  },
+  {
+    ...plain,
+    id: '79.5',
+    name: "a fork outlives a termination: the next op runs on the terminated handler's writes",
+    patches: [functions('if (this.endedMs !== null)', 'if (true)')],
+    caughtBy: { kind: 'performance', message: 'stale fork' },
+    // Ops overlap only while all queued requests are calls of one tenant.
+    sharedPatches: [
+      sim("Array(6).fill('mutation')", "Array(600).fill('mutation')", 'writerSteps'),
+      sim('programTenants[randomChance(random, 0.75) ? 0 : 1]', 'programTenants[0]'),
+      sim('randomPick(random, [0, 0.005, 0.02])', '0.01'),
+      sim('randomPick(random, [0, 0.03, 0.15])', '0'),
+    ],
+    world: { ...withWorkload({ programRate: 1, window: 4, thinkUs: 2_000 }), seconds: 1.5 },
+    seedsMax: 20,
   },
   {
     ...inPrograms,

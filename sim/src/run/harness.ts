@@ -88,6 +88,7 @@ export class Harness {
         scheduler,
         hasher: this.cluster.hasher,
         isCalm: () => !this.workload.running,
+        fail: (kind, message) => this.cluster.fail(kind, message),
       });
     };
     const checkers = plan.moves && new FleetCheckers(plan.workload);

@@ -10,7 +10,8 @@ import {
   z,
 } from '@kimberlite/functions';
 import { FunctionRunner, type SegmentReads, withFunctions } from '@kimberlite/functions/runtime';
-import { createKernelStateMachine } from '@kimberlite/wire';
+import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
+import type { Fail } from '../checkers/checker.ts';
 import type { SimulatedStateMachine } from '../environment/cluster.ts';
 import { SimSandbox } from '../environment/sandbox.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
@@ -33,6 +34,7 @@ import {
 } from './programs.ts';
 import { accountFunctions } from './accounts.ts';
 import { actionFunctions } from './actions.ts';
+import { ranOnStaleFork } from './check-forks.ts';
 import { gatewayFunctions } from './gateway-functions.ts';
 import { projectFunctions } from './project-functions.ts';
 import { type Deployments, ticketFunctions, ticketTable } from './ticket-functions.ts';
@@ -132,6 +134,7 @@ export interface ProgramMachineOptions {
   /** Whether the clients have stopped. */
   readonly isCalm: () => boolean;
   readonly deployments: Deployments;
+  readonly fail?: Fail;
 }
 
 /** May load a module without any function for a moment, and then rolls it back. */
@@ -152,6 +155,15 @@ function planBadRelease(runner: FunctionRunner, load: () => void, options: Progr
 /** The tickets' table comes and goes, and their mutation may fail. */
 const lastingTables = ({ tables }: KernelState): number =>
   tables.size - Number(tables.has(namedKey(ticketTenant, ticketTable)));
+
+const checkingForks = (machine: KernelStateMachine, { fail }: ProgramMachineOptions): KernelStateMachine => ({
+  ...machine,
+  expand: (state, op) => {
+    const bodies = machine.expand?.(state, op) ?? [];
+    if (ranOnStaleFork(machine, state, op, bodies)) fail?.('performance', `op ${op.op} ran on a stale fork`);
+    return bodies;
+  },
+});
 
 /** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
 export function machineWithPrograms(options: ProgramMachineOptions): SimulatedStateMachine {
@@ -180,7 +192,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
   planBadRelease(runner, load, options);
   const kernel = createKernelStateMachine();
   const isPublic = (_tenantId: number, name: string | null): boolean => name === null || runner.isPublic(name);
-  if (randomChance(random, 0.5)) return { isPublic, ...withFunctions(kernel, runner) };
+  if (randomChance(random, 0.5)) return { isPublic, ...checkingForks(withFunctions(kernel, runner), options) };
   // Guards and checked reads then meet conflicts equally often.
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
