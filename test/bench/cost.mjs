@@ -1,7 +1,7 @@
 // What a call costs the primary's thread, without sockets, disks or the sandbox. Linux only.
 //
 //   npm run bench -- cost [--loads orders,list] [--systems .,sqlite,maps] [--runs 4] [--turns 100] [--warm-up 100] [--rows 100000]
-//     [--per-op 16] [--overlap] [--backup] [--quick] [--profile] [--json]
+//     [--per-op 16] [--overlap] [--backup] [--checkpoint-turns N] [--quick] [--profile] [--json]
 //
 //   orders        TPC-C's new-order and payment in turn
 //   list          An author's 20 newest posts
@@ -18,6 +18,7 @@
 // --per-op   Calls in an op. Default: 16, and 128 for transfers.
 // --overlap  Runs each op's mutations while the op before it is in flight, as a busy primary does.
 // --backup   Also applies the log as a backup does, and compares the hashes.
+// --checkpoint-turns  Stores the state as segments after every N turns of writes, and reports that apart from `us`.
 // --quick    Changes the defaults to one run of 50 turns after 50, on 20,000 rows.
 // --profile  Prints where each system spent its measured turns. That slows them.
 //
@@ -44,7 +45,7 @@ const options = readArguments({
   json: false,
 });
 
-for (const [name, min] of Object.entries({ runs: 1, turns: 1, warmUp: 0, rows: 100, perOp: 0 })) {
+for (const [name, min] of Object.entries({ runs: 1, turns: 1, warmUp: 0, rows: 100, perOp: 0, checkpointTurns: 0 })) {
   if (!Number.isInteger(options[name]) || options[name] < min) refuse(`${name} must be an integer of at least ${min}`);
 }
 const chosen = options.loads.split(',');

@@ -15,6 +15,7 @@ export const costDefaults = {
   warmUp: 100,
   rows: 100_000,
   perOp: 0,
+  checkpointTurns: 0,
   overlap: false,
   backup: false,
   profile: false,

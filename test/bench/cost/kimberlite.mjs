@@ -100,6 +100,24 @@ class Replica {
   }
 }
 
+/** Returns a function that stores and adopts the replica's state. The segments stay in memory, and so do all pages. */
+function checkpointer(replica, hasher) {
+  const segments = new Map();
+  const states = replica.machine.segmented({
+    source: { read: (name) => segments.get(name) },
+    hasher,
+    cacheBytes: 2 ** 40,
+  });
+  return () => {
+    const steps = states.store(replica.state, true);
+    replica.state = replica.machine.branch(replica.state);
+    let step = steps.next();
+    for (; !step.done; step = steps.next())
+      if (step.value !== null) segments.set(step.value.name, Buffer.from(step.value.bytes));
+    Array.from(step.value.adopt(() => replica.state));
+  };
+}
+
 function defineSchema(api, tables) {
   const define = ([name, { columns, primaryKey, references }]) => [
     name,
@@ -176,5 +194,13 @@ export async function kimberlite(load, options) {
   if (Object.values(load.functions).every(({ kind }) => kind === 'query')) return read;
   const commandOf = ([name, input]) =>
     load.functions[name].command?.(input) ?? { type: 'Invoke', name, input: sdk.encodeValue(input) };
-  return (mutations) => write(mutations.map(commandOf));
+  const takeTurn = (mutations) => write(mutations.map(commandOf));
+  if (options.checkpointTurns === 0) return takeTurn;
+  const checkpoint = checkpointer(primary, platform.nodeHasher);
+  checkpoint();
+  let turns = 0;
+  return (mutations) => ({
+    ...takeTurn(mutations),
+    checkpointUs: ++turns % options.checkpointTurns === 0 ? onThread(checkpoint).us : 0,
+  });
 }
