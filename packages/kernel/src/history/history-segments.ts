@@ -53,7 +53,10 @@ interface Unread {
 export function readNode(value: Plain, unread: Unread, loaders: HistoryLoaders): ChunkNode | undefined {
   const [head, tables, counts, positions, channels]: readonly unknown[] = Array.isArray(value) ? value : [];
   if (!areNaturals(head)) return undefined;
-  const [height = 0, firstTimestamp = 0, lastPosition = 0, a = 0, b = 0, c = 0, d = 0, ...ofChunk] = head;
+  const [height = 0, firstTimestamp = 0, position = 0, a = 0, b = 0, c = 0, d = 0, ...ofChunk] = head;
+  // Beside timestamps, V8 holds small integers as floats. Without `trunc`, they would turn the state's counts into floats too, and
+  // V8 would compile the kernel again.
+  const lastPosition = Math.trunc(position);
   const link = new Digest(a | 0, b | 0, c | 0, d | 0);
   if (height > 0) {
     const name = unread.branches.shift();
@@ -80,8 +83,8 @@ export function readNode(value: Plain, unread: Unread, loaders: HistoryLoaders):
     lastPosition,
     link,
     lastTimestamp,
-    version1Bytes,
-    version2Bytes,
+    version1Bytes: Math.trunc(version1Bytes),
+    version2Bytes: Math.trunc(version2Bytes),
     shapes,
     blocks,
     channels,

@@ -67,10 +67,15 @@ export class Prepacked extends SelfPacking {
   }
 }
 
+const noBytes = /* @__PURE__ */ new Uint8Array(0);
+const noData = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(0));
+
 /** A growing, reusable byte buffer. It always has space for the hash's padding. */
 export class PackedWriter {
-  bytes: Uint8Array;
-  data: DataView;
+  // V8 treats a field as constant until it first changes, and then discards all code that reads it. These change in the constructor,
+  // or that would happen under load, when the first writer grows.
+  bytes: Uint8Array = noBytes;
+  data: DataView = noData;
   /** Counts resets, which invalidate views of what was written. */
   stamp = 0;
   length = 0;

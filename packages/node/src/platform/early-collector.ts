@@ -30,10 +30,15 @@ export function startCollection(grownBytes = 0): void {
     if (error instanceof RangeError) return;
     throw error;
   }
-  // A transfer to a closed port frees it at once. As long as it is allocated, V8 is past its limit and hurries.
+  // As long as it is allocated, V8 is past its limit and hurries.
+  free(trigger);
+}
+
+/** A transfer to a closed port frees a buffer at once. */
+function free(buffer: ArrayBuffer): void {
   const { port1 } = new MessageChannel();
   port1.close();
-  port1.postMessage(null, [trigger]);
+  port1.postMessage(null, [buffer]);
 }
 
 export interface EarlyCollectorOptions {
@@ -58,6 +63,8 @@ export class EarlyCollector {
   }
 
   start(): void {
+    // At a process's first transfer, V8 discards all compiled code that uses buffers. That must not wait for the first heavy load.
+    free(new ArrayBuffer(1));
     this.check();
   }
 

@@ -29,8 +29,8 @@ const undoBytesMin = 4_194_304;
 
 /** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
 const scansMax = 32;
-/** What a scan for one key counts for. */
-const keyScanShare = 1 / 2;
+/** A scan for one key counts for half. With a fraction, V8 would allocate a number for every version. */
+const halfScansMax = 2 * scansMax;
 
 /** The tree of all maps that were never written. */
 const emptyTree = new PageTree();
@@ -64,7 +64,7 @@ export class ByteMap<V> extends RecordMap<V> {
   private overlay: Overlay | null = null;
   /** Set in the versions that a fork has written. */
   private forked: ForkedRecords | null = null;
-  private scans = 0;
+  private halfScans = 0;
   /** The value of `loggedWrites` up to which the overlay is current. */
   private undoneUntil = 0;
   /** The base of an opened map, until its first use gives it a tree. */
@@ -176,7 +176,7 @@ export class ByteMap<V> extends RecordMap<V> {
 
   records(low?: string, high?: string): RecordSource {
     if (this.later === null) return this.forked?.overlay ?? this.newestTree;
-    if (low !== undefined && high !== undefined && this.overlay === null && this.scans < scansMax) {
+    if (low !== undefined && high !== undefined && this.overlay === null && this.halfScans < halfScansMax) {
       return this.recordsBetween(this.later.copy(), low, high);
     }
     this.catchUp(Number.POSITIVE_INFINITY);
@@ -185,7 +185,7 @@ export class ByteMap<V> extends RecordMap<V> {
 
   private recordsBetween(later: UndoReader, low: string, high: string): RecordSource {
     const isOneKey = low === high;
-    this.scans += isOneKey ? keyScanShare : 1;
+    this.halfScans += isOneKey ? 1 : 2;
     let overlay: Overlay | null = null;
     while (later.next()) {
       // Keys mostly differ in their last byte.
@@ -194,7 +194,7 @@ export class ByteMap<V> extends RecordMap<V> {
       overlay ??= new Overlay(this.newestTree);
       undoInto(overlay, later);
       // A range with many later writes is as costly as the whole overlay, so do not build it again.
-      if (overlay.changes.size > scansMax) this.scans = scansMax;
+      if (overlay.changes.size > scansMax) this.halfScans = halfScansMax;
     }
     return overlay ?? this.newestTree;
   }
