@@ -31,18 +31,18 @@ export function hexOf128(bytes: Uint8Array, at: number): string {
   );
 }
 
-const nibble = (code: number): number =>
-  code >= 48 && code <= 57 ? code - 48 : code >= 97 && code <= 102 ? code - 87 : -1;
+/** It has no branch for letters, which a processor cannot predict in a hash. */
+function nibble(code: number): number {
+  const value = (code & 15) + 9 * (code >> 6);
+  assert(hexDigits.charCodeAt(value) === code, 'hex text has only 0-9a-f');
+  return value;
+}
 
 /** Decodes lower-case hex into `target` at `offset`. */
 export function hexInto(text: string, target: Uint8Array, offset: number): void {
   assert(text.length % 2 === 0, 'hex text has an even length');
-  for (let i = 0; i < text.length; i += 2) {
-    const high = nibble(text.charCodeAt(i));
-    const low = nibble(text.charCodeAt(i + 1));
-    assert(high >= 0 && low >= 0, 'hex text has only 0-9a-f');
-    target[offset + i / 2] = (high << 4) | low;
-  }
+  for (let i = 0; i < text.length; i += 2)
+    target[offset + (i >> 1)] = (nibble(text.charCodeAt(i)) << 4) | nibble(text.charCodeAt(i + 1));
 }
 
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
