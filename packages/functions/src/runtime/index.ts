@@ -17,4 +17,5 @@ export { runCaller } from './run-caller.ts';
 export { encodeReturned, FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
 export type { StartedCalls } from './started-calls.ts';
 export { vmSandbox } from './vm-sandbox.ts';
+export { WarmUp } from './warm-up.ts';
 export { withFunctions } from './with-functions.ts';

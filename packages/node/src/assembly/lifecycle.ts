@@ -7,6 +7,7 @@ import { version } from '../platform/version.ts';
 import { announceHandover } from '../zones/announce-handover.ts';
 import { finishAttempts } from '../zones/finish-attempts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
+import { startWarmUp } from './warm-up-part.ts';
 
 /** How long a stop may take to close its sockets, after `stopGraceMs`. */
 const closeMaxMs = 2000;
@@ -44,6 +45,7 @@ export function run(node: NodeAssembly): RunningNode {
       node.releases?.start();
       node.security.opened();
       node.publicCertificate?.start();
+      startWarmUp(node);
       resolve();
     }),
   );

@@ -1,0 +1,16 @@
+import { WarmUp } from '@kimberlite/functions/runtime';
+import { scheduleWarmUp } from '../functions/warm-up-schedule.ts';
+import { nodeHasher } from '../platform/checksums.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+export function startWarmUp({ host, functions, logger, closing }: NodeAssembly): void {
+  scheduleWarmUp({
+    backupPosition: () => {
+      const status = host.phase === 'failed' || functions.runner.loads === 0 ? undefined : host.status();
+      return status?.status === 'normal' && status.role === 'backup' ? status.position : null;
+    },
+    begin: () => new WarmUp({ nowMs: () => performance.now(), hasher: nodeHasher }),
+    logger,
+    closed: closing.signal,
+  });
+}

@@ -1,0 +1,49 @@
+import type { Logger } from '@kimberlite/host';
+
+/** Only a busy cluster gains from a warm-up. It begins once the replica has applied `commandsMin` commands between two checks. */
+const busy = { checkMs: 1000, commandsMin: 100 } as const;
+/** Enough for V8's quick compilers. More would start its slow one, most of whose code does not fit the real application. */
+const steps = 120;
+/** A step takes a few milliseconds. */
+const pauseMs = 10;
+
+export interface WarmUpScheduleOptions {
+  /** The replica's position, if it is a backup and has functions. Otherwise null. */
+  readonly backupPosition: () => number | null;
+  readonly begin: () => { step(): void };
+  readonly logger: Pick<Logger, 'write'>;
+  readonly closed: AbortSignal;
+}
+
+/** Waits until a warm-up is due and runs it. Yields the milliseconds to pause. */
+function* warmUpWhenBusy({ backupPosition, begin, logger }: WarmUpScheduleOptions): Generator<number, void> {
+  for (let commands = 0; commands < busy.commandsMin; ) {
+    const before = backupPosition() ?? Number.POSITIVE_INFINITY;
+    yield busy.checkMs;
+    commands = (backupPosition() ?? 0) - before;
+  }
+  try {
+    const warmUp = begin();
+    // A backup that has taken over needs all its time for real calls.
+    for (let step = 0; step < steps && backupPosition() !== null; step++) {
+      warmUp.step();
+      yield pauseMs;
+    }
+    logger.write('debug', 'warmed up for running functions', {});
+  } catch (error) {
+    logger.write('warn', 'the warm-up failed, so functions will start slowly after a failover', {
+      error: String(error),
+    });
+  }
+}
+
+/** Has a backup of a busy cluster warm up, at most once. */
+export function scheduleWarmUp(options: WarmUpScheduleOptions): void {
+  const pauses = warmUpWhenBusy(options);
+  const resume = (): void => {
+    if (options.closed.aborted) return;
+    const pause = pauses.next();
+    if (pause.done !== true) setTimeout(resume, pause.value).unref();
+  };
+  resume();
+}
