@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { HttpIntake } from '../src/network/client/http-intake.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
-import { openingTimeoutMs } from '../src/network/socket-limits.ts';
+import { firstByteTimeoutMs, openingTimeoutMs } from '../src/network/socket-limits.ts';
 import { NodeTls } from '../src/security/node-tls.ts';
 import { RecordingLogger } from './records.ts';
 
@@ -72,17 +72,22 @@ test('a TLS handshake may go on late, but not much later', async () => {
   await once(abandoned.socket.resume(), 'close');
 });
 
-test("the first request may begin after the server's deadline for headers, but not much later", async () => {
-  const late = await open({ headersTimeout: 20 });
-  await once(late.server, 'clientError');
-  await pass(openingTimeoutMs - 1000);
-  late.socket.write(request);
-  expect(await text(late.socket)).toContain('200 OK');
-
-  const silent = await open({ headersTimeout: 20 });
-  await once(silent.server, 'clientError');
-  await pass(openingTimeoutMs);
-  expect(await text(silent.socket)).toContain('408');
+test.each([
+  [firstByteTimeoutMs, false],
+  [openingTimeoutMs, true],
+])('the first request has %i ms to begin; TLS: %s', async (timeoutMs, tls) => {
+  const silentFor = async (ms) => {
+    const { server, socket } = await open({ tls, headersTimeout: 20 });
+    const client = tls ? connectTls({ socket, ca: authority.cert, servername: 'localhost' }) : socket;
+    await once(server, 'clientError');
+    const response = text(client);
+    await pass(ms);
+    return { client, response };
+  };
+  const late = await silentFor(timeoutMs - 1000);
+  late.client.write(request);
+  expect(await late.response).toContain('200 OK');
+  expect(await (await silentFor(timeoutMs)).response).toContain('408');
 });
 
 test('a request that waits for its turn does not time out', async () => {

@@ -85,11 +85,12 @@ test('any bytes mean the requests that they mean to Node', async () => {
   expect(simple).toBeGreaterThan(50);
 });
 
-test('a body that looks like a request stays a body', async () => {
+// The first path is answered before its body arrives.
+test.each(['/first', '/'])('a body for %s that looks like a request stays a body', async (path) => {
   const inner = head('GET /inner');
-  const sized = head('POST /', `content-length: ${inner.length}\r\n`);
+  const sized = head(`POST ${path}`, `content-length: ${inner.length}\r\n`);
   expect(await expectAsNode([sized, inner, post('x', '/after')])).toEqual(['/after']);
-  const chunked = `${head('POST /', 'transfer-encoding: chunked\r\n')}${inner.length.toString(16)}\r\n`;
+  const chunked = `${head(`POST ${path}`, 'transfer-encoding: chunked\r\n')}${inner.length.toString(16)}\r\n`;
   expect(await expectAsNode([chunked, inner, '\r\n0\r\n\r\n'])).toEqual([]);
   expect(await expectAsNode([post('x') + sized, inner])).toEqual([]);
 });

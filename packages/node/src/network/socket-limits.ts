@@ -18,6 +18,8 @@ export const openingBytesMin = 32;
  * each step for all its connections before it takes the next.
  */
 export const openingTimeoutMs = 30_000;
+/** The time for the first byte of a connection without TLS. */
+export const firstByteTimeoutMs = 5000;
 
 /** HTTP connections that a port keeps between requests. Beyond it the longest idle one is closed, to bound their memory. */
 export const idleKnownMax = 16_384;

@@ -1,6 +1,6 @@
 import { IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { openingTimeoutMs, transferTimeoutMs } from '../socket-limits.ts';
+import { firstByteTimeoutMs, openingTimeoutMs, transferTimeoutMs } from '../socket-limits.ts';
 import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
 import { blankLine, readSimpleHead, SimpleRequest } from './simple-request.ts';
 import { type HttpListener, SimpleResponse } from './simple-response.ts';
@@ -183,7 +183,8 @@ class Connection implements Iterator<Step, void> {
     if (status !== 408 || (this.hasParsed && this.state !== 'queued')) return this.refuse(status);
     if (this.extension === undefined) this.socket.once('close', () => clearTimeout(this.extension));
     clearTimeout(this.extension);
-    this.extension = setTimeout(() => this.refuse(status), openingTimeoutMs - this.server.headersTimeout).unref();
+    const timeoutMs = this.state === 'queued' || 'encrypted' in this.socket ? openingTimeoutMs : firstByteTimeoutMs;
+    this.extension = setTimeout(() => this.refuse(status), timeoutMs - this.server.headersTimeout).unref();
   }
 
   private refuse(status: number): void {
