@@ -5,14 +5,14 @@ import { assert } from '@kimberlite/base';
 
 /** Identity of the one map that may change a node in place. */
 export interface Owner {
-  readonly owner: true;
+  /** Maximum entries of a leaf or children of a branch. All owners in one tree have the same. */
+  readonly nodeMax: number;
 }
 
-export const newOwner = (): Owner => ({ owner: true });
+export const newOwner = (nodeMax: number): Owner => ({ nodeMax });
 
-/** Maximum entries of a leaf or children of a branch. 48 keeps a copied node within a few cache lines. */
-export const nodeMax = 48;
-export const nodeMin = 12;
+/** Keeps a copied node within a few cache lines. */
+export const nodeMaxDefault = 48;
 /** Maximum levels of a tree: far more than 2^53 entries need, even at minimum fill. */
 export const depthMax = 32;
 
@@ -99,7 +99,7 @@ export const headOf = (key: string): number => headFrom(key, 0);
 /** First index whose key is at least `key`. */
 export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: string): number {
   let low = 0;
-  let high = keys.length;
+  let high = heads.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     const other = heads[middle] as number;
@@ -115,6 +115,19 @@ export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: st
   return low;
 }
 
+/** About one cache line of heads. */
+const guessStepsMax = 6;
+
+/** The index of the last key below a key with this head, if the heads near `guess` show it. Otherwise -1. */
+export function floorNear({ heads }: Node<unknown>, head: number, guess: number): number {
+  for (let step = 0, at = guess; step < guessStepsMax && at >= 0; step++) {
+    if ((heads[at] as number) >= head) at--;
+    else if (at + 1 === heads.length || (heads[at + 1] as number) > head) return at;
+    else at++;
+  }
+  return -1;
+}
+
 /** Whether `key` is at index `at`. Compares the heads first, which rules out most absent keys cheaply. */
 export const isAt = ({ keys, heads }: Node<unknown>, at: number, head: number, key: string): boolean =>
   at < heads.length && heads[at] === head && keys[at] === key;
@@ -122,7 +135,7 @@ export const isAt = ({ keys, heads }: Node<unknown>, at: number, head: number, k
 /** Index of the child that would hold `key`. */
 export function childIndex({ keys, heads }: Branch<unknown>, head: number, key: string): number {
   let low = 1;
-  let high = keys.length;
+  let high = heads.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     const other = heads[middle] as number;
@@ -151,7 +164,7 @@ export function ownKeys(node: Node<unknown>, owner: Owner): void {
 
 /** Inserts a child after child `i` of an editable branch that is not full. */
 function insertChild<V>(parent: Branch<V>, i: number, key: string, child: Node<V>, owner: Owner): void {
-  assert(parent.keys.length < nodeMax, 'a branch was split before it is full');
+  assert(parent.keys.length < owner.nodeMax, 'a branch was split before it is full');
   ownKeys(parent, owner);
   parent.keys.splice(i + 1, 0, key);
   parent.heads.splice(i + 1, 0, headOf(key));
@@ -174,7 +187,7 @@ export function splitChild<V>(parent: Branch<V>, i: number, key: string, owner: 
   const child = parent.children[i] as Node<V>;
   const last = child.keys[child.keys.length - 1] as string;
   const append = child.leaf && i === parent.children.length - 1 && key > last;
-  const right = splitAt(child, append ? child.keys.length : nodeMax >> 1, owner);
+  const right = splitAt(child, append ? child.keys.length : owner.nodeMax >> 1, owner);
   insertChild(parent, i, append ? key : (right.keys[0] as string), right, owner);
 }
 
@@ -200,7 +213,7 @@ export function rebalanceChild<V>(parent: Branch<V>, i: number, owner: Owner): v
   append(left, parent.children[at + 1] as Node<V>, parent.keys[at + 1] as string, owner);
   parent.children[at] = left;
   ownKeys(parent, owner);
-  if (left.keys.length <= nodeMax) {
+  if (left.keys.length <= owner.nodeMax) {
     parent.keys.splice(at + 1, 1);
     parent.heads.splice(at + 1, 1);
     parent.children.splice(at + 1, 1);
@@ -222,7 +235,7 @@ export function withValue<V>(leaf: Leaf<V>, at: number, value: V, owner: Owner):
 
 /** Inserts an entry at index `at`. Returns a copy unless `owner` owns the leaf and its keys. */
 export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, owner: Owner): Leaf<V> {
-  assert(leaf.keys.length < nodeMax, 'a leaf was split before it is full');
+  assert(leaf.keys.length < owner.nodeMax, 'a leaf was split before it is full');
   const head = headOf(key);
   if (leaf.owner === owner && leaf.keysOwner === owner) {
     insertEntry(leaf, at, key, head, value);

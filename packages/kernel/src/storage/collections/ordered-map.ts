@@ -4,6 +4,7 @@ import {
   childIndex,
   depthMax,
   editable,
+  floorNear,
   rebalanceChild,
   headOf,
   isAt,
@@ -11,8 +12,7 @@ import {
   lowerBound,
   newOwner,
   type Node,
-  nodeMax,
-  nodeMin,
+  nodeMaxDefault,
   type Owner,
   removeEntry,
   splitChild,
@@ -98,8 +98,8 @@ export class OrderedMap<V> {
     this.branch = edit?.branch ?? branch;
   }
 
-  static empty<V>(): OrderedMap<V> {
-    const owner = newOwner();
+  static empty<V>(nodeMax = nodeMaxDefault): OrderedMap<V> {
+    const owner = newOwner(nodeMax);
     return new OrderedMap<V>(new Leaf(owner, owner, [], [], []), 0, null);
   }
 
@@ -129,17 +129,28 @@ export class OrderedMap<V> {
   floor(key: string): V {
     const head = headOf(key);
     let node = this.root ?? this.recall();
+    // How far the key is between the node's bounds, from 0 to 1, or -1 if that is unknown.
+    let share = -1;
     for (let depth = 0; depth < depthMax && !node.leaf; depth++) {
-      node = node.children[childIndex(node, head, key)] as Node<V>;
+      const { heads } = node;
+      const i = childIndex(node, head, key);
+      const span = i > 0 && i + 1 < heads.length ? (heads[i + 1] as number) - (heads[i] as number) : 0;
+      share = span > 0 ? (head - (heads[i] as number)) / span : -1;
+      node = node.children[i] as Node<V>;
     }
     assert(node.leaf, 'the tree exceeds the maximum depth');
-    // These cache misses overlap with those of the search.
     const { values } = node;
-    const middle = values.length >> 1;
-    const fetched = values[middle];
+    const guess = (share * values.length) | 0;
+    if (guess >= 0 && guess < values.length) {
+      // Serial ids and random keys are evenly spread. The cache misses for the guessed value and its head then overlap, whereas
+      // those of a binary search follow one another.
+      const guessed = values[guess];
+      const near = guessed === undefined ? -1 : floorNear(node, head, guess);
+      if (near >= 0) return values[near] as V;
+    }
     const above = lowerBound(node, head, key);
     const at = isAt(node, above, head, key) ? above : above - 1;
-    return at < 0 ? this.descend(key).value : ((at === middle ? fetched : values[at]) as V);
+    return at < 0 ? this.descend(key).value : (values[at] as V);
   }
 
   has(key: string): boolean {
@@ -195,7 +206,7 @@ export class OrderedMap<V> {
   private changeable(edit: Edit | null): OrderedMap<V> {
     const map = edit !== null && this.edit === edit ? this : this.next(edit);
     map.root ??= map.recall();
-    map.owner ??= newOwner();
+    map.owner ??= newOwner(map.root.owner.nodeMax);
     return map;
   }
 
@@ -229,7 +240,7 @@ export class OrderedMap<V> {
     assert(newest?.root != null, 'a version without a tree links to a newer version with one');
     newest.owner = null;
     const old = new OrderedMap(newest.root, newest.count, null);
-    old.owner = newOwner();
+    old.owner = newOwner(newest.root.owner.nodeMax);
     for (const version of between.reverse()) old.takeBack(version.undo as Undo<V>);
     this.settle();
     this.root = old.root;
@@ -281,7 +292,7 @@ export class OrderedMap<V> {
       }
       place = childIndex(node, head, key);
       let child = node.children[place] as Node<V>;
-      if (child.keys.length >= nodeMax) {
+      if (child.keys.length >= owner.nodeMax) {
         node.children[place] = editable(child, owner);
         splitChild(node, place, key, owner);
         place = childIndex(node, head, key);
@@ -298,10 +309,10 @@ export class OrderedMap<V> {
   /** The root, split first if it is full. If it is a branch, it is editable. */
   private nonFullRoot(key: string, owner: Owner): Node<V> {
     const root = this.root as Node<V>;
-    if (root.leaf && root.keys.length < nodeMax) return root;
+    if (root.leaf && root.keys.length < owner.nodeMax) return root;
     const own = editable(root, owner);
     this.root = own;
-    if (own.keys.length < nodeMax) return own;
+    if (own.keys.length < owner.nodeMax) return own;
     const grown = new Branch(owner, owner, [''], [headOf('')], [own]);
     splitChild(grown, 0, key, owner);
     this.root = grown;
@@ -324,7 +335,7 @@ export class OrderedMap<V> {
         return;
       }
       let i = childIndex(node, head, key);
-      if ((node.children[i] as Node<V>).keys.length <= nodeMin && node.children.length > 1) {
+      if ((node.children[i] as Node<V>).keys.length <= owner.nodeMax >> 2 && node.children.length > 1) {
         rebalanceChild(node, i, owner);
         i = childIndex(node, head, key);
       }

@@ -10,6 +10,9 @@ import { Page } from './page.ts';
 const generationBytesMin = 4_096;
 const generationShare = 1 / 8;
 
+/** A directory is searched far more often than it is copied, and a few wide nodes stay in the processor's cache. */
+const directoryNodeMax = 256;
+
 /** Differs from every key, because it is no byte. Comparing strings with null would take V8's general routine. */
 export const noKey = '\u0100';
 
@@ -52,7 +55,7 @@ export abstract class PageDirectory {
     }
     const page = new Page(this.edit, '', undefined, 0, source !== undefined);
     this.origin = new Origin(source ?? null);
-    this.pages = OrderedMap.empty<Page>().set('', page, this.edit);
+    this.pages = OrderedMap.empty<Page>(directoryNodeMax).set('', page, this.edit);
     this.lastPage = page;
     this.pageBytes = page.memoryBytes;
     if (source === undefined) return;

@@ -229,14 +229,12 @@ export class Page implements KeyRange {
 
   /** The slot of a key in the page's range. If it is absent, the complement (`~`) of the slot that it would get. */
   search(key: string): number {
+    this.prefetchBlock();
     const head = headOfKey(key, this.skip);
     const guessed = this.guess(head);
     if (guessed >= 0) {
-      // Such records mostly lie in key order too, so the cache misses for the record can overlap that for its slot.
-      const { data } = this;
-      const sizeBytes = (this.used / this.count) | 0;
-      prefetched.bits = data.getUint8(guessed * sizeBytes) | data.getUint8((guessed + 1) * sizeBytes - 1);
-      if (compareKey(data, this.offset(guessed), key, this.skip) === 0) return guessed;
+      this.prefetchGuessed(guessed);
+      if (compareKey(this.data, this.offset(guessed), key, this.skip) === 0) return guessed;
     }
     const index = this.bisect(key, head);
     this.lastSlot = index < 0 ? ~index : index;
@@ -252,7 +250,12 @@ export class Page implements KeyRange {
   /** Reads the start of the key's record if its place can be guessed, and otherwise the slots. */
   prefetchRecord(key: string): void {
     const guessed = this.guess(headOfKey(key, this.skip));
-    if (guessed < 0) return this.prefetch();
+    if (guessed < 0) this.prefetch();
+    else this.prefetchGuessed(guessed);
+  }
+
+  /** Evenly spaced records mostly lie in key order too, so the cache misses for a record can overlap that for its slot. */
+  private prefetchGuessed(guessed: number): void {
     const { data } = this;
     const sizeBytes = (this.used / this.count) | 0;
     const last = guessed * sizeBytes + Math.min(sizeBytes, 8 * cacheLineBytes) - 1;
