@@ -15,13 +15,13 @@ class Adopter {
  * invisible as the entry of a WeakMap, and cost the garbage collector far less.
  */
 class Remainder extends Adopter {
-  readonly #timeMs: number;
-  readonly #restUs: number;
+  readonly #timeMs = (this as unknown as Date).getTime();
+  #restUs = 0;
 
-  constructor(date: Date, restUs: number) {
-    super(date);
-    this.#timeMs = date.getTime();
-    this.#restUs = restUs;
+  static date(timeMs: number, restUs: number): Date {
+    const date = new Date(timeMs);
+    if (restUs !== 0) new Remainder(date).#restUs = restUs;
+    return date;
   }
 
   static of(date: Date): number {
@@ -38,10 +38,7 @@ export function toDate(timeUs: number | bigint): Date {
 }
 
 /** Returns a Date that remembers a microsecond, from 0 to 999, within its millisecond. */
-export function preciseDate(timeMs: number, restUs: number): Date {
-  const date = new Date(timeMs);
-  return restUs === 0 ? date : (new Remainder(date, restUs) as unknown as Date);
-}
+export const preciseDate = Remainder.date;
 
 /** The microsecond that the Date remembers, or 0 if it has been changed. */
 export const restUsOf = Remainder.of;
