@@ -1,6 +1,6 @@
 import { protocolVersion, randomFloat, seedRandom } from '@kimberlite/base';
-import { expect, test } from 'vitest';
-import { Batch, type CommandInput, encode, OptimisticBatch, validate } from '../src/index.ts';
+import { describe, expect, test } from 'vitest';
+import { Batch, type Caution, type CommandInput, encode, OptimisticBatch, validate } from '../src/index.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 import { plainEffect } from './plain-effects.ts';
 
@@ -84,4 +84,36 @@ test('after a rejection, transactions keep their savepoints until many have succ
   expect(caution.transactions).toBeGreaterThan(0);
   transfer(2, 200);
   expect(caution.transactions).toBe(0);
+});
+
+describe('starting again repeats little work', () => {
+  const rewrite = (n: number) => ({ type: 'Update', table: 'notes', key: { id: 1 }, set: { title: `title${n}` } });
+  const rewrites = Array.from({ length: 40 }, (_, n) => rewrite(n));
+  const missing = { ...rewrite(0), key: { id: 2 } };
+  const transaction = (...commands: object[]) => ({ type: 'Transaction', commands });
+
+  /** The text index reports each write of the wide row. Without `caution`, every transaction has its savepoint. */
+  function countWrites(commands: readonly object[], caution?: Caution) {
+    const kernel = shop();
+    kernel.create('notes', { title: 'text', body: 'text' });
+    kernel.do('CreateIndex', 'notes', { index: 'words', columns: ['title'], search: true });
+    kernel.fill('notes', 1, () => ({ title: '', body: 'b'.repeat(200_000) }));
+    let writes = 0;
+    const batch = new OptimisticBatch(kernel.state, undefined, () => void writes++, undefined, caution);
+    const results = applyAll(kernel, batch, commands);
+    return { results, writes };
+  }
+
+  test.each([
+    ['after large writes', [...rewrites, transaction(rewrite(0), missing)], 0],
+    ['after a rejected write', [missing, transaction(rewrite(0), missing)], 0],
+    ['in a large transaction that is rejected', [transaction(...rewrites, missing)], 6],
+    ['in a large transaction that succeeds', [transaction(...rewrites)], 6],
+  ])('%s', (_, commands, repeatsMax) => {
+    const caution = { transactions: 0 };
+    const [ordinary, optimistic] = [countWrites(commands), countWrites(commands, caution)];
+    expect(optimistic.results).toEqual(ordinary.results);
+    expect(optimistic.writes - ordinary.writes).toBeLessThanOrEqual(repeatsMax);
+    expect(caution.transactions).toBeGreaterThan(0);
+  });
 });

@@ -1,5 +1,6 @@
 import type { KernelError, Outcome, Parsed } from '@kimberlite/language';
 import { type MutationChanges, runOf } from '@kimberlite/language/commands';
+import { repeatedBytesMax } from '../draft/bookkeeping.ts';
 import { Draft } from '../draft/draft.ts';
 import type { SealedRuns } from '../mutations/sealed-run.ts';
 import { storeChanges, storeSealed } from '../mutations/store-mutation.ts';
@@ -15,7 +16,7 @@ export interface Caution {
   transactions: number;
 }
 
-/** What a rejected transaction sets that to: a base, and more for each command that starting again repeats. */
+/** What a rejected or repeated transaction sets that to: a base, and more for each command that starting again repeats. */
 const cautious = { base: 256, perCommand: 32 } as const;
 
 const isRowWrite = ({ type }: { readonly type: string }): boolean =>
@@ -79,10 +80,13 @@ export class OptimisticBatch extends Batch {
       : isRowWrite(command);
     // Each command also takes a step of any background work.
     if (!isCheap || draft.work.size > 0) this.cheapEdit = null;
+    // Half of the limit is left for the transaction itself. A rejected command may have worked much without changing a byte.
+    if (2 * this.changedBytes > repeatedBytesMax || this.previous?.ok === false) this.cheapEdit = null;
     if (!isCheap || !isTransaction || caution === undefined) return super.applyParsed(entry, denial);
     if (caution.transactions === 0 && draft.edit === this.cheapEdit) draft.context.inPlaceOfRollback = misfit;
     const outcome = this.attempt(applied, entry, denial);
-    const least = outcome.ok ? 0 : cautious.base + (cautious.perCommand * applied.length) / 2;
+    const hasPaidOff = outcome.ok && this.applied !== null;
+    const least = hasPaidOff ? 0 : cautious.base + (cautious.perCommand * applied.length) / 2;
     caution.transactions = Math.max(least, caution.transactions - 1);
     return outcome;
   }

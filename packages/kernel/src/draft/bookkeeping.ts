@@ -28,6 +28,9 @@ interface RunWriter extends MutationWriter {
   put(table: string, key: string, row: RowView, old: RowView | null, moves?: unknown, words?: unknown): RowView;
 }
 
+/** The `changedBytes` up to which a draft does without savepoints for transactions. It bounds the work that starting again repeats. */
+export const repeatedBytesMax = 2_097_152;
+
 /** What the command being applied is given, and what it reports. None of it is part of the state. */
 export class CommandContext {
   /** Its `CommittedCommand.rowsMax`. A rollback clears it. */
@@ -36,7 +39,10 @@ export class CommandContext {
   mutationWriter: RunWriter | null = null;
   /** Stores the changes of its run without a savepoint. It is set by a batch that can start again. */
   storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
-  /** If set, its savepoint keeps nothing for a rollback, and a rejection throws this. It is set by a batch that can start again. */
+  /**
+   * If set, its savepoint keeps nothing for a rollback. A rejection throws this, and so does a change beyond `repeatedBytesMax`. It is
+   * set by a batch that can start again.
+   */
   inPlaceOfRollback: Error | undefined = undefined;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;

@@ -21,7 +21,7 @@ import {
 } from '../state/state.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
 import { type Rules, rulesIn } from '../versions/rules.ts';
-import { CommandContext, WorkCounters } from './bookkeeping.ts';
+import { CommandContext, repeatedBytesMax, WorkCounters } from './bookkeeping.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
 
 /** A test that a later write of the same command may still satisfy. */
@@ -163,6 +163,8 @@ export class Draft {
    * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
+    const { inPlaceOfRollback } = this.context;
+    if (inPlaceOfRollback !== undefined && this.counters.changedBytes > repeatedBytesMax) throw inPlaceOfRollback;
     this.setOpChangeBytes(this.counters.storedChangeBytes + bytes);
     return this.edit.copiesPages;
   }
