@@ -13,8 +13,8 @@ test.concurrent.each([
     ['results', 'endless', 'queues', 'late', 'race', 'lost'],
   ],
   [
-    'signals and logging work as usual, and so does the timeout if the watchdog sleeps or has gone',
-    ['signal', 'logged', 'asleep', 'unwatched'],
+    'signals and logging work as usual, and so does the timeout if the watchdog sleeps, waits for the disk or has gone',
+    ['signal', 'logged', 'asleep', 'stalledDisk', 'unwatched'],
   ],
 ])(
   '%s',

@@ -3,6 +3,9 @@
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFileSync } from 'node:child_process';
+import { constants, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
 import { activity, entryStates, words } from '../../../packages/node/dist/containment/activity.js';
@@ -144,6 +147,25 @@ const scenarios = {
   async asleep() {
     await until(() => word('isAsleep') === 1);
     isTerminated(spin);
+  },
+  async stalledDisk() {
+    const directory = mkdtempSync(join(tmpdir(), 'kimberlite-marker-'));
+    // Opening a pipe blocks until it has a reader.
+    const path = join(directory, 'pipe');
+    execFileSync('mkfifo', [path]);
+    watchdog.setMarkers({ path, lines: new Map([[owner.id, 'handler']]), died: [] });
+    const kept = [];
+    const grow = () => {
+      spin(50);
+      kept.push(Buffer.alloc(128 * 1_048_576, 1));
+      spin();
+    };
+    assert.notEqual(run(grow, 500), 'done');
+    isTerminated(spin);
+    // A reader lets the write end, or the process could not exit.
+    openSync(path, constants.O_RDWR);
+    await sleep(20);
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   },
   async unwatched() {
     await watchdog.worker.terminate();

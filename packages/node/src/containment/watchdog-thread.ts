@@ -1,6 +1,6 @@
 /// <reference lib="es2024.sharedmemory" />
 import type { entryStates, kinds, steps, words } from './activity.ts';
-import type { NoticeLinks, NoticeTarget, RelayedNotice } from './notice-thread.ts';
+import type { CrashNotice, NoticeLinks, NoticeTarget, RelayedNotice } from './notice-thread.ts';
 
 /** What the thread starts with. */
 export interface WatchdogData {
@@ -38,7 +38,7 @@ export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean 
 
 /** The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this file. */
 export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boolean) => void) => NoticeLinks): void {
-  const fs = process.getBuiltinModule('node:fs');
+  const fs = process.getBuiltinModule('node:fs/promises');
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
   const { activity, words, kinds, steps, entryStates, entryDeadlineMs, sampleMs, growthBytesMax, expression } =
     workerData as WatchdogData;
@@ -53,7 +53,9 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
 
   const links = createLinks((peer, wasOpen) => parentPort?.postMessage({ peer, wasOpen }));
   let markers: CrashMarkers | null = null;
-  let unmark: (() => void) | null = null;
+  let unmark: (() => Promise<void>) | null = null;
+  /** The latest notice, until the file and the peers have it. */
+  let unpublished: CrashNotice | null = null;
   /** The run that the peers know of. */
   let named: { readonly serial: number; readonly isBlamed: boolean } | null = null;
   let run = { serial: 0, samples: 0, cpu: process.cpuUsage(), rssBytes: 0 };
@@ -79,29 +81,43 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     const line = markers?.lines.get(read(words.owner));
     if (markers === null || line === undefined || read(words.serial) !== serial) return;
     named = { serial, isBlamed };
-    // The file comes first: after a restart, the peers believe what it says.
-    if (isBlamed) mark(line);
-    links.send({ running: line, isBlamed });
+    void publish({ running: line, isBlamed });
   }
 
   function clearName(): void {
     named = null;
-    mark(null);
-    links.send({ running: null });
+    void publish({ running: null });
+  }
+
+  /** This thread must never block on the disk, because it alone ends an endless handler. A notice replaces any that still waits. */
+  async function publish(latest: CrashNotice): Promise<void> {
+    const isPublishing = unpublished !== null;
+    unpublished = latest;
+    if (isPublishing) return;
+    while (unpublished !== null) {
+      const notice: CrashNotice = unpublished;
+      // The file comes first: after a restart, the peers believe what it says.
+      await mark(notice.isBlamed === true ? (notice.running ?? null) : null);
+      links.send(notice);
+      if (unpublished === notice) unpublished = null;
+    }
   }
 
   /** Replaces or removes this process's line. It needs no sync: it has to outlive the process, but not the machine. */
-  function mark(line: string | null): void {
+  async function mark(line: string | null): Promise<void> {
     const undo = unmark;
     unmark = null;
     try {
-      undo?.();
+      await undo?.();
       if (markers === null || line === null) return;
       const { path } = markers;
-      const bytes = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-      unmark = () => (bytes === 0 ? fs.rmSync(path) : fs.truncateSync(path, bytes));
+      const bytes = await fs.stat(path).then(
+        ({ size }) => size,
+        (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? 0 : Promise.reject(error)),
+      );
+      unmark = () => (bytes === 0 ? fs.unlink(path) : fs.truncate(path, bytes));
       // The first line break ends any line that a power failure has cut short.
-      fs.appendFileSync(path, `\n${line}\n`, { mode: 0o600 });
+      await fs.appendFile(path, `\n${line}\n`, { mode: 0o600 });
     } catch {
       // A full or failing disk costs only the marker.
     }
@@ -186,6 +202,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       // The thread's event loop goes on meanwhile, for the connections to the peers.
       const sleep = read(words.serial) === run.serial ? Atomics.waitAsync(activity, words.isAsleep, 1) : null;
       if (sleep?.async === true) return void sleep.value.then(sample);
+    } else if (unpublished !== null) {
+      // Each step of the marker's write needs the event loop, which a pause would block.
+      pause(0);
+      return void setTimeout(sample, isUrgent ? 1 : sampleMs);
     } else pause(isUrgent ? 1 : sampleMs);
     setImmediate(sample);
   }
