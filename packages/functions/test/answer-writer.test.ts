@@ -53,6 +53,8 @@ test('the limits and errors are those of the general encoding', () => {
   expect(() => writeAnswer(nested(65), moment)).toThrow('nested more than 64 levels');
   expect(() => writeAnswer({ a: [() => 1] }, moment)).toThrow('it contains a function');
   expect(() => writeAnswer([/a/], moment)).toThrow('an instance of RegExp');
+  for (const value of [new Set([1]).values(), Object.create({})])
+    expect(() => writeAnswer({ value }, moment)).toThrow('use plain objects');
   expect(writeAnswer('x'.repeat(queryResultBytesMax - 2), moment)).not.toBeNull();
   expect(writeAnswer('x'.repeat(queryResultBytesMax - 1), moment)).toBeNull();
 });

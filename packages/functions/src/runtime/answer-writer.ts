@@ -126,7 +126,8 @@ class AnswerWriter {
       this.value(member, depth);
       separator = comma;
     }
-    if (separator === recordStart) this.byte(recordStart);
+    // It may be an iterator, whose constructor is `Object` on Node 20.
+    if (separator === recordStart) return false;
     this.byte(recordEnd);
     return true;
   }
