@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { FoundRows } from '../../kernel/src/commands/rows/found-rows.ts';
 import { FieldPacker } from '../../kernel/src/fork/field-packer.ts';
-import { defineFunctions, defineTable, mutation, query, z } from '../src/index.ts';
+import { defineFunctions, defineTable, mutation, z } from '../src/index.ts';
 import { PreparedTable } from '../src/runtime/prepared-table.ts';
 import { call, Primary } from './primary.ts';
 
@@ -114,13 +114,17 @@ test('a write does not use a row that a cascade has changed since it was read', 
   expect(primary.send([call('run')])).toEqual([{ id: 1, parent: null }]);
 });
 
-test('a handler that changes the bytes of a default leaves the schema as it was', () => {
-  const read = query(z.any(), ({ tx }) => tx.table('files').get({ id: 1 }).content[0]++);
+test.each([
+  ['get', (files, id) => files.get({ id })],
+  ['query', (files, id) => files.query({ where: { id } }).rows[0]],
+  ['delete', (files, id) => files.delete({ id }, { returning: true }).row],
+])('a handler that changes the bytes of a default from %s leaves the schema as it was', (_, rowOf) => {
+  const read = mutation(z.int(), ({ tx }, id) => rowOf(tx.table('files'), id).content[0]++);
   const primary = new Primary(defineFunctions({ read }), []);
   primary.send([
     table('files', { columns: { id: 'int' } }),
-    { type: 'Insert', tenantId: 1, table: 'files', row: { id: 1 } },
+    { type: 'InsertMany', tenantId: 1, table: 'files', rows: [{ id: 1 }, { id: 2 }] },
     { type: 'AlterTable', tenantId: 1, table: 'files', add: { content: { type: 'bytes', default: Uint8Array.of(7) } } },
   ]);
-  expect([primary.ask('read'), primary.ask('read')]).toEqual([7, 7]);
+  expect(primary.send([call('read', 1), call('read', 2)])).toEqual([7, 7]);
 });

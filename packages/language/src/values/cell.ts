@@ -17,7 +17,7 @@ export function showCell(type: ColumnType, cell: Cell): Value {
   return parseCanonicalJson(cell);
 }
 
-/** A cell as a value for a schema, which outlives the request whose memory a bytes value may share. */
+/** A cell as a value that shares no memory. A cell's bytes may belong to a request, or to a column's default. */
 export const keptValue = (type: ColumnType, cell: Cell): Value =>
   cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(type, cell);
 

@@ -2,7 +2,7 @@ import { utf8Length } from '@kimberlite/base';
 import type { Cell, Column, KernelError, Returning, Row, Value } from '@kimberlite/language';
 import { outcomeReserveBytes, returnedBy, returnedBytesMax } from '@kimberlite/language';
 import { cellEnd, type RowView } from '@kimberlite/language/packed';
-import { showCell } from '@kimberlite/language/values';
+import { keptValue } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
 import { reserveReturned } from '../../draft/write-limits.ts';
 import { columnNotFound } from '../../rejections/reject-schema.ts';
@@ -48,7 +48,7 @@ export class ReturnedRows {
     for (const name of this.names) {
       const place = table.places.get(name);
       if (place === undefined) row[name] = name === '$version' ? stored.version : (stored.expiresAt ?? null);
-      else row[name] = showCell((table.columns[place] as Column).type, cellAt(table, stored, place));
+      else row[name] = keptValue((table.columns[place] as Column).type, cellAt(table, stored, place));
     }
     this.rows.push(row);
     return undefined;

@@ -11,6 +11,9 @@ function cellBytes(cell: Cell): number {
   return typeof cell === 'object' && cell !== null ? cell.length + 5 : 9;
 }
 
+/** A handler may change the bytes that it gets, and those of a default belong to the schema. */
+const copyOf = (cell: Cell): Cell => (cell instanceof Uint8Array ? new Uint8Array(cell) : cell);
+
 type Shown = Pick<Prepared, 'table' | 'shown' | 'limit'>;
 
 /** What all rows of a form of query have in common. */
@@ -84,7 +87,7 @@ export class Page {
       }
       const at = view === null ? -1 : view.locate(place);
       const isPacked = view !== null && at >= 0;
-      const cell = isPacked ? readCell(view.memory, at) : cellAt(this.table, row, place);
+      const cell = isPacked ? readCell(view.memory, at) : copyOf(cellAt(this.table, row, place));
       // A packed text has its size at hand, which spares a pass over it.
       bytes += isPacked && typeof cell === 'string' ? cellEnd(view.memory.data, at) - at : cellBytes(cell);
       values[i] = shape.isJson[i] === true ? showCell('json', cell) : cell;
