@@ -71,7 +71,7 @@ export const checkers: readonly Canary[] = [
     ...plain,
     id: '44b.6',
     name: 'projections still count overwritten rows',
-    patches: [kernel('old !== null && includes(', 'old !== null && row === null && includes(')],
+    patches: [kernel('old !== null && includes(projection', 'old !== null && row === null && includes(projection')],
     caughtBy: { kind: 'projections' },
     world: withWorkload({ projections: true }),
   },

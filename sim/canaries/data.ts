@@ -33,7 +33,7 @@ export const data: readonly Canary[] = [
     ...inStock,
     id: '73.1',
     name: 'an update does not move the row in its indexes',
-    patches: [kernel('oldEntry === newEntry && draft', '(oldEntry === null) === (newEntry === null) && draft')],
+    patches: [kernel('from === to && (run', '(from === null) === (to === null) && (run')],
     caughtBy: { kind: 'queries' },
   },
   {
