@@ -2,7 +2,8 @@ import { decode, encode, Fork, stateHash } from '@kimberlite/kernel';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { MutationReader } from '../../language/src/mutations/change-entries.ts';
+import { RowRecord } from '../../kernel/src/rows/row-record.ts';
+import { MutationWriter } from '../../language/src/mutations/change-entries.ts';
 import { anyCall, anyOther, bump, codes, command, expand, look, range, run, start } from './scripted-runs.ts';
 
 const search = run(['users', 'query', { where: { team: 0 }, orderBy: [{ column: 'id', direction: 'desc' }] }]);
@@ -133,9 +134,9 @@ test('equal logs give equal hashes on the primary, on a backup and in replay, an
   expect([...seen]).toEqual(expect.arrayContaining(['ok', 'Conflict', 'FunctionFailed']));
 });
 
-test('the primary reads no entry of its own runs, and then keeps nothing', () => {
+test('the primary builds each row once, and then keeps nothing', () => {
   const primary = start();
-  const next = vi.spyOn(MutationReader.prototype, 'next');
+  const seal = vi.spyOn(RowRecord.prototype, 'seal');
   const first = expand(primary, run(bump), run(bump));
   const ops = [first, expandOp(primary, [[run(bump)]], [first])];
   const { machine, timestamp, version } = primary;
@@ -144,8 +145,28 @@ test('the primary reads no entry of its own runs, and then keeps nothing', () =>
     primary.state = machine.apply(primary.state, { op, timestamp, version, ...request }).state;
     expect(machine.forks.sealedRunsOf(op)).toBeUndefined();
   }
-  expect([primary.rows('teams')[0].n, next.mock.calls.length, machine.forks.takeBefore(9)]).toEqual([3, 0, null]);
-  next.mockRestore();
+  expect([primary.rows('teams')[0].n, seal.mock.calls.length, machine.forks.takeBefore(9)]).toEqual([3, 3, null]);
+  seal.mockRestore();
+});
+
+test('if an entry is damaged before it is logged, the primary does with it what a backup does', () => {
+  const { remove } = MutationWriter.prototype;
+  const steps = [bump, ['users', 'insert', { team: 0 }, { ttlMs: 9 }], ['teams', 'delete', { id: 2 }]];
+  const seen = new Set();
+  for (let at = 0, length = 1; at < length; at++) {
+    const primary = start();
+    const before = encode(primary.state);
+    const damage = vi.spyOn(MutationWriter.prototype, 'remove').mockImplementation(function (...given) {
+      remove.apply(this, given);
+      length = this.buffer.length - this.from;
+      this.buffer.bytes[this.from + at] ^= 1;
+    });
+    const logged = expand(primary, run(...steps));
+    damage.mockRestore();
+    for (const code of codes(primary.commit(logged))) seen.add(code);
+    expect(contentOf(primary.state)).toEqual(contentOf(replay(primary, before, [logged])));
+  }
+  expect(seen).toContain('Conflict');
 });
 
 test('a commit finds rows that the op before it has moved to other slots and pages', () => {
@@ -157,11 +178,11 @@ test('a commit finds rows that the op before it has moved to other slots and pag
     const first = expand(primary, run(...range(count, (i) => users('insert', { id: count + i, team: 0, bio }))));
     const late = run(users('update', { id: 500 }, { bio: null }), users('insert', { id: 1900 + count, team: 1 }));
     const second = expandOp(primary, [[late]], [first]);
-    const next = vi.spyOn(MutationReader.prototype, 'next');
+    const seal = vi.spyOn(RowRecord.prototype, 'seal');
     expect(codes([first, second].flatMap((op) => primary.commit(op)))).toEqual(['ok', 'ok']);
-    // Only the backup has read the two runs, so the primary has not had to start again.
-    expect(new Set(next.mock.contexts).size).toBe(2);
-    next.mockRestore();
+    // Only the backup has built the rows, so the primary has not had to start again.
+    expect(seal).toHaveBeenCalledTimes(count + 2);
+    seal.mockRestore();
   }
 });
 

@@ -275,7 +275,7 @@ export class Fork {
     if (digest !== null) this.first ??= { tenantId, digest };
     const basis = digest ?? this.sealedRuns.get(position - 1);
     if (keepsWrites && changes !== null && basis !== undefined && !this.mayBeInconsistent)
-      this.sealedRuns.set(position, new SealedRun(tenantId, basis, changes, writer.changes));
+      this.sealedRuns.set(position, new SealedRun(tenantId, basis, writer.changes));
     return hasSucceeded;
   }
 

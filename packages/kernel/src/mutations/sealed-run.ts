@@ -1,6 +1,6 @@
 import type { Lanes } from '@kimberlite/language';
 import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
-import { checkOf, entryKinds, MutationWriter } from '@kimberlite/language/mutations';
+import { checkOf, entryKinds, MutationReader, MutationWriter } from '@kimberlite/language/mutations';
 import { equalBytesAfter, isSameHash, type PackedWriter, type RowView } from '@kimberlite/language/packed';
 import type { EntryMove } from '../commands/rows/entry-moves.ts';
 import type { Draft } from '../draft/draft.ts';
@@ -20,6 +20,8 @@ export class SealedChange implements KeyPlace {
   readonly key: string;
   /** The `oldCheck` of the row that it replaces or removes, or a counter's value. */
   readonly value: number;
+  /** The value in the entry of a removal or a counter. */
+  loggedValue: number | null = null;
   row: RowView | null = null;
   moves: readonly EntryMove[] | undefined = undefined;
   words: WordChanges | null = null;
@@ -77,12 +79,12 @@ export class SealingWriter extends MutationWriter {
 
   override remove(table: string, key: string, old: RowView): void {
     super.remove(table, key, old);
-    this.add(entryKinds.remove, table, key, oldCheck(old));
+    this.add(entryKinds.remove, table, key, oldCheck(old)).loggedValue = checkOf(old);
   }
 
   override counter(table: string, value: number): void {
     super.counter(table, value);
-    this.add(entryKinds.counter, table, '', value);
+    this.add(entryKinds.counter, table, '', value).loggedValue = value;
   }
 
   override abandon(): void {
@@ -99,29 +101,43 @@ export class SealingWriter extends MutationWriter {
   }
 }
 
-function hasSameEntries(a: MutationChanges, b: MutationChanges): boolean {
-  const length = a.to - a.from;
-  if (b.to - b.from !== length) return false;
-  const x = a.memory.data;
-  const y = b.memory.data;
-  let i = equalBytesAfter(x, a.from, y, b.from, length);
-  while (i < length && x.getUint8(a.from + i) === y.getUint8(b.from + i)) i += 1;
-  return i === length;
+function holdsRow(entry: MutationReader, row: RowView, { head, tail }: SealedChange): boolean {
+  const from = row.cellsAt + head;
+  const length = row.to - tail - from;
+  if (entry.head !== head || entry.tail !== tail || entry.at - entry.bytesAt !== length) return false;
+  const logged = entry.memory.data;
+  const sealed = row.memory.data;
+  let i = equalBytesAfter(logged, entry.bytesAt, sealed, from, length);
+  while (i < length && logged.getUint8(entry.bytesAt + i) === sealed.getUint8(from + i)) i += 1;
+  return i === length && entry.value === checkOf(row) && entry.expiresAt === row.expiresAt;
+}
+
+/**
+ * Whether the logged entries describe these changes. A comparison with the fork's own entries would miss damage to them, and the
+ * primary would then acknowledge a run that every backup rejects.
+ */
+function describes({ memory, from, to }: MutationChanges, changes: readonly SealedChange[]): boolean {
+  const entry = new MutationReader(memory, from, to);
+  for (const change of changes) {
+    const { kind, table, key, row } = change;
+    if (!entry.next() || entry.kind !== kind || entry.table !== table || entry.key !== key) return false;
+    const isSame = row === null ? entry.value === change.loggedValue : holdsRow(entry, row, change);
+    if (!isSame) return false;
+  }
+  return !entry.next() && !entry.failed;
 }
 
 /** A run of this replica's fork. The log may hold another at its position, as after a view change. */
 export class SealedRun {
   readonly changes: readonly SealedChange[];
   private readonly tenantId: number;
-  private readonly entries: MutationChanges;
   /** What it ran on: a `tenantDigest`, or the result of the run before it. */
   private readonly basis: Lanes | SealedRun;
   private isInLog = false;
 
-  constructor(tenantId: number, basis: Lanes | SealedRun, entries: MutationChanges, changes: readonly SealedChange[]) {
+  constructor(tenantId: number, basis: Lanes | SealedRun, changes: readonly SealedChange[]) {
     this.tenantId = tenantId;
     this.basis = basis;
-    this.entries = entries;
     this.changes = changes;
   }
 
@@ -130,8 +146,7 @@ export class SealedRun {
     const { basis } = this;
     const hasSameGuard =
       basis instanceof SealedRun ? digest === null && basis.isInLog : digest !== null && isSameHash(digest, basis);
-    this.isInLog =
-      tenantId === this.tenantId && hasSameGuard && changes !== null && hasSameEntries(changes, this.entries);
+    this.isInLog = tenantId === this.tenantId && hasSameGuard && changes !== null && describes(changes, this.changes);
     return this.isInLog;
   }
 }
