@@ -127,10 +127,22 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
 /** Returns the `Send` that writes frames, and a function that takes the bytes of incoming ones. */
 function framed(v8: typeof V8, write: (frame: Buffer) => void, receive: Send): [Send, (chunk: Buffer) => void] {
   const prefixBytes = 8;
+  const noPayload = -1;
+  const callTag = 1;
   const encode = (message: Message): Buffer => {
     const frame = Buffer.concat([Buffer.alloc(prefixBytes), Buffer.from(JSON.stringify(message))]);
     frame.writeUInt32LE(frame.length - prefixBytes);
+    frame.writeInt32LE(noPayload, 4);
     return frame;
+  };
+  // Of the messages that are sent as tuples, only a call can belong to a started action.
+  const decode = (json: string): Message => {
+    const message: unknown = JSON.parse(json);
+    if (!Array.isArray(message)) return message as Message;
+    const [tag, run, , name, , key] = message;
+    return tag === callTag
+      ? { type: 'ask', run, asked: { name, idempotencyKey: key ?? undefined } }
+      : { type: 'route' };
   };
   let unread: Buffer[] = [];
   let missingBytes = 0;
@@ -139,11 +151,11 @@ function framed(v8: typeof V8, write: (frame: Buffer) => void, receive: Send): [
     if ((missingBytes -= chunk.length) > 0) return;
     for (let bytes = Buffer.concat(unread); ; ) {
       const middle = prefixBytes + (bytes.length < prefixBytes ? 0 : bytes.readUInt32LE(0));
-      const end = middle + (bytes.length < prefixBytes ? 0 : bytes.readUInt32LE(4));
+      const end = middle + (bytes.length < prefixBytes ? 0 : Math.max(0, bytes.readInt32LE(4)));
       [unread, missingBytes] = [[bytes], end - bytes.length];
       if (missingBytes > 0) return;
       const json = bytes.toString('utf8', prefixBytes, middle);
-      receive(json === '' ? v8.deserialize(bytes.subarray(middle, end)) : JSON.parse(json), bytes.subarray(0, end));
+      receive(json === '' ? v8.deserialize(bytes.subarray(middle, end)) : decode(json), bytes.subarray(0, end));
       bytes = bytes.subarray(end);
     }
   };
