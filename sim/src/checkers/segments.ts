@@ -34,7 +34,9 @@ export function segments(world: World, fail: Fail): Checker {
     const recent = [...(kept[replica]?.values() ?? [])].slice(-recentMax);
     if (recent.length < recentMax) return;
     const bytesMax = packsBytesMax(copies * Math.max(...[...recent, rootsOn(replica)].map(neededBytes)));
-    const sizeBytes = world.packs(replica).files.reduce((sum, file) => sum + world.storage(replica).sizeOf(file), 0);
+    // A damaged pack stays until the scrub has had its segments fetched, and a run may end before that.
+    const files = world.packs(replica).undamagedFiles;
+    const sizeBytes = files.reduce((sum, file) => sum + world.storage(replica).sizeOf(file), 0);
     if (sizeBytes > bytesMax)
       fail(
         'segments',

@@ -31,6 +31,10 @@ export class StoredPacks {
     return this.storage.fileNames().filter(isPack);
   }
 
+  get undamagedFiles(): readonly string[] {
+    return this.files.filter((file) => !this.copiesIn(file).some((copy) => this.damaged.has(copy)));
+  }
+
   /** The segments that were written to a pack. */
   copiesIn(file: string): readonly SegmentCopy[] {
     const identity = this.storage.identityOf(file);

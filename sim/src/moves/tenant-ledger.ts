@@ -150,10 +150,12 @@ export class TenantLedger implements LedgerView {
     else expect(code !== 'TenantMoved', 'owns the tenant');
     expect(code !== 'TenantFrozen' || this.isFrozen, 'the tenant is not frozen');
     if (!outcome.ok || outcome.isReplay) return code !== 'TenantFrozen';
+    // A frozen tenant accepts an `ifNotExists` or `ifExists` that has nothing to do.
+    const isSkipped = outcome.result !== undefined && 'skipped' in outcome.result && outcome.result.skipped === true;
     if (command.type === 'CreateTenant') this.exists = true;
     else if (command.type === 'FreezeTenant') this.isFrozen = command.frozen;
     // An attempt that began before the freeze still records its end.
-    else expect(!this.isFrozen || command.type === 'AdvanceActions', 'the tenant is frozen');
+    else expect(!this.isFrozen || isSkipped || command.type === 'AdvanceActions', 'the tenant is frozen');
     return true;
   }
 
