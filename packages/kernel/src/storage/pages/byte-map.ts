@@ -257,6 +257,8 @@ export class ByteMap<V> extends RecordMap<V> {
   delete(key: string, edit: Edit): ByteMap<V> {
     const map = this.writable(edit);
     if (map.forked !== null) {
+      // Loads the page for the commit, as `put` does.
+      if (map.hasGaps) map.forked.overlay.find(key);
       map.forked.delete(key);
       map.size -= 1;
       return map;
