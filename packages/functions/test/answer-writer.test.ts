@@ -3,8 +3,8 @@ import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { encodeQueryAnswer } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { writeAnswer } from '../src/runtime/answer-writer.ts';
-import { queryResultBytesMax } from '../src/runtime/limits.ts';
+import { writeAnswer } from '../src/runtime/runner/answer-writer.ts';
+import { queryResultBytesMax } from '../src/runtime/sandbox/limits.ts';
 
 const moment = { position: 1, timestamp: 2 };
 const general = (value, at = moment) => encodeQueryAnswer(ok({ rows: [{ json: encodeValue(value) }], ...at }));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { countCronTimes, nextCronTime } from '../src/runtime/cron.ts';
+import { countCronTimes, nextCronTime } from '../src/runtime/cron/cron.ts';
 
 const stepMs = 15 * 60_000;
 const us = (time: string): number => Date.parse(time) * 1000;

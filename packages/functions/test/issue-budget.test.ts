@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { z } from '../src/index.ts';
-import { parseInput } from '../src/runtime/parse-input.ts';
+import { parseInput } from '../src/runtime/input/parse-input.ts';
 
 const many = (value: unknown, length = 30_000): unknown[] => Array.from({ length }, () => value);
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { query, z } from '../src/index.ts';
-import { Definitions } from '../src/runtime/live-definitions.ts';
+import { Definitions } from '../src/runtime/live/live-definitions.ts';
 import { Cluster, moduleOf, put } from './live-cluster.ts';
 
 const reader = { version: 4, role: 'read' };

@@ -4,8 +4,8 @@ import { callerKey } from '@kimberlite/base';
 import { encodeValue } from '@kimberlite/client/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { query, reject, z } from '../src/index.ts';
-import { Audiences, Viewer } from '../src/runtime/live-audiences.ts';
-import { FollowedQuery } from '../src/runtime/live-query.ts';
+import { Audiences, Viewer } from '../src/runtime/live/live-audiences.ts';
+import { FollowedQuery } from '../src/runtime/live/live-query.ts';
 import { Cluster, moduleOf, put } from './live-cluster.ts';
 
 const range = (length) => Array.from({ length }, (_, i) => i);

@@ -1,7 +1,7 @@
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { parseInput } from '../src/runtime/parse-input.ts';
+import { parseInput } from '../src/runtime/input/parse-input.ts';
 
 const text = '1970-01-01T01:00:05.000123999+01:00';
 const parsed = (schema, input) => encodeValue(parseInput(schema, encodeValue(input)).value);

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Step } from '../../language/src/shapes/shape-trie.ts';
 import { defineFunctions, defineTable, mutation, z } from '../src/index.ts';
-import { preparedTable } from '../src/runtime/prepared-table.ts';
+import { preparedTable } from '../src/runtime/tables/prepared-table.ts';
 import { call, Primary } from './primary.ts';
 
 const items = defineTable('items', {

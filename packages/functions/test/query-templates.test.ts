@@ -4,7 +4,7 @@ import { validateQuery } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { defineFunctions, query, z } from '../src/index.ts';
-import { PreparedTable } from '../src/runtime/prepared-table.ts';
+import { PreparedTable } from '../src/runtime/tables/prepared-table.ts';
 import { Primary } from './primary.ts';
 
 const { users, posts } = defineSchema({

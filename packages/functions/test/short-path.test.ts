@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { FoundRows } from '../../kernel/src/commands/rows/found-rows.ts';
 import { FieldPacker } from '../../kernel/src/fork/field-packer.ts';
 import { defineFunctions, defineTable, mutation, z } from '../src/index.ts';
-import { PreparedTable } from '../src/runtime/prepared-table.ts';
+import { PreparedTable } from '../src/runtime/tables/prepared-table.ts';
 import { call, Primary } from './primary.ts';
 
 const items = defineTable('items', {

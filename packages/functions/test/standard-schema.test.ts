@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, test } from 'vitest';
 import { z as zod3 } from 'zod/v3';
 import { action, defineFunctions, mutation, query } from '../src/index.ts';
-import { parseInput } from '../src/runtime/parse-input.ts';
+import { parseInput } from '../src/runtime/input/parse-input.ts';
 
 const parse = (schema, input, define = mutation) =>
   parseInput(defineFunctions({ it: define(schema, () => {}) }).it.input, input === undefined ? '' : encodeValue(input));

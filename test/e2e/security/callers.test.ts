@@ -5,7 +5,7 @@ import { protocolVersion } from '@kimberlite/base';
 import { defineFunctions, mutation, query, z } from '@kimberlite/functions';
 import { encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { runCaller } from '../../../packages/functions/src/runtime/run-caller.ts';
+import { runCaller } from '../../../packages/functions/src/runtime/callers/run-caller.ts';
 import { ownRelayKey, vouchFor } from '../../../packages/node/src/fleet/relay.ts';
 import { randomId } from '../../support/nodes.ts';
 import { RawClient, request } from '../../support/raw-client.ts';

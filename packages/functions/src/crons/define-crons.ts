@@ -3,9 +3,9 @@ import { isName } from '@kimberlite/kernel';
 import type { TypesOf } from '../action-types.ts';
 import type { NameOfKind } from '../checked.ts';
 import type { Functions } from '../definition.ts';
-import { nextCronTime } from '../runtime/cron.ts';
-import { parseInput } from '../runtime/parse-input.ts';
-import { cronsKind, cronsMax, type DeclaredCall } from '../runtime/declared-crons.ts';
+import { nextCronTime } from '../runtime/cron/cron.ts';
+import { parseInput } from '../runtime/input/parse-input.ts';
+import { cronsKind, cronsMax, type DeclaredCall } from '../runtime/cron/declared-crons.ts';
 
 /** When a cron job runs. */
 export interface CronTiming {

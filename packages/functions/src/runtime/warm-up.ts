@@ -17,7 +17,7 @@ import {
   noUsage,
   UsageMeter,
 } from '@kimberlite/wire';
-import { FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
+import { FunctionRunner, type FunctionRunnerOptions } from './runner/runner.ts';
 import { sampleCalls, sampleFunctions, sampleQuery, sampleSetUp } from './warm-up-sample.ts';
 import { withFunctions } from './with-functions.ts';
 

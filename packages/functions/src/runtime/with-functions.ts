@@ -1,9 +1,9 @@
 import { systemClient } from '@kimberlite/vsr';
 import type { KernelStateMachine } from '@kimberlite/wire';
-import { queryStarter } from './answer-query.ts';
-import { Expansion } from './expansion.ts';
-import { liveCalls } from './live-call.ts';
-import type { FunctionRunner } from './runner.ts';
+import { queryStarter } from './queries/answer-query.ts';
+import { Expansion } from './mutations/expansion.ts';
+import { liveCalls } from './live/live-call.ts';
+import type { FunctionRunner } from './runner/runner.ts';
 
 /** Adds the runner's functions to the table kernel. Applying the log is unchanged, so replay needs no module. */
 export function withFunctions(machine: KernelStateMachine, runner: FunctionRunner): KernelStateMachine {

@@ -14,7 +14,7 @@ import {
   transactionPartsMax,
   transactionReadsMax,
 } from '@kimberlite/kernel';
-import type { DerivedIds } from './derived-ids.ts';
+import type { DerivedIds } from '../callers/derived-ids.ts';
 import type { ModuleTables } from './module-tables.ts';
 
 /** Why a run cannot go on. */

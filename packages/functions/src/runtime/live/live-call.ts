@@ -1,11 +1,11 @@
 import { type Caller, encodeUtf8, err, type Hasher, ok } from '@kimberlite/base';
 import { type KernelState, validateQuery } from '@kimberlite/kernel';
 import { type LiveCalls, readQueryCall, unpackViews } from '@kimberlite/wire';
-import { callerOf, isInternal } from './callers.ts';
+import { callerOf, isInternal } from '../callers/callers.ts';
 import { Audiences, Viewer, type ViewerKeys } from './live-audiences.ts';
 import { FollowedFunction } from './live-function.ts';
 import { FollowedQuery } from './live-query.ts';
-import type { FunctionRunner } from './runner.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 

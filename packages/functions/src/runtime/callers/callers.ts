@@ -1,6 +1,6 @@
 import { type Caller, roles, type SignIn } from '@kimberlite/base';
 import { isRevoked, isSignedOut, type KernelState } from '@kimberlite/kernel';
-import type { CallerOrVisitor } from '../context.ts';
+import type { CallerOrVisitor } from '../../context.ts';
 import { withClaims } from './claims.ts';
 
 // Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's list.

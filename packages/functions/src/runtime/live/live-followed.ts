@@ -12,7 +12,7 @@ import {
 import type { Outcome, Reach, Viewer } from './live-audiences.ts';
 import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';
-import type { FunctionRunner } from './runner.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 /** Heap bytes of a call and of its places in a set and in audiences, besides its text and its filters. */
 const callBytes = 1_536;

@@ -11,7 +11,7 @@ import {
 import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial, Work } from '@kimberlite/wire';
 import type { Viewer } from './live-audiences.ts';
 import { type Ended, Followed } from './live-followed.ts';
-import type { FunctionRunner } from './runner.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 /** A validated query on a table or a projection that one caller follows. */
 export class FollowedQuery extends Followed {

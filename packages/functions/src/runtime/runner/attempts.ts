@@ -1,4 +1,4 @@
-import { handlerMsMax } from './limits.ts';
+import { handlerMsMax } from '../sandbox/limits.ts';
 import type { Call } from './runner.ts';
 
 // The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was not

@@ -17,7 +17,7 @@ import {
   showRow,
   type TableState,
 } from '@kimberlite/kernel';
-import { editionHas } from '../editions.ts';
+import { editionHas } from '../../editions.ts';
 import { exportedSchemaOf } from './exported-schema.ts';
 
 // A termination can interrupt any method, so a cache takes only finished entries. The keys are lists of columns, because a stored

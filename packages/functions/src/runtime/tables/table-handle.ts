@@ -30,9 +30,9 @@ import {
   validateQuery,
 } from '@kimberlite/kernel';
 import { keyQuery, needsVersion } from '@kimberlite/wire';
-import { reject } from '../define-functions.ts';
-import { ofPage } from '../paginate.ts';
-import type { Page } from '../table-types.ts';
+import { reject } from '../../define-functions.ts';
+import { ofPage } from '../../paginate.ts';
+import type { Page } from '../../table-types.ts';
 import { sameNames } from './module-tables.ts';
 import type { PreparedTable } from './prepared-table.ts';
 import { RenamedCall } from './renamed-call.ts';

@@ -1,5 +1,5 @@
 import { isDerivedRunId } from '@kimberlite/kernel';
-import type { CallerOrVisitor } from '../context.ts';
+import type { CallerOrVisitor } from '../../context.ts';
 import { isKeyOfRun } from './call-keys.ts';
 import type { CallIdentity } from './derived-ids.ts';
 

@@ -1,4 +1,4 @@
-import type { CallerOrVisitor } from '../context.ts';
+import type { CallerOrVisitor } from '../../context.ts';
 
 const source = Symbol('claims');
 

@@ -9,12 +9,12 @@ import {
   type RanHandler,
   Work,
 } from '@kimberlite/wire';
-import { callerOf } from './callers.ts';
+import { callerOf } from '../callers/callers.ts';
 import type { Viewer } from './live-audiences.ts';
 import { type Ended, Followed } from './live-followed.ts';
 import { Observed, observing } from './live-observed.ts';
-import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
-import type { FunctionRunner } from './runner.ts';
+import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from '../queries/run-query.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 /** Waiting calls run ahead for this long. On a busy machine, entering the sandbox alone can take as much. */
 const aheadMs = 4;

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { encodeMember, restUsOf } from '@kimberlite/client/internal';
 import { type AnswerMoment, callAnswerMarginBytes, wrapCallAnswer } from '@kimberlite/wire';
-import { queryResultBytesMax } from './limits.ts';
+import { queryResultBytesMax } from '../sandbox/limits.ts';
 
 // Writes the result of a query function straight into its answer, as the UTF-8 of `encodeValue`'s text. That saves a tagged copy of
 // the result, the text itself, and two copies of its bytes. Values that are rare in results are left to `encodeMember`.

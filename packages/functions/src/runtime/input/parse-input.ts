@@ -2,10 +2,10 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { bytesOfBase64, decodeByWalk, parseIsoTime } from '@kimberlite/client/internal';
 import { type FieldError, inputFieldsMax } from '@kimberlite/kernel';
 import type { z } from 'zod';
-import { wrapperMark } from '../standard-schema.ts';
+import { wrapperMark } from '../../standard-schema.ts';
 import { adaptCoercedDates } from './coerced-dates.ts';
 import { adaptCollections, type IssueBudget } from './issue-budget.ts';
-import { shortened } from './limits.ts';
+import { shortened } from '../sandbox/limits.ts';
 import { withinMemory } from './memory-budget.ts';
 import { isZod3, zod3WithinMemory } from './zod3-budget.ts';
 

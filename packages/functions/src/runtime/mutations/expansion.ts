@@ -13,9 +13,9 @@ import {
   readsAllTables,
   separateKeyOwnerOf,
   timerCaller,
-} from './callers.ts';
-import { countCronTimes, nextCronTime } from './cron.ts';
-import { startBytesMax, startMsMax } from './limits.ts';
+} from '../callers/callers.ts';
+import { countCronTimes, nextCronTime } from '../cron/cron.ts';
+import { startBytesMax, startMsMax } from '../sandbox/limits.ts';
 import {
   type CronProgress,
   encodeRequest,
@@ -24,7 +24,7 @@ import {
   type Ran,
   RanTimer,
 } from './logged-bodies.ts';
-import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
+import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
 import { Forecast, willApply } from './forecast.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */

@@ -1,14 +1,14 @@
 import { type Feature, features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import { needsVersion } from '@kimberlite/wire';
-import type { CallTiming, CallerOrVisitor, RevokeOptions, StartOptions } from '../context.ts';
-import type { Functions } from '../definition.ts';
-import { nextCronTime } from './cron.ts';
-import { parseInput } from './parse-input.ts';
-import type { Sandbox } from './ports.ts';
-import { preparedTable } from './prepared-table.ts';
-import type { Session } from './session.ts';
-import { TableHandle } from './table-handle.ts';
+import type { CallTiming, CallerOrVisitor, RevokeOptions, StartOptions } from '../../context.ts';
+import type { Functions } from '../../definition.ts';
+import { nextCronTime } from '../cron/cron.ts';
+import { parseInput } from '../input/parse-input.ts';
+import type { Sandbox } from '../sandbox/ports.ts';
+import { preparedTable } from '../tables/prepared-table.ts';
+import type { Session } from '../tables/session.ts';
+import { TableHandle } from '../tables/table-handle.ts';
 
 export type FindFunction = (name: string) => Functions[string] | undefined;
 

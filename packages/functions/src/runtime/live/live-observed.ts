@@ -1,4 +1,4 @@
-import type { CallerOrVisitor } from '../context.ts';
+import type { CallerOrVisitor } from '../../context.ts';
 import type { Reach } from './live-audiences.ts';
 
 const inspect = Symbol.for('nodejs.util.inspect.custom');

@@ -3,7 +3,7 @@ import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@ki
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
 import { encodeQueryAnswer, type QueryCall, readQueryCall, Work } from '@kimberlite/wire';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
-import type { FunctionRunner } from './runner.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 /** The charge for encoding and sending an answer. */
 const answerEntries = 10;

@@ -3,17 +3,17 @@ import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { type AnswerMoment, type UsageMeter, Work } from '@kimberlite/wire';
 import { z } from 'zod';
-import type { CallTiming, CallerOrVisitor, MutationContext } from '../context.ts';
-import { mutation } from '../define-functions.ts';
-import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
-import { editionHas } from '../editions.ts';
-import { isAsync } from '../middleware.ts';
+import type { CallTiming, CallerOrVisitor, MutationContext } from '../../context.ts';
+import { mutation } from '../../define-functions.ts';
+import { type Functions, isRejection, type Mutation, type Query } from '../../definition.ts';
+import { editionHas } from '../../editions.ts';
+import { isAsync } from '../../middleware.ts';
 import { writeAnswer } from './answer-writer.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
-import { denialOf, mayCall, timerCaller } from './callers.ts';
+import { denialOf, mayCall, timerCaller } from '../callers/callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
-import { type CallIdentity, DerivedIds } from './derived-ids.ts';
+import { type CallIdentity, DerivedIds } from '../callers/derived-ids.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
@@ -21,13 +21,13 @@ import {
   queryResultBytesMax,
   resultLengthMax,
   shortened,
-} from './limits.ts';
-import { ModuleTables } from './module-tables.ts';
-import { parseInput } from './parse-input.ts';
+} from '../sandbox/limits.ts';
+import { ModuleTables } from '../tables/module-tables.ts';
+import { parseInput } from '../input/parse-input.ts';
 import { leaving } from './pausing-reader.ts';
-import type { FunctionRun, Sandbox, SegmentReads } from './ports.ts';
-import { type Problem, Session } from './session.ts';
-import { StartedCalls } from './started-calls.ts';
+import type { FunctionRun, Sandbox, SegmentReads } from '../sandbox/ports.ts';
+import { type Problem, Session } from '../tables/session.ts';
+import { StartedCalls } from '../callers/started-calls.ts';
 import { Transaction } from './transaction.ts';
 
 export interface FunctionRunnerOptions {

@@ -9,11 +9,11 @@ import {
   type Source,
 } from '@kimberlite/kernel';
 import type { QueryCall, Work } from '@kimberlite/wire';
-import type { CallerOrVisitor } from '../context.ts';
-import { callerOf, isInternal, isRevokedIn, readsAllTables } from './callers.ts';
-import { KnownQueries, PausingReader } from './pausing-reader.ts';
+import type { CallerOrVisitor } from '../../context.ts';
+import { callerOf, isInternal, isRevokedIn, readsAllTables } from '../callers/callers.ts';
+import { KnownQueries, PausingReader } from '../runner/pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
-import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
+import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
 
 export interface AskedQuery {
   /** A state that is not the replica's newest needs `catchUpTenant` first. */

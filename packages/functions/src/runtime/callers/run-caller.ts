@@ -1,5 +1,5 @@
 import { type Caller, withoutToken } from '@kimberlite/base';
-import type { CallerOrVisitor } from '../context.ts';
+import type { CallerOrVisitor } from '../../context.ts';
 
 interface Run {
   readonly job: { readonly tenantId: number; readonly caller: CallerOrVisitor; readonly address?: string | undefined };
