@@ -516,3 +516,17 @@ it.each([0, 1])('refuses an operator action for replica %i where actions are den
   expect(result.type).toBe('not-delivered');
   expect(logger.text('warn')).toContain('clientPortActions');
 });
+
+it('pings that arrive together are all answered, up to the limit', async () => {
+  const { port } = await server();
+  const { socket, isOpen, ended } = client(port);
+  const [[response]] = await Promise.all([once(socket, 'upgrade'), isOpen]);
+  const pings = controlFramesMax / 2;
+  let pongs = 0;
+  const answered = new Promise((resolve) => socket.on('pong', () => ++pongs === pings && resolve('answered')));
+  response.socket.cork();
+  socket.send(Buffer.of(1));
+  for (let i = 0; i < pings; i++) socket.ping();
+  response.socket.uncork();
+  expect(await Promise.race([answered, ended])).toBe('answered');
+});

@@ -87,8 +87,15 @@ export const clientServerOptions = {
   keepAliveTimeout: 65_000,
 } as const satisfies HttpOptions;
 
+/**
+ * By default, ws drops a connection without a reason once one read holds over 60 pings. A peer's pause notices are
+ * pings, and pile up while this node is blocked. The higher limit also lets the node report a client's flood itself.
+ */
+const pongOptions = { maxPendingAutoPongs: 4 * controlFramesMax } as const;
+
 /** Compression costs more than it saves; binary frames need no check for UTF-8. */
 export const serverSocketOptions = {
+  ...pongOptions,
   noServer: true,
   perMessageDeflate: false,
   maxPayload: frameBytesMax,
@@ -97,6 +104,7 @@ export const serverSocketOptions = {
 } as const satisfies ServerOptions;
 
 export const dialOptions = {
+  ...pongOptions,
   perMessageDeflate: false,
   maxPayload: frameBytesMax,
   skipUTF8Validation: true,
