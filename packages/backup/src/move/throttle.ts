@@ -1,3 +1,9 @@
+// Copying a tenant competes with the clients of both clusters. A step that takes longer than the fastest recent one
+// shows that its cluster is busy, so the copy then rests for twice the difference. It does not rest while it has to
+// catch up with the tenant's writes.
+//
+// For example, if the fastest step took 20 ms, a step of 50 ms is followed by a rest of 60 ms.
+
 import type { MoveSide } from '@kimberlite/kernel';
 
 /** A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as load. */

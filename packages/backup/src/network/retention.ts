@@ -1,3 +1,9 @@
+// An archive would grow forever, but deleting by age alone would break restores: each needs the base before its target,
+// and the log from there. So the newest base at or before the cutoff is kept, with everything after it.
+//
+// For example, with bases from Monday, Wednesday and Friday and a cutoff on Thursday, everything before Wednesday's
+// base is deleted.
+
 import { neverAborted, sliced } from '../objects/object-store.ts';
 import { type ArchiveFiles, checkPack, readBase, readPrepares } from '../archive/archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';

@@ -1,3 +1,8 @@
+// An archiver that shares a disk with a node must not fill it, for example while its object store is unreachable. It
+// leaves 4 GiB to the node, except for a small allowance.
+//
+// With 10 GiB free, it may thus take 6 GiB. With 2 GiB free, it may take 256 MiB.
+
 import { statfsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fail } from '@kimberlite/tooling';

@@ -1,3 +1,8 @@
+// In a single queue, a caller that sends a flood of work delays everyone who comes after it. So each caller has a queue
+// of its own, called a lane. Tenants take turns, and each tenant's turns rotate between its callers.
+//
+// For example, if tenant A has the busy callers a1 and a2, and tenant B has only b1, the order is a1, b1, a2, b1.
+
 import { assert } from '../assert.ts';
 import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
@@ -10,7 +15,7 @@ export interface Lane<Work, A extends Account = Account> extends Place<Lane<Work
   readonly tenant: Tenant<Work, A>;
 }
 
-/** It exists while it has a lane, and is queued while it has a ready one. */
+/** The lanes of one tenant. The entry exists while the tenant has a lane, and is queued while one of them is ready. */
 interface Tenant<Work, A extends Account> extends Place<Tenant<Work, A>> {
   readonly lanes: Map<unknown, Lane<Work, A>>;
   readonly turns: Turns<Lane<Work, A>>;
@@ -35,7 +40,10 @@ export class FairQueue<Work, A extends Account = Account> {
     return this.tenants.get(account.tenant)?.lanes.get(account.caller);
   }
 
-  /** Returns the account's lane. A new lane or tenant comes last, but those that `mayLead` go first for about half of the time. */
+  /**
+   * Returns the account's lane, and creates it if needed. A new lane or tenant is queued last. With `mayLead` it may
+   * take its first turn early, as `Turns` describes.
+   */
   open(account: A, mayLead = false): Lane<Work, A> {
     let tenant = this.tenants.get(account.tenant);
     if (tenant === undefined) {

@@ -1,3 +1,9 @@
+// Fixed quotas waste a capacity while few callers use it, but without any the first caller can take it all. So the
+// limit depends on what is still free: the more the others hold, the less an account may take, and a newcomer finds
+// some left.
+//
+// For example, `available` lets a lone caller take 50 of 100 slots. A caller of another tenant can then take 25.
+
 import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
 
@@ -29,7 +35,11 @@ export class Share {
     return this.tenants.get(tenant)?.callers.get(caller) ?? 0;
   }
 
-  /** How much more the account may take, if its tenant's amount plus its own may be twice what is free. */
+  /**
+   * How much more the account may take. Afterwards, what its tenant holds plus what the caller itself holds may be at
+   * most twice what is free. Each unit taken adds two to that sum and lowers its limit by two, hence the division by
+   * four.
+   */
   available(account: Account): number {
     return Math.max(0, Math.ceil((2 * this.free - this.ofTenant(account.tenant) - this.ofCaller(account)) / 4));
   }

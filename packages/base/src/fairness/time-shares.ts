@@ -1,10 +1,20 @@
-// Shares a node's time between tenants, and between the callers of a tenant. It affects only the order and timing of work.
+// All tenants share one thread, and a running handler cannot be paused. A caller with slow handlers could therefore
+// take nearly all of a node's time.
+//
+// Two rules prevent that. Tenants and callers that have used less time recently go first. And after a slow handler its
+// caller must wait, or "rest", for so long that slow handlers together get half of the time. Both rules affect only the
+// order and timing of work.
+//
+// For example, a lone caller whose handler took 40 ms rests for 40 ms. If two tenants have one such caller each, each
+// rests for 120 ms.
 
 /** Recorded use is halved this often. */
 const halfLifeMs = 250;
 /** Uses that differ by less rank equally, so ordinary callers keep their order of arrival. It is 5 to 10% of the node's time. */
 const rankStepMs = 25;
-/** More ranks than one caller can reach. */
+/**
+ * The factor of the tenant's use in a rank. No caller's own use reaches it, so the tenant's use always decides first.
+ */
 const ranksPerTenant = 1_024;
 /** A handler cannot be interrupted. From this length its caller must rest afterwards. */
 export const slowHandlerMs = 15;
@@ -19,7 +29,10 @@ const bulkTurnMsMax = 500;
 const slowTurnMsMax = 150;
 /** Quick handlers in a row after which a caller no longer counts as slow. */
 const quickRunsMin = 3;
-/** Slow handlers wait for the backups to apply an op of this length, but only so long after the last of them. */
+/**
+ * After an op that took at least `msMin` to apply, slow handlers wait so that the backups can apply it too. The wait
+ * ends about `sinceHandlerMsMax` after the last slow handler at the latest.
+ */
 const longOp = { msMin: 30, sinceHandlerMsMax: 500 } as const;
 
 interface Use {
@@ -36,7 +49,7 @@ interface TenantUse {
   readonly callers: Map<string, Use>;
   /** Its bulk writes and slow handlers take turns, so that another tenant's call does not wait for both. */
   turn: 'slow' | 'bulk' | 'bulk-awaited' | 'after-bulk';
-  /** Until when slow callers wait during a bulk op, and otherwise bulk writes. */
+  /** When the current turn ends. Slow callers wait until then if it is a bulk turn, and bulk writes wait otherwise. */
   turnEndsMs: number;
 }
 

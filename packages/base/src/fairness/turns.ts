@@ -1,3 +1,9 @@
+// In a strict rotation, a caller with one small request waits for a turn of every caller that has a backlog. So a
+// newcomer may take its first turn early. To keep a stream of newcomers from starving the others, the member that has
+// waited longest gets a turn whenever they have used `aheadMsMax`.
+//
+// For example, if turns take 0.5 ms, two newcomers go first, then the oldest member, then two more newcomers.
+
 /** The time that newcomers may take ahead of their turn, before the member that has waited longest gets one. */
 const aheadMsMax = 1;
 /** The least that a turn counts for, so that very short ones are bounded too. */

@@ -2,6 +2,9 @@ import type { CommandInput } from '@kimberlite/language';
 
 // The commands of one request may together return only 1 MiB of rows, and those of one op share a limit on work.
 // Batching must not make calls fail that would each succeed, so a request holds no more of them than are likely to fit.
+//
+// For example, a request holds at most 32 updates that each return their row. An update that returns nothing reserves
+// nothing.
 
 /** Returned rows per request, which allows 32 KiB for each. */
 const rowsPerRequest = 32;

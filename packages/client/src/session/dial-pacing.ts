@@ -1,3 +1,10 @@
+// A client dials other nodes when the primary seems to be failing, which is called an alarm here. But a busy primary
+// looks the same, and a TLS handshake costs far more than a call, so many searching clients would keep the cluster
+// overloaded.
+//
+// A client therefore searches more slowly after false alarms or slow handshakes. For example, after two false alarms it
+// waits for half of `deadLinkMs` before it dials, and gives each connection four times as long.
+
 import { backoffMs } from '@kimberlite/base';
 import type { ClientTiming } from './limits.ts';
 import type { MeasuredLink } from './measured-link.ts';
@@ -11,10 +18,7 @@ const handshakeRoundTrips = 4;
 /** The longest time that a slow handshake can add to the later ones. */
 const handshakeMsMax = 10_000;
 
-/**
- * Slows a client's search for the primary while the cluster is busy. A TLS handshake costs far more than a call, also if the client
- * abandons it, so the searches of many clients would keep the cluster overloaded.
- */
+/** Slows a client's search for the primary while the cluster is busy. */
 export class DialPacing {
   /** Handshakes that have timed out since the primary last served or changed. */
   timeouts = 0;
@@ -23,7 +27,7 @@ export class DialPacing {
   #falseAlarms = 0;
   /** When the current alarm began; null without one. */
   #alarmMs: number | null = null;
-  /** The time of the latest handshake that distance does not explain. */
+  /** How much longer the latest handshake took than its round trips explain. A high value means a busy node. */
   #handshakeMs = 0;
   /** When the latest alarm or handshake ended. */
   #latestMs = 0;

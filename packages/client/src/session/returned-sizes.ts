@@ -1,8 +1,11 @@
 import { type Outcome, returnedBytesMax } from '@kimberlite/language';
 import type { Call } from './call-records.ts';
 
-// A call's `replyShare` assumes rows of an ordinary size. The session scales it by what each table has returned, so that
-// writes of large rows are not batched into a request whose limit they would exceed.
+// A call's `replyShare` assumes rows of an ordinary size. The session scales it by what each table has returned, so
+// that writes of large rows are not batched into a request whose limit they would exceed.
+//
+// For example, the first write that returns a row of some table is sent alone. If the rows turn out small, the next
+// requests hold 2, 4 and finally 32 such writes.
 
 /** The scale at which the write of one row is sent alone. A table starts here, and each reply halves it. */
 const unknownScale = 32;

@@ -13,9 +13,11 @@ interface Queue {
 }
 
 /**
- * Queues TLS dials beyond a limit. When a process with many clients dials for all of them at once, the handshakes take so
- * much CPU time that each misses its deadline, and so does every retry. The newest dial goes first, because it has the
- * most time left.
+ * Queues TLS dials beyond a limit. When a process with many clients dials for all of them at once, the handshakes take
+ * so much CPU time that each misses its deadline, and so does every retry. The newest dial goes first, because it has
+ * the most time left.
+ *
+ * For example, of 500 dials to one endpoint, 32 start at once. Each handshake that ends lets one more start.
  */
 export function paceTlsDials(dial: Platform['dial']): Required<Pick<Platform, 'dial' | 'isDialQueued'>> {
   const queues = new Map<string, Queue>();

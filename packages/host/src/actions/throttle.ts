@@ -1,3 +1,10 @@
+// An action may call a service that accepts only so many requests, so its definition can limit its concurrency and its
+// rate. Attempts begin at even intervals while fewer than `concurrency` are running, and the tenants with ready runs
+// take turns.
+//
+// For example, with `perSecond: 10` an attempt begins every 100 ms. A minute without work does not allow a burst
+// afterwards.
+
 import type { ActionPort } from '../context/action-port.ts';
 import type { Leases } from './leases.ts';
 
@@ -11,7 +18,7 @@ export class Throttle {
   private readonly tenants = new Set<number>();
   private readonly port: ActionPort;
   private readonly leases: Leases;
-  /** The time that the pace gave to the latest attempt. */
+  /** When the latest attempt counts as having begun. The interval to the next one is measured from here. */
   private lastUs = Number.NEGATIVE_INFINITY;
   /** Since when tenants have waited. Idle time earns no burst. */
   private sinceUs = 0;

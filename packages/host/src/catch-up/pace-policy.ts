@@ -1,12 +1,18 @@
 import { backoffMs } from '@kimberlite/base';
 
-// A voter that applies ops no faster than the primary commits them never catches up, and the cluster then tolerates one failure
-// less. The primary therefore limits its writes, in rounds. Between two rounds it runs freely to measure its full rate, so the
-// limit follows the load, and never derives from an earlier limit.
+// A voter that applies ops no faster than the primary commits them never catches up, and the cluster then tolerates one
+// failure less. The primary therefore limits its writes, in rounds. Between two rounds it runs freely to measure its
+// full rate, so the limit follows the load, and never derives from an earlier limit.
+//
+// For example, a voter is far behind and applies 10 MB a second, just as much as the primary commits. The primary then
+// commits 5 MB a second for a round of 30 seconds, in which the voter gains 150 MB.
 
 /** The share of its full rate that the primary keeps in any case. */
 const keptShare = 1 / 2;
-/** Calls that keep arriving at the full rate wait up to half of a round, which is half of their default timeout. */
+/**
+ * The length of a round. Calls that keep arriving at the full rate wait for up to half of it, which is half of their
+ * default timeout.
+ */
 const roundUs = 30_000_000;
 /** Rates are measured over at least this time, and at most `windowUs`. Checkpoints make them uneven. */
 const measureUs = 4_000_000;

@@ -1,6 +1,7 @@
 /**
  * Spreads a burst of tasks over event-loop iterations, so that timers and sockets run in between. Bursts come from disk
- * reads, and from clients reconnecting after a failover.
+ * reads, and from clients reconnecting after a failover. For example, with 100 tasks per slice, a burst of 1,000 takes
+ * ten iterations.
  */
 export class WorkSlices {
   private readonly defer: (callback: () => void) => void;

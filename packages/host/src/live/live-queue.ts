@@ -1,3 +1,9 @@
+// One write can make thousands of live queries run again, which would leave no time for the next write. A tenant's live
+// queries therefore get at most half of the node's time, and its callers take turns within that.
+//
+// For example, a tenant that has been quiet for a second has saved 500 ms, so a burst runs at once. When the savings
+// are spent, each 5 ms of running is followed by about 5 ms of waiting.
+
 import { nextInTurns, slowHandlerMs } from '@kimberlite/base';
 import { type Account, FairQueue, type Lane } from '@kimberlite/base/internal';
 import type { LiveCall } from '@kimberlite/wire';
@@ -10,7 +16,7 @@ const timeShare = 0.5;
 /** The share is saved up for this long, so that a burst of calls runs at once. */
 const savedMsMax = 1_000;
 const workPerMs = 1_000;
-/** Work to find out whether a set or a caller can take a step. */
+/** The cost of checking whether a set or a caller can take a step. A unit of work is about a microsecond. */
 const checkWork = 0.2;
 /** Work to start a round and to list one of its members, and the most for rounds that start together. */
 const startWork = 0.5;
@@ -24,7 +30,7 @@ export class LiveQueue<State> {
   private readonly ports: LivePorts<State>;
   private readonly memory: RunMemory<LiveSet<State>>;
   private readonly captured: (set: LiveSet<State>) => void;
-  /** When the steps so far are covered by the tenant's share of the time. */
+  /** The time by which the tenant will have earned the time that its steps have used. It must wait until then. */
   private coveredMs = Number.NEGATIVE_INFINITY;
   /** The sets that may be able to take a step, by caller. */
   private readonly queue = new FairQueue<Set<LiveSet<State>>, Account<number, string>>(() => new Set());
@@ -55,7 +61,7 @@ export class LiveQueue<State> {
     return this.neededPosition < Number.POSITIVE_INFINITY;
   }
 
-  /** Whether a new queue would behave the same. */
+  /** Whether the queue is empty and its savings are full, so that it can be dropped without changing any behaviour. */
   isSettled(nowMs: number): boolean {
     return this.coveredMs <= nowMs - savedMsMax && this.queue.isEmpty && this.waiting.size === 0;
   }
@@ -104,7 +110,7 @@ export class LiveQueue<State> {
     return work;
   }
 
-  /** Returns the work. */
+  /** Queues the callers and sets that no longer have to wait. Returns the work that this took. */
   private check(position: number): number {
     const nowMs = this.ports.nowMs();
     const work = checkWork * (this.waiting.size + this.throttled.size);
@@ -163,8 +169,9 @@ export class LiveQueue<State> {
   }
 
   /**
-   * Other callers do not wait for the runs of one that rests. They do if the run itself was slow, or if the tenant or the node is
-   * short of time or memory, because each of them would start a run only to be stopped too. Returns the work.
+   * If this caller must rest, lets other callers stop waiting for the results of its runs. They keep waiting if the run
+   * itself was slow, or if the tenant or the node is short of time or memory, because their own runs would be stopped
+   * too. Returns the work that this took.
    */
   private releaseIfResting({ account, work: sets }: Sets<State>, nowMs: number): number {
     if (this.ports.shares()?.isResting(account.tenant, account.caller, nowMs) !== true) return 0;
@@ -192,7 +199,10 @@ export class LiveQueue<State> {
     return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(account.tenant, account.caller, nowMs) ?? 0) === 0;
   }
 
-  /** Reads count in full. Any other long step was a stall of the process, or a slow handler, whose caller rests instead. */
+  /**
+   * Charges a step to the tenant and the caller. Time spent reading segments counts in full. Other time is capped,
+   * because a long step was either a stall of the process or a slow handler, whose caller pays by resting.
+   */
   private charge({ account }: Sets<State>, tookMs: number, readMs: number, nowMs: number): void {
     const chargedMs = Math.max(readMs, Math.min(tookMs, slowHandlerMs));
     this.coveredMs = Math.max(this.coveredMs, nowMs - savedMsMax) + chargedMs / timeShare;

@@ -1,6 +1,12 @@
 import { queryMemory } from '@kimberlite/base/internal';
 
-/** Bounds the memory of unfinished runs, by the rule that the replica has for queries. */
+/**
+ * Bounds the memory of unfinished runs of live queries. Runs advance in slices, so many can hold partial results at
+ * once. While the large ones together exceed `queryMemory.sharedBytes`, only the largest of them advances, so that it
+ * finishes and frees its memory. The replica has the same rule for queries.
+ *
+ * For example, of three runs that hold 60, 50 and 40 MiB, only the first advances. A run below 1 MiB never waits.
+ */
 export class RunMemory<Run> {
   private readonly large = new Map<Run, number>();
 

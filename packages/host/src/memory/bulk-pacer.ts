@@ -1,3 +1,11 @@
+// The rows that a write replaces stay allocated until the checkpoint in progress ends, and then until a full garbage
+// collection. A few short bulk commands can replace the whole state in that time. Checkpoints are paced by logged
+// bytes, so they do not prevent that.
+//
+// Bulk writes therefore wait at the primary while allocations exceed their share of the memory, if a checkpoint or a
+// collection is about to free some. For example, with a budget of 1,024 MiB they wait above 1,336 MiB, for three
+// seconds at most.
+
 import { requestQueueMax } from '@kimberlite/base';
 import { type ClientRequest, isNewRequest, type Refusal, type Replica, settledView } from '@kimberlite/vsr';
 import type { HeapModel } from '@kimberlite/wire';
@@ -10,8 +18,8 @@ import { isPaged, mebibyte } from './meter.ts';
 const allocatedPerBudgetByte = 1.25;
 const allocatedBaseBytes = 56 * mebibyte;
 /**
- * The use grows by this much between two collections. That also holds below the limit, because large buffers do not fit the
- * gaps between pages: as garbage they enlarge the process.
+ * A collection starts once allocations have grown by this share of the budget. That also holds below the limit, because
+ * large buffers do not fit the gaps between pages: as garbage they enlarge the process.
  */
 const collectAfterShare = 1 / 16;
 const collectAfterBytesMin = 16 * mebibyte;
@@ -29,10 +37,7 @@ export interface BulkPacerOptions<State> {
 }
 
 /**
- * Makes bulk writes wait at the primary while allocations exceed their share of the memory and waiting frees some. What a write
- * replaces stays allocated until the checkpoint in progress ends, and then until a full collection. A few short bulk commands
- * can replace the whole state in that time, which the checkpoint's own pacing by logged bytes does not prevent.
- * A paged state needs no pacing, because its changed bytes schedule the checkpoints.
+ * Makes bulk writes wait for memory. A paged state needs no pacing, because its changed bytes schedule the checkpoints.
  */
 export class BulkPacer<State> {
   private readonly options: BulkPacerOptions<State>;

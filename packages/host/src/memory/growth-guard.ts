@@ -1,3 +1,12 @@
+// Every replica must apply a committed op, and again after a restart. An op that exhausts the memory or the disk would
+// therefore stop the whole cluster, and admission is the last place to prevent that.
+//
+// The primary estimates what each new request adds, and reserves that much until it is applied. A request that would
+// not fit even alone gets an error. One that is only crowded out by reservations is told to retry.
+//
+// For example, with 10 MiB left of which 8 MiB are reserved, a write of 4 MiB must retry, one of 12 MiB fails, and one
+// that adds nothing passes.
+
 import { type ClientId, requestQueueMax, SegmentUnavailable } from '@kimberlite/base';
 import {
   type ClientRequest,
@@ -19,10 +28,7 @@ const retryAfterMs = 10;
 type Verdict = Pick<Refusal, 'reason' | 'message' | 'heap'>;
 const later: Verdict = { reason: 'overloaded' };
 
-/**
- * Refuses growth at the primary, before consensus, when a member could run out of what the meter measures. A committed op has
- * to be applied by every replica and again after every restart, so admission is the last place to stop it.
- */
+/** Refuses growth at the primary, before consensus, when a member could run out of what the meter measures. */
 export class GrowthGuard<State> {
   private readonly meter: Meter<State>;
   /** Admitted requests, which the meter does not show until they are applied. May still list applied ones. */
@@ -130,7 +136,10 @@ export class GrowthGuard<State> {
     this.gaps.set(client, { client, session, number });
   }
 
-  /** The replica would hold such a request for a predecessor that the client may never send again. */
+  /**
+   * Whether an earlier request of this session was refused and is still open. The replica would make this request wait
+   * for that one, which the client may never send again.
+   */
   private followsGap({ client, session, number, floor }: ClientRequest): boolean {
     const gap = this.gaps.get(client);
     return gap !== undefined && gap.session === session && floor <= gap.number && gap.number < number;

@@ -1,3 +1,10 @@
+// V8 aborts a process whose heap is full, but the use that it reports includes garbage. So a high reading only starts a
+// collection, and growth stops if too much survives it. The limits refer to the smallest heap in the group, because
+// every member holds the same state.
+//
+// For example, with a heap of 1,000 MiB a reading above 680 MiB starts a collection. If 650 MiB or more survive, writes
+// that add data are refused.
+
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
@@ -20,7 +27,7 @@ const heapShares = {
   collect: 0.68,
   /** Use plus admitted requests stays below this. */
   ceiling: 0.72,
-  /** The same while growth is stopped, for updates that enlarge no row. */
+  /** Replaces `ceiling` while growth is stopped, so that updates that enlarge no row can continue. */
   updateCeiling: 0.76,
 } as const;
 

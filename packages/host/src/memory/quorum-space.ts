@@ -1,3 +1,12 @@
+// The voters' disks differ in free space. If the fullest one limited writes, a single full disk would stop the cluster.
+// If it never counted, a disk that frees its space a moment later than the others would fill up needlessly.
+//
+// The limit therefore comes from the replication quorum with the most space. When that is scarce, the other voters
+// count too, unless they have had less than half as much for some seconds.
+//
+// For example, with 900, 800 and 600 MiB left, a large state may change 600 MiB. With 900, 800 and 100 MiB, it may soon
+// change 800 MiB.
+
 import { checkpointBytes, type CheckpointSpace, hasAmpleSpace, type Replica, type Vitals } from '@kimberlite/vsr';
 import { mebibyte } from './meter.ts';
 import type { SpareSpace } from './spare-space.ts';
@@ -9,7 +18,10 @@ const samplesMax = 256;
  * tolerates like any other failure.
  */
 const lackingUsMax = { idle: 3_000_000, freeing: 20_000_000 } as const;
-/** A voter that frees space or lags may be stuck after this long: without a change of its space, and in all. */
+/**
+ * A voter that is freeing space or lagging counts as stuck once its space has not changed for `unchanged`, or once it
+ * has been busy for `all`.
+ */
 const busyUsMax = { unchanged: 20_000_000, all: 300_000_000 } as const;
 
 /** The latest vitals of each other voter that is reachable. */
@@ -26,7 +38,10 @@ export class QuorumSpace<State> {
   isFreeing = false;
   private readonly own: SpareSpace;
   private readonly peers: VoterVitals<State>;
-  /** A report says what was left at some op. These tell how much has been changed since. */
+  /**
+   * This replica's checkpoint bytes at recent ops. A voter reports its space as of some op, and these samples show how
+   * much has changed since then.
+   */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
   /** Each busy voter's limit, and when it counts as stuck. Freeing lowers it first, so any change is progress. */
   private readonly busy = new Map<number, Readonly<Record<'limitBytes' | 'firstUs' | 'stuckUs', number>>>();
@@ -73,7 +88,10 @@ export class QuorumSpace<State> {
     this.isFreeing = awaited.some((voter) => replica.now < (this.busy.get(voter.replica)?.stuckUs ?? 0));
   }
 
-  /** Equal disks fill together, but do not free their space at the same moment. */
+  /**
+   * Whether a voter outside the quorum still limits writes. It does for a while after it runs short, because equal
+   * disks fill together but do not free their space at the same moment.
+   */
   private isAwaited({ replica, bytes, isFreeing }: VoterSpace, quorumBytes: number, nowUs: number): boolean {
     if (bytes >= quorumBytes / 2 && bytes > mebibyte) this.lackingSinceUs.delete(replica);
     else if (bytes < quorumBytes / 2 && !this.lackingSinceUs.has(replica)) this.lackingSinceUs.set(replica, nowUs);

@@ -1,3 +1,9 @@
+// A state that is not paged lies entirely in memory, and its budget may be larger than a member can hold. The system
+// would then kill that member before the budget stopped any write.
+//
+// The primary therefore derives a capacity from the member with the least memory. It trims history near that capacity,
+// and stops growth at it. For example, 1,700 MiB of memory hold 1,000 MiB of data, and trimming begins at 900 MiB.
+
 import { isInForce } from '@kimberlite/base';
 import { type ClientRequest, type Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';

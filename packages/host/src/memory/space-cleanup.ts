@@ -11,14 +11,19 @@ import { isPaged, mebibyte } from './meter.ts';
 import type { QuorumSpace } from './quorum-space.ts';
 import { copies, type SpareSpace, unstoredBytes } from './spare-space.ts';
 
-// Deleted and overwritten data stays on disk until it has left the history and every kept checkpoint. Without further writes it
-// never would, so the primary requests extra checkpoints.
+// Deleted and overwritten data stays on disk until it has left the history and every kept checkpoint. Without further
+// writes it never would, so the primary requests extra checkpoints.
+//
+// For example, after a large table is dropped, regular checkpoints get ten seconds to replace those that hold it, and
+// then extra ones follow. If space is low, they begin at once and the history is trimmed too.
 
 /** While space is low: the time between two steps that free some, and the history that one trims. */
 const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
 /** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
 const cleanupUs = 60_000_000;
-/** A lagging replica may have skipped one of them and kept an older one, so one more follows after this long. */
+/**
+ * A lagging replica may have skipped an extra checkpoint and kept an older one, so one more follows after this long.
+ */
 const followUpUs = 5_000_000;
 /** The state must shrink by this much to be worth extra checkpoints: during a cleanup, and otherwise. */
 const shrunk = { cleanupBytes: mebibyte / 4, bytes: 16 * mebibyte, share: 1 / 16 } as const;
@@ -43,7 +48,10 @@ export class SpaceCleanup<State> {
   private readonly options: SpaceCleanupOptions<State>;
   /** The largest state since it last counted as shrunk. */
   private peakBytes: number | undefined;
-  /** When the state last shrank, until no kept checkpoint is older. `reclaimedFrom` is the oldest one at the last round. */
+  /**
+   * When the state last shrank. It is cleared once no kept checkpoint is older than that. `reclaimedFrom` is the op of
+   * the oldest kept checkpoint when the packs were last reclaimed.
+   */
   private shrinking: { readonly op: number; readonly atUs: number; reclaimedFrom: number } | null = null;
   private checkpointsOwed = 0;
   private followUpAtUs = Number.POSITIVE_INFINITY;
@@ -57,7 +65,10 @@ export class SpaceCleanup<State> {
     this.options = options;
   }
 
-  /** Checkpoints also free overwritten data, and lower a reserve that one large checkpoint has raised. */
+  /**
+   * Plans enough extra checkpoints to replace all kept ones. That also frees overwritten data, and lowers a reserve
+   * that one large checkpoint has raised.
+   */
   replaceCheckpoints(): void {
     this.checkpointsOwed = checkpointsKept;
   }

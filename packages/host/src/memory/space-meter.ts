@@ -1,3 +1,9 @@
+// A cluster whose disks are completely full cannot even delete, because a delete must be logged first. So growth stops
+// earlier, when no replication quorum has spare space (see `spare-space.ts`). A minority does not stop it, because a
+// full disk is a failure that the cluster must tolerate like any other.
+//
+// For example, if three voters have 500, 300 and 0 MiB to spare, the data may grow by about 300 MiB.
+
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import { isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
@@ -14,10 +20,7 @@ export interface SpaceMeterOptions<State> extends Omit<SpaceCleanupOptions<State
   readonly voterVitals: VoterVitals<State>;
 }
 
-/**
- * Stops growth when no replication quorum has spare disk space. A minority does not stop it, because a full disk is a failure
- * that the cluster must tolerate like any other.
- */
+/** Measures the data against the spare disk space of the voters. */
 export class SpaceMeter<State> implements Meter<State> {
   readonly reason = 'disk-full';
   isFull = false;

@@ -1,3 +1,9 @@
+// New data must not take all free disk space: the log needs a reserve, recent changes have yet to be checkpointed, and
+// deletes take space before they free any. What remains after those three is the spare space.
+//
+// For example, a large disk with 3,000 MiB free keeps a margin of 1,024 MiB for deletes. With a reserve of 500 MiB and
+// 100 MiB of changes, 1,376 MiB are spare.
+
 import type { Disk, Log, PackSpace } from '@kimberlite/log';
 import {
   checkpointBytes,
@@ -29,7 +35,7 @@ export interface SpareSpaceOptions {
 }
 
 function isCheckpointing<State>({ checkpointing, segments }: Replica<State>): boolean {
-  // A capture that only waits has found no space.
+  // A captured checkpoint that is still waiting does not count, because it has found no space to be written in.
   return (checkpointing.writing ?? checkpointing.written ?? segments.adopting) !== null;
 }
 
@@ -38,7 +44,7 @@ export class SpareSpace {
   /** Both are undefined while the file system does not report its free space. */
   freeBytes: number | undefined;
   bytes: number | undefined;
-  /** Its `bytes` are negative if the changes so far may not fit. */
+  /** The space left for further checkpoints. Its `bytes` are negative if even the changes so far may not fit. */
   forCheckpoints: CheckpointSpace | undefined;
   /** Whether checkpoints have less space than they must leave free. */
   isLogInTheWay = false;

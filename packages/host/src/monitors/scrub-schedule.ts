@@ -1,3 +1,10 @@
+// Damage to data that is seldom read could go unnoticed until the other copies are damaged too. The scrub therefore
+// reads the whole directory again and again. To leave the disk to the log, it pauses after each step, so that a pass
+// takes `scrubSeconds`.
+//
+// For example, by default 100 GB are read at about 1.2 MB a second. 100 MiB are read at the lowest rate, in under seven
+// minutes.
+
 import { type CheckpointRef, type Checksum, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
 import type { Found, ScrubStep } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';

@@ -1,3 +1,8 @@
+// A watch holds its filter on the heap for as long as it is open, so one tenant's watches could fill a node. All
+// watches share a capacity, and a tenant may hold only as much as is still free, so the next tenant always finds space.
+//
+// For example, of 256 MiB the first tenant can take about 128 MiB, and a second then about 64 MiB.
+
 import { watchesPerConnectionMax } from '@kimberlite/base';
 import { fitsShare, Share } from '@kimberlite/base/internal';
 
@@ -17,7 +22,7 @@ export interface ConnectionUse {
   readonly filterBytes: number;
 }
 
-/** Bounds the memory of a node's watches. A tenant may take as much as it leaves free, so the next one always finds space. */
+/** Bounds the memory of a node's watches, for each connection and each tenant. */
 export class WatchMemory {
   private readonly share: Share;
 
@@ -38,7 +43,10 @@ export class WatchMemory {
     return this.share.used < (3 / 16) * this.share.capacity;
   }
 
-  /** Why a visitor cannot open one, or null. Visitors leave at least half of the memory, and of what their tenant may take. */
+  /**
+   * Why a visitor cannot open a watch of this size, or null. Visitors must leave free half of the memory, and half of
+   * what their tenant may take.
+   */
   visitorProblem(topic: string, bytes: number): string | null {
     const topicBytes = this.share.ofTenant(topic) + bytes;
     if (3 * topicBytes < this.share.free && 2 * this.share.free > this.share.capacity) return null;

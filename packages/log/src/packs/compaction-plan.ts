@@ -1,3 +1,10 @@
+// Segments that are no longer needed ("dead") lie in packs among needed ones. Freeing them means copying the rest of
+// the pack, so some waste is tolerated. The packs with the smallest needed share are chosen first, until the total is
+// within the goal's bound.
+//
+// For example, if 10 GiB are needed and the packs take 18 GiB, the goal `space` copies the sparsest until they take
+// about 15 GiB.
+
 import { packEntriesMax } from '../format/pack-file.ts';
 import type { Pack } from './pack.ts';
 

@@ -1,3 +1,8 @@
+// Checkpoints keep adding packs while old ones are reclaimed, and the disk would fill if they were faster. So a writer
+// may get only a bounded number of bytes ahead of the running round, and then waits for its progress.
+//
+// For example, each 64 MiB of packs that the round finishes let writers add 8 MiB more.
+
 import { assert, type Checksum } from '@kimberlite/base';
 import { Compaction, type CompactionOptions } from './compaction.ts';
 import { type Goal, goals } from './compaction-plan.ts';

@@ -1,3 +1,10 @@
+// A long poll that is held back to save memory could miss the event that it waits for. Routes do not declare long
+// polls, so they are recognised: several requests of one kind are idle at once, and none of that kind has had a large
+// response.
+//
+// For example, once four requests like `GET rooms/7/events` are waiting together, `GET rooms/8/events` begins without
+// delay.
+
 import type { Job } from './protocol/messages.ts';
 
 /** The idle runs at once that show a kind of request to be a long poll. A single slow request shows nothing. */
@@ -16,7 +23,7 @@ function kindOf({ job: { input } }: Run): string {
   return `${input.method} ${segments.map((segment) => (/\d/.test(segment) ? ':' : segment)).join('/')}`;
 }
 
-/** Learns which requests of one route are long polls: they wait for an event, and none like them has had a large response. */
+/** Learns which kinds of request to one route are long polls. */
 export class LongPolls {
   /** Oldest first. */
   private readonly known = new Map<string, 'poll' | 'download'>();

@@ -1,3 +1,14 @@
+// A route's response stays in the memory of the child process until its caller has read it. A burst of large downloads
+// could therefore end the process, and the size of a response is known only once it takes that memory.
+//
+// Each run is charged to its caller when it begins, with an estimate from its route's recent responses. The real size
+// replaces the estimate when the handler responds. A caller that has used up its share of the capacity must wait;
+// `fits` has the exceptions. Responses are dropped only if they exceed the capacity by a quarter or more.
+//
+// For example, the capacity is 128 MiB by default, and a lone caller's share is half of that. If it asks for a hundred
+// downloads from a route that has been sending 16 MiB, four begin together. Two more follow one at a time, and the rest
+// wait for memory.
+
 import { type Account, Share } from '@kimberlite/base/internal';
 import type { Action, Route as RouteDefinition, RouteHttpOptions } from '@kimberlite/functions';
 import { bodyBytesMax } from '../callers/http-limits.ts';
@@ -6,9 +17,12 @@ import { chunkBytesMax, downloadBytesMin } from './protocol/limits.ts';
 import type { Job } from './protocol/messages.ts';
 import { RoutePace } from './route-pace.ts';
 
-/** Calls of `age` that an estimate lasts. */
+/** An estimate is dropped once it has lasted this many calls of `age`, which come every `tokenCheckMs`. */
 const ageMax = 4;
-/** The capacity's multiple from which responses are dropped, by what their caller holds. All visitors count as one tenant. */
+/**
+ * Responses may be dropped once they take this multiple of the capacity. The lower limit applies to a caller that
+ * already holds much, so that it loses its responses first. All visitors count as one tenant.
+ */
 const overflow = { much: 1.25, little: 1.5 } as const;
 
 interface Run {
@@ -29,20 +43,17 @@ interface Route {
 const pacedOptionOf = ({ definition }: Run): boolean | undefined =>
   definition.kind === 'route' ? definition.paced : undefined;
 
-/**
- * Charges callers for what routes hold in the child: unread responses, and bodies above the usual limit. The size of a response
- * is known only once it takes memory, so a run begins with an estimate from its route's recent responses.
- */
+/** Charges callers for what routes hold in the child: unread responses, and request bodies above the usual limit. */
 export class RouteMemory {
   /** Whether a route without the option `paced` is paced, apart from its long polls. The module's edition decides. */
   pacesByDefault = false;
   private readonly held: Share;
   private readonly charges = new Map<Run, number>();
-  /** By name, so that they outlast a reload. */
+  /** What is known of each route. The key is its name, so that the knowledge outlasts a reload of the module. */
   private readonly routes = new Map<string, Route>();
   /** The runs that are charged an estimate, and the age of each. */
   private readonly estimated = new Map<Run, number>();
-  /** Their part of `held`. */
+  /** The part of `held` that is charged to the runs in `estimated`. */
   private readonly estimates = new Share();
 
   constructor(capacity: number) {
@@ -131,8 +142,14 @@ export class RouteMemory {
   }
 
   /**
-   * Beyond its share, a caller can begin one run at a time, whose response may be small. One that holds nothing does not wait for
-   * others to read.
+   * Whether there is memory for the run to begin. There is if it is expected to need none, or if its caller has some
+   * share left.
+   *
+   * A caller with no share left may still be asking for a small response, which should not wait for downloads to end.
+   * It may therefore have one run at a time whose size is not known yet, unless that run is a large upload.
+   *
+   * Once three quarters of the capacity are in use, that exception applies only to callers that hold nothing, and only
+   * while all estimates together are below an eighth of the capacity. A new caller thus need not wait for slow readers.
    */
   private fits(run: Run): boolean {
     const { held, estimates } = this;
@@ -162,13 +179,19 @@ export class RouteMemory {
     return bytes <= chunkBytesMax ? 0 : Math.ceil(bytes);
   }
 
-  /** A handler is assumed to pass a very large body on without keeping it. */
+  /**
+   * The bytes to charge for a large request body. The charge is capped, on the assumption that a handler passes a very
+   * large body on without keeping it.
+   */
   private uploadOf({ job: { input } }: Run): number {
     if (typeof input === 'string' || input.streamedBytes <= bodyBytesMax) return 0;
     return Math.min(input.streamedBytes, Math.floor(this.held.capacity / 4));
   }
 
-  /** An estimate far beyond its caller's share would hold up other callers. */
+  /**
+   * Charges a run for its expected response. The charge is capped, because an estimate far beyond its caller's share
+   * would make other callers wait.
+   */
   private chargeEstimate(run: Run, estimate: number): void {
     const bytes = Math.min(estimate, Math.max(this.held.available(run.account), Math.floor(this.held.capacity / 8)));
     this.charge(run, bytes + this.uploadOf(run));

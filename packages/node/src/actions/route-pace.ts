@@ -1,3 +1,12 @@
+// The size of a response depends on the request, so even a route that has sent only small ones may get a burst of
+// downloads. If all of those began at once, they would fill the memory before `RouteMemory` had learned their size.
+//
+// So only a limited number of a route's runs, its window, may have just begun without responding. A run leaves the
+// window when it responds, or after a short period. Unless the route is `paced`, the window widens under a steady load.
+//
+// For example, 128 MiB hold 32 responses of the assumed 4 MiB, so the window starts with 32 places. One caller can take
+// 24 of them.
+
 import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
 import { assumedResponseBytes, downloadBytesMin, paceMs } from './protocol/limits.ts';
 
@@ -5,15 +14,15 @@ import { assumedResponseBytes, downloadBytesMin, paceMs } from './protocol/limit
 const runsMin = 8;
 /** The part of the window that one caller and one tenant can take. */
 const share = { caller: 3 / 4, tenant: 7 / 8 } as const;
-/** What each `narrow` leaves of the largest response. */
+/** Each call of `narrow` multiplies `largestBytes` by this, so that one large response is slowly forgotten. */
 const decay = 0.99;
-/** The periods for which a new burst waits for its first responses, before and after its route has sent any. */
+/**
+ * At the start of a burst, runs stay in the window for this many periods, so that their sizes are known before more
+ * begin. `first` applies until the route has sent a response, and `later` from then on.
+ */
 const burstPeriods = { first: 10, later: 5 } as const;
 
-/**
- * A window on the runs of one route that have just begun and not responded yet. The request decides the size of a response, so any
- * burst may be one of downloads. Spread out, its first responses are charged before its other runs take memory.
- */
+/** The window of one route: the runs that have just begun and have not responded yet. */
 export class RoutePace<Run extends { readonly account: Account }> {
   private readonly capacity: number;
   /** When each run in the window began, oldest first. */

@@ -1,3 +1,9 @@
+// A node has a limited number of slots for actions and routes, and a run can hold one for a long time. So a caller may
+// take only its `Share` of them, and waiting tenants and callers take turns.
+//
+// For example, a lone caller that asks for 2,000 runs gets 1,024 of the default 2,048 slots. Another caller's run still
+// begins at once.
+
 import { type Account, FairQueue, type Share } from '@kimberlite/base/internal';
 
 const newcomer = Symbol('a caller that holds nothing');

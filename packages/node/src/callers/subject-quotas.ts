@@ -1,3 +1,10 @@
+// A node holds a limited number of HTTP requests and bytes of their bodies, and one user must not take them all. A
+// subject with limits may take a quarter of each, and all visitors together half. Each request also counts towards its
+// subject's rate.
+//
+// For example, a user whose slow uploads fill a quarter of the requests gets `QuotaExceeded` for the next one, while
+// other users are served.
+
 import type { Caller } from '@kimberlite/base';
 import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
 import type { NodeMetrics } from '../metrics/metrics.ts';

@@ -1,3 +1,9 @@
+// An application's code can leave timers behind, whose callbacks run later on the replica's thread. Many short ones
+// could starve the replica. Their time is therefore counted as a debt, which shrinks by a quarter of the time that
+// passes, and callbacks wait while it is too high.
+//
+// For example, a callback of 45 ms exceeds the allowed debt by 20 ms, so the next one waits for 80 ms.
+
 /** Late callbacks together may use this share of the node's time. */
 const timeShare = 0.25;
 /** They may exceed the share by this much, which bounds a burst of timers. */

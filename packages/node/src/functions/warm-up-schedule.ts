@@ -1,3 +1,9 @@
+// A backup runs no mutations, so after a failover it would have to compile that code under full load. A warm-up
+// compiles it beforehand. That costs CPU time, so it runs only once, only in a busy cluster, and in short steps.
+//
+// For example, a backup that has applied 100 commands within a second runs 120 steps, 10 ms apart. It stops if it
+// becomes the primary.
+
 import type { Logger } from '@kimberlite/host';
 
 /** Only a busy cluster gains from a warm-up. It begins once the replica has applied `commandsMin` commands between two checks. */

@@ -31,7 +31,10 @@ export class CommandLanes {
     this.options = options;
   }
 
-  /** No order holds between clusters, so each stretch of commands that a move affects awaits the one before. */
+  /**
+   * Runs a job's commands in order. Those of a moving or moved tenant go through another queue, and no order holds
+   * between queues or clusters. The job is therefore cut into stretches, each of which waits for the one before.
+   */
   async run(sender: Sender, job: Job): Promise<ErrorReport | null> {
     const { fleet, gateway } = this.options;
     const { commands } = job;

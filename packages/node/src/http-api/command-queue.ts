@@ -1,3 +1,9 @@
+// One HTTP request can hold more commands than fit one request to the cluster, and must not make the others wait until
+// it is done. So each batch takes a slice of every waiting job, and an unfinished job queues again.
+//
+// For example, with an import and a single insert waiting, the import gets at most half of the next batch, and the
+// insert goes with it.
+
 import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
 import { isCrowdedOut } from '@kimberlite/kernel';

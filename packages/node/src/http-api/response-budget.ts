@@ -1,3 +1,9 @@
+// A response takes memory until its caller has read it, so slow readers of large results could fill the node. Large
+// responses may therefore take only three quarters of a budget, and small ones are always admitted.
+//
+// For example, while unread query results take that much, another large result is refused, but an insert still gets its
+// answer.
+
 import { smallResponseBytes } from '../callers/http-limits.ts';
 
 /** The share of the budget that large responses may take. The rest is for commands that have returned little so far. */

@@ -1,15 +1,25 @@
 import type { Certificate, CertificateRecord } from './certificate-record.ts';
 
-// When to ask the CA. The figures keep within https://letsencrypt.org/docs/rate-limits/.
+// Decides when to ask the CA for a certificate. A CA blocks a client that asks too often, so the pauses grow with each
+// failure, and keep within https://letsencrypt.org/docs/rate-limits/.
+//
+// For example, a certificate for 90 days is renewed after 60. If that fails, the next attempts follow after 5, 10 and
+// 30 seconds, and then at least 15 minutes apart.
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 export const weekMs = 7 * dayMs;
 
-/** Let's Encrypt's limit for one name. The last one is kept for an operator who has just corrected the cause. */
+/**
+ * Let's Encrypt's limit for one name. The last allowed attempt is kept for an operator who has just corrected the
+ * cause.
+ */
 export const failedValidationsPerHour = 5;
-/** Its limit for one set of names. The last one is kept for a renewal that is due, or a restore. */
+/**
+ * Let's Encrypt's limit for one set of names. The last allowed certificate is kept for a renewal that is due, or a
+ * restore.
+ */
 export const certificatesPerWeek = 5;
 
 /**
@@ -25,7 +35,7 @@ const pauses: readonly (readonly [attemptsMax: number, pauseMs: number])[] = [
   [300, 6 * hourMs],
 ];
 
-/** Both are shares of the lifetime, which may be anything from days to months. */
+/** Renewal begins with a third of the lifetime left, and the warning with a sixth. A lifetime may be days or months. */
 export const renewalAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 3);
 export const warningAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 6);
 

@@ -1,3 +1,10 @@
+// Each socket takes a file descriptor, so each port has a limit. But if new sockets were simply refused at the limit,
+// idle connections could lock out peers, clients and health checks. A new socket therefore displaces one that is idle,
+// downloads a file or has not finished its handshake.
+//
+// For example, on a full port a connection that has not logged in after a second is closed first. One that is serving
+// an admitted request is never closed.
+
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '@kimberlite/host';
@@ -10,10 +17,7 @@ const handshakeProtectedMs = 1000;
 
 const oldestOf = (sockets: { keys(): Iterator<Duplex, undefined> }): Duplex | undefined => sockets.keys().next().value;
 
-/**
- * Bounds the file descriptors that one port's sockets hold. At the bound, a new socket displaces one that is idle, downloads a file or
- * has not finished its handshake, so that those cannot lock out peers, clients or health checks.
- */
+/** Bounds the file descriptors that one port's sockets hold. */
 export class SocketBudget {
   private readonly port: PortKey;
   private readonly socketsMax: number;
@@ -22,7 +26,7 @@ export class SocketBudget {
   /** New sockets, oldest first, with the time at which each was added. */
   private readonly handshaking = new Map<Duplex, number>();
   private readonly handshakingMax: number;
-  /** Earlier ones that have made way for those, oldest first. */
+  /** Sockets that have not logged in yet, and were moved out of `handshaking` to make space there. Oldest first. */
   private readonly burst = new Set<Duplex>();
   /** HTTP connections between two requests, longest idle first, by whether the last request was let in. */
   private readonly idleKnown = new Set<Duplex>();

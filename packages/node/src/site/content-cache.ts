@@ -1,3 +1,10 @@
+// Compressing a file for every request wastes CPU time, but the copies of a large site may not fit in memory. Copies
+// are kept until the cache is full, and further files are sent uncompressed. A full cache is emptied at most every ten
+// minutes.
+//
+// For example, once the files of earlier releases have filled it, it is emptied and fills with the files that are
+// requested now.
+
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
@@ -15,7 +22,7 @@ const clearAfterMs = 600_000;
 const compressedBytes = { min: 1024, max: 33_554_432 } as const;
 /** Bytes hashed in one event-loop iteration. */
 const hashedBytesMax = 262_144;
-/** The first visitor waits for it, which rules out the highest quality. */
+/** The first request for a file waits for its compression, which rules out the highest quality. */
 const brotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
 
 export interface Content {

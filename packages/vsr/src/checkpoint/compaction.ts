@@ -7,6 +7,8 @@ import { setRefs, trimTo } from './retention.ts';
 // Once a quorum has a checkpoint, the previous checkpoint and the log up to the new one are redundant. Compaction
 // deletes them when the state machine asks, without waiting for the next checkpoint. Replaying the request after a boot
 // does nothing, or finishes the interrupted work.
+//
+// For example, with checkpoints at ops 1,000 and 2,000, it deletes the first one and the log up to op 2,000.
 
 /**
  * Starts a requested compaction if possible. It waits for a checkpoint that is already captured, because an operator

@@ -6,7 +6,12 @@ import { flush } from '../superblock/flush.ts';
 import { heldRefs, limitedByHolds } from './holds.ts';
 import { lowestKept, markOfRef, setStable } from './state.ts';
 
-// Decides which checkpoints are kept and how far the log is trimmed.
+// Decides which checkpoints are kept and how far the log is trimmed. The log cannot grow forever, but a replica should
+// be able to recover from a damaged checkpoint without a peer. So it keeps two checkpoints, and the log after the older
+// one.
+//
+// For example, with checkpoints at ops 1,000 and 2,000, the log is kept from op 1,001. If the newer one is damaged, the
+// replica loads the older one and replays.
 
 /**
  * Deletes a checkpoint that waits for its op on a full disk. The op may never become durable, and the file occupies the
@@ -83,7 +88,10 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
   if (low > c.trimmed || files) trimTo(r, low);
 }
 
-/** Tells a full disk which checkpoints are wanted. Until a trim does, the file of an abandoned transfer stops all reclaiming. */
+/**
+ * Trims again on a full disk, so that the log learns which checkpoints are still wanted. Until it does, the file of an
+ * abandoned transfer stops all reclaiming.
+ */
 export function releaseUnwanted<S>(r: Replica<S>): void {
   if (r.segments.states !== null && isInForce('segments', r.versions.inForce)) trimLog(r, true);
 }

@@ -1,10 +1,13 @@
 import { checkpointIntervalBytes, isInForce, type PrepareHeader } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 
-// Decides when a regular checkpoint is due. Every input is replicated, so all replicas choose the same ops.
+// Decides when a regular checkpoint is due. Frequent checkpoints cost disk writes, and rare ones make a restart replay
+// a long log. One is due after a number of ops or of bytes, whichever comes first. Every input is replicated, so all
+// replicas choose the same ops.
 //
-// If a checkpoint writes the whole state, a larger state gets a longer interval, which keeps the cost per op constant. With segments
-// the interval is fixed and counts the changed bytes if they are more, which bounds both the replay and the changes in memory.
+// If a checkpoint writes the whole state, a larger state gets a longer interval, which keeps the cost per op constant.
+// With segments the interval is fixed and counts the changed bytes if they are more, which bounds both the replay and
+// the changes in memory. For example, a command of 100 bytes that changes 10 MiB of rows counts as 10 MiB.
 
 /** Bytes of state per byte of log in an interval. Replaying a byte takes longer than loading one. */
 const stateBytesPerLogByte = 2;

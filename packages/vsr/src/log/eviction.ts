@@ -1,3 +1,8 @@
+// The log is too large for memory, but peers often ask for recent ops. So a window around the applied op stays in
+// memory, which is wider for headers than for bodies. Older ops are read from disk.
+//
+// For example, once op 10,000 is applied and durable, small bodies stay from op 9,937 and headers from op 1,808.
+
 import { assert, pipelineMax } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 import { isDurableAt, slotAt } from './entries.ts';

@@ -4,8 +4,11 @@ import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import { OpLoad } from './op-load.ts';
 import type { WeighedRequest } from './state.ts';
 
-// When the queue exceeds one prepare in size or work, tenants and their clients are served round-robin, so a flooding client
-// or tenant delays only itself. Each client's requests stay in order.
+// When the queue exceeds one prepare in size or work, tenants and their clients are served round-robin, so a flooding
+// client or tenant delays only itself. Each client's requests stay in order.
+//
+// For example, if client A has queued ten requests before client B's one, and three fit, the prepare takes two of A's
+// and B's.
 
 export interface FairBatch {
   readonly batch: readonly WeighedRequest[];

@@ -4,8 +4,11 @@ import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { admissionKey, type WeighedRequest } from './state.ts';
 
-// Enforces the host's limit on the rate of writes: each op of client requests is followed by a pause in proportion to its size.
-// The limit counts bytes, because a limit on ops would only make the batches larger. System ops never wait.
+// Enforces the host's limit on the rate of writes: each op of client requests is followed by a pause in proportion to
+// its size. The limit counts bytes, because a limit on ops would only make the batches larger. System ops never wait.
+//
+// The host sets the limit so that a lagging voter can catch up. For example, at 5 MB a second an op of 500 KB costs a
+// pause of 100 ms.
 
 /** The longest pause for one op. The limit may date from a time of much smaller requests. */
 const pauseUsMax = 1_000_000;

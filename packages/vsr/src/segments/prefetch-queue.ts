@@ -2,13 +2,23 @@ import type { Replica } from '../replica.ts';
 import type { WeighedRequest } from '../requests/state.ts';
 import { newSlice, startPrefetch } from './prefetch.ts';
 
-// The primary prefetches work before it prepares it, so that other tenants' requests can pass.
+// Ops are applied in order, so one that waits for the disk delays every tenant. The primary therefore loads the
+// segments that a request needs before it prepares the request, and lets other clients' requests pass meanwhile.
+//
+// For example, while the rows for one tenant's bulk update are searched for on disk, another tenant's insert is
+// prepared and committed.
 
 /** Tenants that search at once. Each keeps a state and a page of keys in memory. */
 const searchesMax = 16;
-/** Unfinished prefetches of other requests. One tenant's reads leave the host's queue short. */
+/**
+ * Limits on the unfinished prefetches of requests that need no search. The limit per tenant keeps one tenant from
+ * filling the host's queue of reads.
+ */
 const prefetchesMax = { total: 192, tenant: 16 } as const;
-/** The work of a few rows, as a share of an op. With nothing else to do, the primary reads those while it replicates them. */
+/**
+ * The work of a few rows, as a share of an op. An idle primary need not prefetch so small a request first, because it
+ * can read the rows while it replicates the op.
+ */
 const loneWorkMax = 0.002;
 
 interface Divided {
@@ -36,7 +46,7 @@ function withoutSearching<S>(r: Replica<S>, queue: WeighedRequest[], timestamp: 
   if (s.searches.length === 0 && !queue.some(({ load }) => load?.needsSearch)) return { ready: queue, waiting: [] };
   const ready: WeighedRequest[] = [];
   const waiting: WeighedRequest[] = [];
-  // Both hold clients and tenants.
+  // The clients and tenants with a request that goes ahead, and those whose further requests must wait.
   const going = new Set<string | number | undefined>();
   const held = new Set<string | number | undefined>(s.searches.map(({ load }) => load?.group));
   const finished = new Set(s.searches.filter((request) => !s.prefetches.has(request)));

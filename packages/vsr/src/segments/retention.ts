@@ -4,8 +4,11 @@ import { armTimer } from '../core/timers.ts';
 import type { Captured } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 
-// The disk keeps the segments of every checkpoint file. States in memory can outlive their checkpoint, so the replica also tells
-// it which roots they read.
+// The disk keeps the segments of every checkpoint file. States in memory can outlive their checkpoint, so the replica
+// also tells it which roots they read.
+//
+// For example, a long query may still read a state whose checkpoint has been deleted. Its segments stay until the query
+// ends.
 
 export const armSegmentTimer = <S>(r: Replica<S>): void => armTimer(r, 'segments', r.timing.repairTimeoutMs);
 

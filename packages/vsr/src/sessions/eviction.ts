@@ -2,6 +2,9 @@ import { type ClientId, isVisitorClient, sessionsMax } from '@kimberlite/base';
 
 // Clients never close their sessions, so a registration evicts the least recently used ones. The choice is replicated
 // behaviour: it depends on the table's content and never on its order, which differs after a restart.
+//
+// For example, a registration that finds 16,384 sessions evicts up to 1,024 idle ones. Active sessions are evicted only
+// at 66,560.
 
 export interface SessionLimits {
   /** Sessions in the table before idle ones are evicted. A multiple of `batch`. */
@@ -34,8 +37,9 @@ function leastRecent(candidates: Candidate[], count: number): ClientId[] {
 }
 
 /**
- * The clients that lose their sessions to a registration at `op`. With `knowsVisitors`, their sessions do not count towards `kept`
- * for the others. They are cut down to half of that, and go first when the table is full.
+ * The clients that lose their sessions to a registration at `op`. With `knowsVisitors`, the sessions of visitors do not
+ * count towards `kept` for other clients. Visitors' sessions are cut down to half of `kept`, and go first when the
+ * table is full.
  */
 export function sessionsToEvict(
   sessions: ReadonlyMap<ClientId, { readonly lastOp: number }>,

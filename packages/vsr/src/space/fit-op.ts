@@ -6,16 +6,22 @@ import type { Replica } from '../replica.ts';
 import { writesSegments } from '../segments/encode.ts';
 import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
 
-// A committed op must be applied, and then checkpointed before the log and the old segments can be freed. When the disks may be too
-// full for that, the primary prepares one op at a time, and first measures it in a dry run.
+// A committed op must be applied, and then checkpointed before the log and the old segments can be freed. When the
+// disks may be too full for that, the primary prepares one op at a time, and first measures it in a dry run.
+//
+// For example, a bulk delete may rewrite more pages than the disks can store. It waits while space is being freed. Then
+// it is logged with a limit, such as 625 rows, under which it fits. It is refused only if it cannot be shortened
+// enough.
 
 /** The leaves that one op can touch within the state machine's limits of work: 200,000 of 16 KiB. */
 const opBytesMax = 200_000 * 16_384;
-/** How long a refusal's verdict on the attainable space stands. */
+/** For this long after a refusal, the primary assumes that waiting would free no more space than it did then. */
 const refusingUs = 30_000_000;
 /** The limits that are tried for work that can end early. */
 const rowLimits = [2_500, 625, 150, 40, 10, 1] as const;
-/** It ends no write early, but like any limit it puts off the state machine's background work. */
+/**
+ * A row limit so high that it cuts no write short. Like any limit, it postpones the state machine's background work.
+ */
 const highestLimit = 2 ** 32 - 1;
 
 /** Whether the disks can store the ops in flight and one more, whatever they do. */
@@ -139,7 +145,10 @@ export function withWaitingFirst<S, R extends ClientRequest>(
   return { ready, passed: queue.filter(({ client }) => client !== waitingClient) };
 }
 
-/** Every wait stalls all clients, so one that repeats a refused request must not cause another each time. */
+/**
+ * Whether the request needs more space than there was at a recent refusal. Waiting for space stalls all clients, so a
+ * client that repeats a refused request must not cause a new wait each time.
+ */
 function isHopeless<S>(r: Replica<S>, timestamp: number, request: ClientRequest): boolean {
   const { refused } = r.space;
   if (refused === null || r.now >= refused.untilUs) return false;

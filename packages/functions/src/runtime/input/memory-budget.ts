@@ -1,7 +1,8 @@
-// A megabyte of `{},` has millions of issues, and Standard Schema has no way to limit them. So the input itself ends the validation:
+// Validating bad input can exhaust the heap. For example, a list of a megabyte of `{},` yields an issue for every
+// missing field of every item, and Standard Schema has no way to limit them. So the input itself ends the validation:
 // some of its members become getters, which throw once the heap has grown too far.
 
-/** About twice a copy of the input with the most objects. */
+/** How far the heap may grow during a validation: about twice what a copy of the most object-heavy input takes. */
 const growthBytesMax = 48 * 1_048_576;
 /** Values of a collection between two looks at the heap. */
 const valuesPerCheck = 256;

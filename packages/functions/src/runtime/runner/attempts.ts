@@ -1,8 +1,12 @@
 import { handlerMsMax } from '../sandbox/limits.ts';
 import type { Call } from './runner.ts';
 
-// The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was not
-// scheduled. A call that was terminated before its handler had used its own CPU time therefore gets further attempts.
+// The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was
+// not scheduled. A call that was terminated before its handler had used its own CPU time therefore gets further
+// attempts.
+//
+// For example, a call that spent most of its attempt in the database gets three times as long for the next, up to two
+// seconds. An endless loop that has used `handlerMsMax` itself gets no other attempt.
 
 /** How much longer the next attempt may take. It grows faster if the database took most of the time, because that work has limits. */
 const growth = { own: 1.5, database: 3 } as const;

@@ -12,7 +12,12 @@ import { type IdempotencyWindow, oldestOutcome, removeOutcome } from '../../stat
 import { largestShare, type Measure, oldestPositionKey, totalsOf } from '../../state/key-shares.ts';
 import type { OutcomeView } from '../../state/outcome-record.ts';
 
-// A full window evicts the oldest key of the caller that holds the most, so a caller's flood costs it its own keys.
+// A tenant's idempotency window holds a limited number of keys. If the oldest always went first, one caller's flood
+// would evict the keys that other callers still need for their retries. So a full window evicts the oldest key of the
+// caller that holds the most. The keys of one caller are called its share.
+//
+// For example, if an import holds nine tenths of the keys, each new key evicts one of the import's, and a user's older
+// key stays until it expires.
 
 /**
  * A share within this part of the window is not singled out, and the window's oldest key goes instead. Otherwise, among a million

@@ -14,6 +14,9 @@ import { emitQuotaAlert } from './quota-alerts.ts';
 
 // Limits a tenant's commands per second. Seconds come from op timestamps and the count is replicated state, so every
 // replica reaches the same result whenever it applies them.
+//
+// For example, if a tenant has used its quota 400 ms into a second, its next command is rejected and told to wait for
+// 600 ms.
 
 const second = (timestampUs: number): number => Math.floor(timestampUs / 1_000_000);
 
@@ -42,8 +45,9 @@ export function rateWaitUs(draft: Draft, tenantId: number): number {
 }
 
 /**
- * The same for a timer, from protocol version 3. A backlog would use up each second's quota at its start and lock the tenant's
- * clients out. So timers from an earlier second leave a part of it until late in the second.
+ * Microseconds until the rate quota admits a timer, from protocol version 3. A backlog of timers would use up each
+ * second's quota at its start and lock the tenant's clients out. So timers from an earlier second leave a part of it
+ * until late in the second.
  */
 export function timerWaitUs(draft: Draft, tenantId: number, dueAt: number): number {
   const rate = draft.tenant(tenantId)?.rate ?? null;

@@ -9,12 +9,16 @@ import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { releaseHistory } from '../rows/record-change.ts';
 import { evictOutcome } from './evict-outcomes.ts';
 
-// From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
-// back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
+// From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They
+// give it back when rows need it, so they never cause a write to be refused: history first, and the largest holder
+// first.
+//
+// For example, when an insert takes the total over the budget, the tenant with the most history loses its oldest
+// changes. Keys are evicted only when no history can be spared.
 
 const spareBytes = (window: IdempotencyWindow): number => window.usedBytes - guaranteedBytes(window);
 
-/** Undefined if only tenants that a move compares have any bytes. */
+/** The entry with the most bytes, if any has some. It skips a tenant whose two copies are being compared for a move. */
 function largest<V extends { readonly tenantId: number }>(
   draft: Draft,
   map: OrderedMap<V>,
@@ -40,8 +44,9 @@ function comparedBytes({ moves, changes, timestamp }: Histories): number {
 }
 
 /**
- * The history that may be trimmed. Compared history takes none of the other tenants' `changeBytesMax`. Otherwise they would lose
- * each change as soon as it is stored.
+ * The bytes of history that may be trimmed: those above `changeBytesMax`. The history of a tenant that is being
+ * compared for a move is left out of the sum. Otherwise the other tenants would lose each change as soon as it is
+ * stored.
  */
 const spareHistoryBytes = (state: Histories): number =>
   state.changeBytes <= changeBytesMax ? 0 : Math.max(0, state.changeBytes - comparedBytes(state) - changeBytesMax);

@@ -5,13 +5,14 @@ import type { QueryTable } from '../../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax } from '../plan/effort.ts';
 import { KeyTable } from '../scan/key-table.ts';
 
-/** Once a query's caches hold this much together, one that grows starts again, unless it is small. */
+/** Once a query's caches together hold this much, a cache that needs to grow is emptied first, unless it is small. */
 const cachesBytesMax = queryMemoryBytesMax / 4;
 const smallCacheBytes = 16_384;
 
 /**
- * Numbers the parents that one reference leads to, by the packed cells that refer to them. Its owner keeps what it has
- * derived from each under that number, so most rows need neither a key nor a search.
+ * Many rows refer to the same parent row, such as orders to their customer. This cache gives each distinct parent a
+ * number, found from the packed cells that refer to it. Its owner keeps what it has derived from the parent under that
+ * number, so most rows need neither a key nor a search.
  */
 export class ParentCache {
   /** Whether the latest `numberOf` gave out a new number. Numbers start at 0 again after the cache was emptied. */

@@ -7,8 +7,11 @@ export interface Sized<T> {
 }
 
 /**
- * Recently used values that were decoded from segments. It drops the older half when the newer one is full. Their memory is
- * never reused, so a reader may keep a value, and a handler may be terminated anywhere in here.
+ * Keeps recently used values, so that their segments need not be decoded again. They are in two generations, and the
+ * older is dropped when the newer reaches half of the limit. For example, with a limit of 8 MiB a value stays if it is
+ * used once for every 4 MiB of other values.
+ *
+ * A value's memory is never reused, so a reader may keep it, and a handler may be terminated anywhere in here.
  */
 export class DecodedCache {
   private readonly limitBytes: number;

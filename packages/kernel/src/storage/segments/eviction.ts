@@ -3,13 +3,22 @@ import type { PageDirectory } from '../pages/page-directory.ts';
 import { type Page, pageLoads } from '../pages/page.ts';
 import { reduceToGap } from './gaps.ts';
 
-// Chooses the pages to evict. A loaded page waits in a queue, and is evicted at its end unless it was used again, so a scan
-// displaces only the queue. All other pages are evicted by a clock, whose hand passes through each tree in key order.
-// A function's run can be terminated in any call or loop, so fields that must agree are assigned with none between them.
+// Chooses the pages to evict. If the least recently used page always went first, one scan of a large table would empty
+// the cache.
+//
+// So a loaded page waits in a queue, and is evicted at its end unless it was used again. All other pages are evicted by
+// the clock algorithm, whose hand passes through each tree in key order. For example, an export reads each page once,
+// so its pages mostly displace each other in an eighth of the cache.
+//
+// A function's run can be terminated in any call or loop, so fields that must agree are assigned with none between
+// them.
 
 /** The part of the cache that the queue keeps when other pages compete for it. */
 const queueShare = 1 / 8;
-/** A use within this many loads of a page's own belongs to the work that loaded it. */
+/**
+ * A page counts as used again only if more than this many pages were loaded in between. An earlier use is part of the
+ * work that loaded it.
+ */
 const relatedLoadsMax = 4;
 /** The hand moves at least once in this many steps. Otherwise unused pages could keep a repeated scan from ever fitting. */
 const stepsPerHandMove = 32;

@@ -1,3 +1,9 @@
+// A caller that reads slowly keeps its response in this process's memory. Dropping it would break the download, so
+// unread responses move to disk: slow ones when memory gets scarce, and new ones when it is full.
+//
+// For example, with the default capacity of 128 MiB, responses older than two seconds move while over 32 MiB are held.
+// Above 128 MiB a new response moves at once. If the disk cannot take it and over 256 MiB are held, it is dropped.
+
 import { statfsSync } from 'node:fs';
 import { routeMemoryShare, spoolDisk, spoolMultiple } from '../protocol/limits.ts';
 import { SpoolFile } from './spool-file.ts';
@@ -6,7 +12,10 @@ import { SpoolFile } from './spool-file.ts';
 const slowMs = 2000;
 /** The rate at which slow responses move, which leaves the disk to the log. */
 const sweep = { everyMs: 100, bytes: 4_194_304 } as const;
-/** Multiples of the capacity in memory: above which slow responses move, new ones move, and new ones that cannot move are dropped. */
+/**
+ * Thresholds for the bytes in memory, as multiples of the capacity. Above `slow`, slowly read responses move to disk.
+ * Above `full`, new ones move too. Above `fatal`, a new one that cannot move is dropped.
+ */
 const level = { slow: 1 / 4, full: 1, fatal: 2 } as const;
 
 export interface SpoolOptions {

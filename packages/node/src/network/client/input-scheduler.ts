@@ -1,3 +1,10 @@
+// Inputs are decoded, validated and admitted on the replica's thread, so a flood of them could delay heartbeats,
+// commits and other callers. They therefore get 5 ms of each event-loop iteration, in which tenants and their callers
+// take turns. A step cannot be interrupted, so its caller pays for a long one afterwards, by resting.
+//
+// For example, a large frame that takes 25 ms to decode is 20 ms over. If other callers are active, its caller rests
+// for 60 ms, and the large steps of its tenant wait for 20 ms.
+
 import type { Caller } from '@kimberlite/base';
 import { type Account, accountOf, FairQueue, type Lane } from '@kimberlite/base/internal';
 
@@ -65,13 +72,7 @@ function* settle<T>(steps: Steps<T>, resolve: (value: T) => void, reject: (error
   }
 }
 
-/**
- * Shares the time for decoding, validating and admitting inputs: round-robin between tenants, and between a tenant's
- * callers. It bounds that time per event-loop iteration, so that heartbeats and commits go on.
- *
- * A step cannot be interrupted, so its caller pays for a long one afterwards, by resting. The senders must bound the
- * inputs that wait.
- */
+/** Shares the time for inputs between tenants and their callers. The senders must bound the inputs that wait. */
 export class InputScheduler {
   /** The time that inputs have taken since the start. */
   totalMs = 0;
