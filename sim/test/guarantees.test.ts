@@ -4,15 +4,15 @@ import { canaries } from '../canaries/index.ts';
 
 /** The cells of every table in a part of a document, without the headings. */
 function rowsOf(path: string, section = ''): readonly (readonly string[])[] {
-  const text = readFileSync(new URL(`../../docs/${path}`, import.meta.url), 'utf8');
+  const text = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
   const part = section === '' ? text : (text.split('\n## ').find((each) => each.startsWith(`${section}\n`)) ?? '');
   return [...part.matchAll(/^\| (?!---)(.*) \|$(?!\n\| ---)/gm)].map(([, row = '']) => row.split(' | '));
 }
 
-const listed = rowsOf('internals/simulator.md', 'Guarantees');
+const listed = rowsOf('sim/README.md', 'Guarantees');
 
 test('every documented guarantee and area of the fault model has a row in the simulator documentation', () => {
-  const documented = rowsOf('reference/guarantees.md').map(([name]) => name);
+  const documented = rowsOf('docs/reference/guarantees.md').map(([name]) => name);
   expect(documented).toContain('Durability');
   expect(listed.map(([name = '']) => name.split(':')[0])).toEqual(expect.arrayContaining(documented));
 });

@@ -5,8 +5,11 @@ import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
 import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
 
-// The catalog lists an archive's files. A base's file has the checkpoint's manifest and then its parts, and a log file has
-// prepares as they were sent, without padding. docs/internals/archive.md gives the design.
+// The catalog lists an archive's files, and its checksums cover every other byte. docs/internals/archive.md gives the design.
+//   archive.json, archive.copy.json   two copies of the catalog
+//   base-OP.bin                       the checkpoint of that op: its manifest, and then its parts
+//   pack-ID.bin                       the segments of one or more bases
+//   log-OP.bin                        committed prepares from that op on, as they were sent, without padding
 
 /** An archive keeps the format that earlier releases read until a base has segments. */
 const formats = { flat: 1, segmented: 3 } as const;

@@ -12,8 +12,9 @@ import {
 } from './installed-packages.ts';
 import { isInside, nameIn } from './release-paths.ts';
 
-// A package that reads files is copied whole, because static analysis misses paths that are built across files. No path in a package's
-// code selects a file, so a package that reads `../../.env` cannot bring it into the release.
+// A package that reads files is copied whole, because static analysis misses paths that are built across files:
+// @vercel/nft, for example, misses some that pdfkit and jimp read.
+// No path in a package's code selects a file, so a package that reads `../../.env` cannot bring it into the release.
 
 /** Holds the copies. They may lack dependencies, so they must not hide the hosts' packages from the application's own files. */
 export const copiesDirectory = 'bundled-packages';
