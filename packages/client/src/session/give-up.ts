@@ -1,4 +1,5 @@
 import { formatView } from '@kimberlite/base';
+import { withOutcome } from './call-outcome.ts';
 import type { Call } from './call-records.ts';
 import { type CallFailure, type ClientErrorCode, failure } from './failure.ts';
 import { diskFullText } from './refusals.ts';
@@ -19,8 +20,8 @@ export function giveUp(
   const { at } = call;
   if (at !== null && 'query' in at) state.sender.cancel(at);
   const certain = at === null || 'query' in at || certainlyNotAdmitted(at);
-  const text = certain ? why : `${why} The command was sent and may still take effect.`;
-  state.calls.fail(call, { ...failure(code, certain ? 'not-applied' : 'unknown', text), ...(details && { details }) });
+  const problem = { ...failure(code, 'not-applied', why), ...(details && { details }) };
+  state.calls.fail(call, withOutcome(problem, !certain));
 }
 
 /**

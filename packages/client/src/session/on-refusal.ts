@@ -1,8 +1,7 @@
+import { isFinal, verdictOf } from './call-outcome.ts';
 import type { Call, Request } from './call-records.ts';
 import type { Link } from './connections.ts';
-import { failDenied, permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { failRefusedGrowth } from './heap-refusal.ts';
 import { withMissingFeature } from './missing-feature.ts';
 import { diskFullText, type Refusal, type Reply } from './refusals.ts';
 import { refusedCommand } from './legacy/released-wording.ts';
@@ -15,6 +14,21 @@ import { restartSending, type SessionState } from './session-state.ts';
 export function reject(state: SessionState, link: Link, call: Call, problem: CallFailure): void {
   const missing = state.dialect.missingOfCall(call, problem, link.version);
   state.calls.fail(call, missing === null ? problem : withMissingFeature(problem, missing));
+}
+
+function failRefused(
+  state: SessionState,
+  link: Link,
+  calls: readonly Call[],
+  refusal: Refusal,
+  mayHaveRun: boolean,
+): void {
+  const command = refusal.command ?? refusedCommand(refusal.message ?? '', link.version) ?? -1;
+  const { failed, problem } = verdictOf({ ...refusal, command }, calls, mayHaveRun);
+  for (const call of failed) {
+    if (refusal.reason === 'invalid') reject(state, link, call, problem);
+    else state.calls.fail(call, problem);
+  }
 }
 
 export function onDenied(
@@ -31,7 +45,10 @@ export function onDenied(
     return state.sender.loseWire();
   }
   request.onWire = 0;
-  state.flight.resendWithout(request, failDenied(state.calls, request, refusal));
+  // The session can shorten even a body that may have been admitted; see `dropDenied`.
+  const { failed, problem } = verdictOf(refusal, request.calls, !certainlyNotAdmitted(request), true);
+  for (const call of failed) state.calls.fail(call, problem);
+  state.flight.resendWithout(request, failed);
 }
 
 export function onRefused(
@@ -44,26 +61,16 @@ export function onRefused(
   if (number === 0) state.sender.registrationSentMs = null;
   const request = state.flight.requests.get(number);
   if (request !== undefined && request.onWire > 0) request.onWire--;
-  if (refusal.reason === 'heap-full' || refusal.heap) {
-    if (request !== undefined) failRefusedGrowth(state.calls, request, refusal);
-    state.refusals.succeeded();
+  const isInvalid = refusal.reason === 'invalid';
+  // A registration has no calls to fail. If it is invalid, it is tried again after a pause.
+  if (isFinal(refusal) && (request !== undefined || !isInvalid)) {
+    if (request !== undefined) failRefused(state, link, request.calls, refusal, !certainlyNotAdmitted(request));
+    if (!isInvalid) state.refusals.succeeded();
     state.flight.resendWanted = true;
     return;
   }
   // Reads must not wait for an empty batch that cannot be written.
   if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
-  if (refusal.reason === 'invalid' && request !== undefined) {
-    const certain = certainlyNotAdmitted(request) ? 'not-applied' : 'unknown';
-    const message = refusal.message ?? 'the primary rejected the request as invalid';
-    // Only the first invalid command of a batch fails. The others are sent again.
-    const index = refusal.command ?? refusedCommand(message, link.version);
-    const named = certain === 'not-applied' && index !== undefined && request.calls[index];
-    for (const call of named ? [named] : request.calls) {
-      reject(state, link, call, { code: 'InvalidCommand', message, retryable: false, outcome: certain });
-    }
-    state.flight.resendWanted = true;
-    return;
-  }
   retryRefused(state, refusal, nowMs);
   failOnFullDisk(state, refusal, request, nowMs);
 }
@@ -85,21 +92,9 @@ export function onQueryRefused(state: SessionState, link: Link, number: number, 
   const query = state.flight.queries.get(number);
   if (query === undefined) return;
   query.onWire = false;
-  if (refusal.reason === 'denied') {
-    state.flight.queries.take(number);
-    return state.calls.fail(query.call, permissionDenied(refusal));
-  }
-  if (refusal.reason === 'invalid') {
-    state.flight.queries.take(number);
-    const message = refusal.message ?? 'the replica rejected the query as invalid';
-    return reject(state, link, query.call, {
-      code: 'InvalidCommand',
-      message,
-      retryable: false,
-      outcome: 'not-applied',
-    });
-  }
-  retryRefused(state, refusal, nowMs);
+  if (!isFinal(refusal)) return retryRefused(state, refusal, nowMs);
+  state.flight.queries.take(number);
+  failRefused(state, link, [query.call], refusal, false);
 }
 
 /** Resends at once if the refusal names a newer view, and otherwise after a pause. */

@@ -5,7 +5,7 @@ import {
   type ServerMessage,
   type WatchedChange,
 } from '@kimberlite/wire/client';
-import { permissionDenied } from './denial.ts';
+import { permissionDenied } from './call-outcome.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { clientPingsVersion, liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';

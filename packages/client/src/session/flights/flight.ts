@@ -15,6 +15,7 @@ import {
   decodeQueryAnswer,
   joinCommands,
 } from '@kimberlite/wire/client';
+import { isFinal, verdictOf, withOutcome } from '../call-outcome.ts';
 import { mayRepeat } from '../crowded-out.ts';
 import { type CallFailure, failure } from '../failure.ts';
 import type { Refusal, Reply } from '../refusals.ts';
@@ -27,7 +28,7 @@ export interface Call {
   readonly isMutation: boolean;
   readonly deadlineMs: number;
   /** Replaces the usual decoder of a query's answer. */
-  readonly decode?: typeof decodeQueryAnswer;
+  readonly decode?: typeof decodeQueryAnswer | undefined;
   /** Null once the call has ended. */
   settle: ((result: CallResult) => void) | null;
 }
@@ -45,18 +46,6 @@ const isPending = ({ settle }: Call): boolean => settle !== null;
 function end(call: Call, result: CallResult): void {
   call.settle?.(result);
   call.settle = null;
-}
-
-/** Why a refusal ends calls, and the indexes of those. Null if all are sent again. */
-function verdictOf({ reason, message = reason, heap, ...named }: Refusal): [CallFailure, (readonly number[])?] | null {
-  const outcome = 'not-applied';
-  if (reason === 'denied') return [failure(named.code ?? 'PermissionDenied', outcome, message), named.denied ?? []];
-  if (reason === 'invalid')
-    return [{ code: 'InvalidCommand', message, outcome, retryable: false }, [named.command ?? -1]];
-  if (heap === undefined) return null;
-  const { commands, ...use } = heap;
-  const [code, scope] = reason === 'disk-full' ? (['DiskFull', 'disk'] as const) : (['QuotaExceeded', 'heap'] as const);
-  return [{ code, message, outcome, retryable: true, details: { scope, ...use } }, commands];
 }
 
 /** One query, or commands of one sender that run in order. It depends on no other flight. */
@@ -128,9 +117,7 @@ export class Flight {
   /** The outcome becomes `unknown` for the calls that may have been admitted. */
   fail(calls: readonly Call[], problem: CallFailure): void {
     const sent = new Set(this.request?.calls);
-    const message = `${problem.message.replace(/\.?$/, '.')} The command was sent and may still take effect.`;
-    const unknown: CallFailure = { ...problem, message, outcome: 'unknown', retryable: false };
-    for (const call of calls) end(call, { type: 'failure', failure: sent.has(call) ? unknown : problem });
+    for (const call of calls) end(call, { type: 'failure', failure: withOutcome(problem, sent.has(call)) });
   }
 
   /** Gives up the request whose outcomes cannot be learned. */
@@ -147,11 +134,10 @@ export class Flight {
   refused(refusal: Refusal): boolean {
     const calls = this.request?.calls ?? this.calls;
     this.notAdmitted();
-    const [problem, indexes = []] = verdictOf(refusal) ?? [];
-    if (problem === undefined) return false;
-    const named = indexes.flatMap((index) => calls[index] ?? []);
-    if (this.mayHaveRun) this.abandon(problem);
-    else this.fail(named.length > 0 ? named : calls, problem);
+    if (!isFinal(refusal)) return false;
+    const { failed, problem } = verdictOf(refusal, calls, this.mayHaveRun);
+    for (const call of failed) end(call, { type: 'failure', failure: problem });
+    this.request = null;
     return true;
   }
 
