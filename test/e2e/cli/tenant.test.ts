@@ -199,6 +199,21 @@ test.each([
   ]);
 });
 
+test('the clusters end a switch whose command has died', async () => {
+  const tables = [
+    await killedBefore(50, 'activate'),
+    await killedBefore(51, 'finish'),
+    await killedBefore(52, 'activate'),
+  ];
+  // An abort has died after its first step.
+  const [{ move }] = (await b.db.query({ tenantId: 0, table: '$moves', where: { tenantId: 52 } })).rows;
+  await b.db.exec({ type: 'MoveTenant', tenantId: 52, move, step: 'discard' });
+  const phases = () => Promise.all([50, 51, 52].map(async (id) => (await listed(a, id)).phase));
+  await expect.poll(phases, { timeout: 90_000, interval: 1000 }).toEqual(['moved', 'moved', 'serving']);
+  for (const notes of tables) await notes.insert({ id: -1 });
+  expect([await listed(b, 50), await listed(b, 51), await listed(a, 52)]).toMatchObject(Array(3).fill({ rows: 11 }));
+});
+
 test('clients are not sent to an endpoint of another cluster, or to endpoints that are all down', async () => {
   await fill(40);
   const down = `wss://127.0.0.1:${await freeBasePort(1)}`;

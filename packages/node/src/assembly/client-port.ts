@@ -4,6 +4,7 @@ import { credentialsPath, loadedCredentials } from '../monitoring/diagnostics/ro
 import { allowsClientPortActions } from '../config/config.ts';
 import { HttpApi } from '../http-api/http-api.ts';
 import { ClientNetwork } from '../client-port/client-network.ts';
+import { switchPath } from '../moves/switch-keeper.ts';
 import { InputScheduler } from '../network/client/input-scheduler.ts';
 import { flushCorked } from '../network/cork-socket.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
@@ -11,6 +12,7 @@ import { SocketBudget } from '../network/socket-budget.ts';
 import { webhookTestPath } from '../webhook/node-webhook.ts';
 import { versionInForce } from './gateway-parts.ts';
 import { moduleOutlinePath, outlineModule } from './module-outline.ts';
+import { serveSwitch } from './move-parts.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 import { answerDeploy, serveWithRelease } from './release-parts.ts';
 
@@ -73,7 +75,8 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     connectionsMax: clientsMax,
     descriptorsMax: node.descriptors.clients,
     budget,
-    request: (request, response) => serveWithRelease(node, request, response),
+    request: (request, response) =>
+      (request.url === switchPath ? serveSwitch : serveWithRelease)(node, request, response),
     forwarding: node.peers.forwarding,
     primary: () => {
       const status = node.host.status();

@@ -41,6 +41,7 @@ export function run(node: NodeAssembly): RunningNode {
       // Dial only now, because the handshake must report what the data directory holds.
       node.peers.dial();
       node.zones.start();
+      node.switches.start(node.closing.signal);
       node.webhook.start();
       node.releases?.start();
       node.security.opened();

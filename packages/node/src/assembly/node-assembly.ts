@@ -29,6 +29,7 @@ import { createLogger, NodeLogger } from '../logging/logger.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
 import { withWatchedQueries } from '../machine/machine-queries.ts';
 import { ReplayGuard } from '../machine/replay-guard.ts';
+import type { SwitchKeeper } from '../moves/switch-keeper.ts';
 import type { ClientNetwork } from '../client-port/client-network.ts';
 import type { InputScheduler } from '../network/client/input-scheduler.ts';
 import { type DescriptorPlan, planDescriptors } from '../network/descriptor-limit.ts';
@@ -67,6 +68,7 @@ import { createClientNetwork, createHttpApi, createInputScheduler } from './clie
 import { createGateway } from './gateway-parts.ts';
 import { hostOptionsOf } from './host-options.ts';
 import { createCertificateKeeper, createPublicPorts } from './https-parts.ts';
+import { createSwitchKeeper } from './move-parts.ts';
 import { createPeerNetwork } from './peer-port.ts';
 import { createWebhook } from './webhook-parts.ts';
 
@@ -125,6 +127,7 @@ export class NodeAssembly {
   readonly clients: ClientNetwork;
   readonly gateway: Gateway;
   readonly callLinks: CallLinks;
+  readonly switches: SwitchKeeper;
   readonly api: HttpApi;
   readonly admin: AdminHttp;
   readonly host: Host<unknown>;
@@ -227,6 +230,7 @@ export class NodeAssembly {
     });
     this.inputs = createInputScheduler(this);
     ({ gateway: this.gateway, callLinks: this.callLinks } = createGateway(this));
+    this.switches = createSwitchKeeper(this);
     const access = originCheckOf(
       this.settings,
       () => this.members(),

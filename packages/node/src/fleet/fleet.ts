@@ -7,7 +7,7 @@ import { authModeOf } from '../config/security-config.ts';
 import type { ErrorReport } from '../callers/answers.ts';
 import { type Certificates, coversUrl, hasName } from '../security/certificates.ts';
 import { andPublicAuthorities } from '../security/public-authorities.ts';
-import { createProof, type NodeClaims, type NodeProof, readProof } from './node-proof.ts';
+import { createProof, type NodeClaims, type NodeProof, readProof, type Release } from './node-proof.ts';
 
 export interface FleetOptions {
   readonly config: NodeConfig;
@@ -51,6 +51,15 @@ export class Fleet {
     const state = this.options.state();
     const problem = state === null || tenantId === undefined ? undefined : movedProblem(state, tenantId);
     return problem && { ...problem, outcome: 'not-applied' };
+  }
+
+  /** The moves in which this cluster has stopped serving the tenant, and has not learnt whether the target serves it. */
+  *releases(): Generator<Release> {
+    for (const at = this.options.state()?.moves.ascend(); at?.key !== undefined; at.next()) {
+      const { phase, tenantId, move, copy, digest, position, timestamp } = at.value;
+      if (phase === 'released' && copy !== null && digest !== null && position !== null && timestamp !== null)
+        yield { tenantId, move, copy, digest, position, timestamp };
+    }
   }
 
   get hasLeavingTenant(): boolean {
@@ -106,7 +115,8 @@ export class Fleet {
     return arrival?.cluster === cluster && sinceMs < this.options.runMsMax() + proofMs.valid;
   }
 
-  private sign(claims: Pick<NodeClaims, 'relayKey'>): string {
+  /** Returns a value for `proofHeader` with these claims. */
+  sign(claims: Pick<NodeClaims, 'relayKey' | 'report'>): string {
     const { config, identity } = this.options;
     return createProof({ cluster: config.clusterId, expiresAtMs: Date.now() + proofMs.valid, ...claims }, identity());
   }

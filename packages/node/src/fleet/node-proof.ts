@@ -6,11 +6,33 @@ import { type Certificates, isTrusted } from '../security/certificates.ts';
 // How a node shows another cluster whose node it is. The client port asks for no certificates and may be behind a proxy, so the
 // node signs its claims with the key of its peer certificate, and sends them in a header.
 
+/** The fields with which a source has released a tenant, and with which the target activates its copy. */
+const releaseSchema = z.object({
+  tenantId: z.int().positive(),
+  move: z.string(),
+  copy: z.int(),
+  digest: z.string(),
+  position: z.int(),
+  timestamp: z.int(),
+});
+
+/** What the sender's cluster has committed about a release. `to` is the id of the cluster that may act on it. */
+const reportSchema = z.object({
+  phase: z.enum(['released', 'arrived', 'discarded']),
+  to: z.string(),
+  release: releaseSchema,
+});
+
+export type Release = z.output<typeof releaseSchema>;
+export type SwitchReport = z.output<typeof reportSchema>;
+
 const claimsSchema = z.object({
   cluster: z.string().refine(isHex128),
   expiresAtMs: z.int(),
   /** Set for the connection of a relay. */
   relayKey: z.string().refine(isHex128).optional(),
+  /** Set when two clusters complete a move without its command. */
+  report: reportSchema.optional(),
 });
 
 export type NodeClaims = z.output<typeof claimsSchema>;

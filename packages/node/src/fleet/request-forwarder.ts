@@ -1,6 +1,4 @@
-import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
-import https from 'node:https';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +8,7 @@ import { type Answer, errorAnswer, type ErrorReport, nameEndpoints } from '../ca
 import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import type { Visitors } from '../security/visitors.ts';
+import { ClusterDialer } from './cluster-dialer.ts';
 import { type Fleet, proofHeader } from './fleet.ts';
 import { formatForwarded, forwardedHeader, forwardedOf } from './forwarded.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';
@@ -54,8 +53,6 @@ const marginMs = 2_000;
 const avoidMs = 10_000;
 /** The requests for one other cluster, so that one that hangs leaves most of the node's capacity to other tenants. */
 export const runningMax = 1_024;
-/** Idle connections close before a node or a proxy would close them under a request. */
-const agentOptions = { keepAlive: true, timeout: 4_000 } as const;
 
 /** Headers that concern one connection. */
 const hopByHop = /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|host)$/;
@@ -79,15 +76,15 @@ function failureReport(moved: ErrorReport, { why, mayHaveRun }: Failure): ErrorR
 
 /** Passes requests on to their tenant's cluster with the caller's own credentials, which a redirect would lose. */
 export class RequestForwarder {
-  private trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
   private readonly options: RequestForwarderOptions;
-  private readonly agents = { plain: new http.Agent(agentOptions), secure: new https.Agent(agentOptions) };
+  private readonly dialer: ClusterDialer;
   private readonly avoided = new Set<string>();
   private readonly running = new Map<unknown, number>();
   private turn = 0;
 
   constructor(options: RequestForwarderOptions) {
     this.options = options;
+    this.dialer = new ClusterDialer(options.fleet);
   }
 
   /** Resolves with this node's own answer, or with null once it has relayed the other cluster's. */
@@ -121,7 +118,7 @@ export class RequestForwarder {
   }
 
   close(): void {
-    for (const agent of Object.values(this.agents)) agent.destroy();
+    this.dialer.close();
   }
 
   private async sendUntilServed(given: MovedRequest): Promise<Result<IncomingMessage, Failure>> {
@@ -168,30 +165,17 @@ export class RequestForwarder {
     };
   }
 
-  /** Parsing the public CAs for each connection would stall the node. */
-  private contextOf(ca: string): SecureContext {
-    if (this.trusted?.ca !== ca) this.trusted = { ca, context: createSecureContext({ ca }) };
-    return this.trusted.context;
-  }
-
   private send(given: MovedRequest, endpoint: string): Promise<Result<IncomingMessage, Failure>> {
     const { request, body, signal, timeoutMs } = given;
-    const { ca, requiresTls } = this.options.fleet.access(isEncrypted(request.socket));
     let mayHaveRun = false;
     return new Promise<IncomingMessage>((resolve, reject) => {
-      const base = new URL(endpoint.replace(/^ws/, 'http'));
-      const isSecure = base.protocol === 'https:';
-      if (requiresTls && !isSecure) throw new Error(`${endpoint} does not use TLS`);
-      const trusted = ca();
-      const outgoing = (isSecure ? https : http).request(base, {
+      const outgoing = this.dialer.request(endpoint, {
         method: request.method,
-        path: base.pathname.replace(/\/$/, '') + pathOf(given),
+        path: pathOf(given),
         headers: this.headersOf(given),
-        agent: this.agents[isSecure ? 'secure' : 'plain'],
-        ca: trusted,
-        ...(trusted !== undefined && { secureContext: this.contextOf(trusted) }),
-        rejectUnauthorized: true,
+        isEncrypted: isEncrypted(request.socket),
       });
+      const isSecure = outgoing.protocol === 'https:';
       const limit = (ms: number, what: string): NodeJS.Timeout =>
         setTimeout(() => outgoing.destroy(new Error(`no ${what} within ${ms} ms`)), ms);
       let timer = limit(connectTimeoutMs, 'connection');

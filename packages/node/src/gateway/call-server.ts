@@ -25,7 +25,7 @@ type Verdict = Result<Credentials | undefined, { code: 'Unauthenticated' | 'Over
 
 const refuse = (message: string): Verdict => err({ code: 'Unauthenticated', message });
 
-const unrestricted: Caller = {
+export const unrestricted: Caller = {
   role: 'admin',
   tenantId: 'all',
   tables: null,
