@@ -45,3 +45,13 @@ it('a broken link between backups counts', () => {
   const tolerance = expectedTolerance(statusWith(all, { health: { ...health, contacts: [0] } }), [0, 1, 2]);
   expect(describeTolerance(tolerance, 3).join(' ')).toMatch(/no voter failure now.*Not all voters are in contact/);
 });
+
+it.each([
+  [{}, 'normal'],
+  [{ reachable: false }, 'unreachable'],
+  [{ status: 'recovering' }, 'recovering'],
+  [{ health: { ...health, hasQuorum: false, isCaughtUp: false } }, 'no-quorum'],
+  [{ health: { ...health, isCaughtUp: false } }, 'catching-up'],
+])('the JSON status gives a node with %j the condition %s', (changes, condition) => {
+  expect(statusWith(all, changes).replicas[2]?.condition).toBe(condition);
+});

@@ -1,5 +1,5 @@
 import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
-import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
+import { conditionOf, type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { type ClusterWarning, clusterWarnings, describeAgreement, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { describeArchives, describeRestoreDrill } from '../archive-text.ts';
@@ -65,10 +65,12 @@ function versionShown({ version, versionInForce, versionNewest }: ReachableRow):
     : `${version}, protocol ${versionInForce} (speaks ${versionNewest})`;
 }
 
-export function statusShown({ colors }: Terminal, { status, health }: ReachableRow): string {
-  if (status !== 'normal') return status === 'quarantined' ? colors.red(status) : colors.yellow(status);
-  if (health?.hasQuorum === false) return colors.red('no quorum');
-  return health?.isCaughtUp === false ? colors.yellow('catching up') : colors.green(status);
+export function statusShown({ colors }: Terminal, row: ReachableRow): string {
+  const condition = conditionOf(row);
+  if (condition === 'normal') return colors.green(condition);
+  if (condition === 'no-quorum') return colors.red('no quorum');
+  if (condition === 'catching-up') return colors.yellow('catching up');
+  return condition === 'quarantined' ? colors.red(condition) : colors.yellow(condition);
 }
 
 function stateShown({ colors }: Terminal, { replicas }: StateAgreement, row: ReachableRow): string {

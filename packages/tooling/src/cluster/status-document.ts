@@ -12,8 +12,18 @@ import {
   zoneWarnings,
 } from '@kimberlite/wire';
 
+type Condition = AnsweredRow['status'] | 'unreachable' | 'no-quorum' | 'catching-up';
+
+/** `normal` only for a healthy node. The protocol's own status is also `normal` on a node that is isolated or behind. */
+export function conditionOf(row: ReplicaStatus): Condition {
+  if (!row.reachable) return 'unreachable';
+  if (row.status !== 'normal') return row.status;
+  if (row.health?.hasQuorum === false) return 'no-quorum';
+  return row.health?.isCaughtUp === false ? 'catching-up' : 'normal';
+}
+
 /** One replica in `status --json`. `lag` is in ops, and is null if the replica is unreachable. */
-export type ReplicaRow = ReplicaStatus & { readonly lag: number | null };
+export type ReplicaRow = ReplicaStatus & { readonly lag: number | null; readonly condition?: Condition };
 
 export interface StatusDocument {
   readonly cluster: string;
@@ -49,7 +59,11 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const answered = status.replicas.flatMap((row) => (row.reachable ? [row] : []));
   const commitMax = Math.max(0, ...answered.map((row) => row.commit));
   const lagOf = (row: AnsweredRow): number => Math.max(commitMax - row.commit, row.health?.lag ?? 0);
-  const replicas = status.replicas.map((row) => ({ ...row, lag: row.reachable ? lagOf(row) : null }));
+  const replicas = status.replicas.map((row) => ({
+    ...row,
+    lag: row.reachable ? lagOf(row) : null,
+    condition: conditionOf(row),
+  }));
   const { canLose, hasQuorum, problem } = clusterHealth(answered);
   const primary = primaryRow(answered)?.replica ?? null;
   const functionsWarning = describeModuleDifference(answered);
