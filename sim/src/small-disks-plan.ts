@@ -2,7 +2,9 @@ import { type RandomState, randomPick } from '@kimberlite/base';
 import type { RunOptions } from './options.ts';
 import type { RunPlan } from './plan.ts';
 
-/** Such a run costs several ordinary ones, so only the seeds with this remainder get it. */
+/**
+ * Selects the seeds that run with small disks. They are few, because such a run costs as much as several ordinary ones.
+ */
 export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
 /** On the larger one, the rows take well over the space that stays free. On the smaller, the log does. */
 const disksBytes = [16 * 2 ** 20, 32 * 2 ** 20];

@@ -10,7 +10,7 @@ const faultRate = 0.5;
 /** From a cache that keeps no page to one that keeps all. */
 const cachesBytes = [1, 65_536, 65_536, 262_144, 1_048_576, 67_108_864];
 const documentCounts = [48, 96, 256];
-/** More would take a narrow network too long to transfer. */
+/** The number of documents on a network with little bandwidth, where more would take too long to transfer. */
 const fewDocuments = 16;
 const checkpointIntervals = [8, 16, 24];
 

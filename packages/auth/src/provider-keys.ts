@@ -29,7 +29,10 @@ const retryMs = 1000;
 const retryMsMax = 30_000;
 /** The shortest time between two fetches that logins cause, so that callers cannot flood the provider. */
 const unknownKeyPauseMs = 5000;
-/** The same while the provider fails, so that logins resume soon after it does. */
+/**
+ * The pause between fetches while the provider is failing. It is short, so that logins resume soon after the provider
+ * recovers.
+ */
 const failingPauseMs = 1000;
 const fetchTimeoutMs = 5000;
 /** How long after the start logins wait for a fetch to confirm the saved keys. It must fit a login's two seconds. */

@@ -9,7 +9,7 @@ import { clustersIn, withStored } from './open-backup.ts';
 export interface FoundArchive {
   readonly location: string;
   readonly cluster: string;
-  /** At least one. */
+  /** The archive's ranges, of which there is at least one. */
   readonly ranges: readonly RangeRow[];
   readonly gaps: readonly GapRow[];
   /** Changes while an archiver works. Null once it has stopped, or about a minute after it has died. */

@@ -42,7 +42,10 @@ export interface FoundCommand {
 
 export const commandTypeOf = (command: Fields): string => String(command[command['type'] === 'Call' ? 'name' : 'type']);
 
-/** Mutations are logged as transactions too. */
+/**
+ * Whether the command, or a part of its transaction, has this type. That covers mutations, which are logged as
+ * transactions.
+ */
 function hasType(command: Fields, type: string): boolean {
   const parts = command['type'] === 'Transaction' && Array.isArray(command['commands']) ? command['commands'] : [];
   return [command, ...parts].some((each) => isRecord(each) && commandTypeOf(each).toLowerCase() === type);

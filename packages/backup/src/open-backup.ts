@@ -27,7 +27,10 @@ export interface BackupReader<T> {
   readonly workspace?: Workspace | undefined;
 }
 
-/** `cluster up` archives each cluster below its `backup.to`, under the cluster's id. */
+/**
+ * Lists the clusters that have an archive in this store. `cluster up` archives each cluster below its `backup.to`,
+ * under the cluster's id.
+ */
 export async function clustersIn(store: ObjectStore): Promise<readonly string[]> {
   const ids: string[] = [];
   for await (const name of store.folders?.(neverAborted) ?? []) if (isHex128(name)) ids.push(name);

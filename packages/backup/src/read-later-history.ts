@@ -17,7 +17,9 @@ import { withWorkspace } from './segments/workspace.ts';
 export const kernelOf = (state: unknown, { machine }: Pick<ReplayOptions, 'machine'>): KernelState =>
   machine ? (state as MachineState).kernel : (state as KernelState);
 
-/** These commands have no compact form, so the log holds their types as text. */
+/**
+ * The commands that remove a table or a tenant. They have no compact form, so their types appear in the log as text.
+ */
 const removals = ['DropTable', 'DeleteTenant', 'MoveTenant'];
 
 /** Spares most of a log from being decoded. */

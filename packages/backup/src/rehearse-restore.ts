@@ -15,7 +15,7 @@ export interface RehearsalOptions extends Pick<RestoreOptions, 'access' | 'machi
 
 export interface Rehearsal {
   readonly restored: Restored;
-  /** Or the error that prevented it. */
+  /** The comparison with the live cluster, or the error that prevented it. */
   readonly comparison: Result<LiveComparison, unknown>;
   /** When the archive's end was read, by `performance.now()`. */
   readonly readAt: number;

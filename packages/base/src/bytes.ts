@@ -31,7 +31,10 @@ export function hexOf128(bytes: Uint8Array, at: number): string {
   );
 }
 
-/** It has no branch for letters, which a processor cannot predict in a hash. */
+/**
+ * The value of a hex digit. It is computed without a branch, because a processor cannot predict which digits of a hash
+ * are letters.
+ */
 function nibble(code: number): number {
   const value = (code & 15) + 9 * (code >> 6);
   assert(hexDigits.charCodeAt(value) === code, 'hex text has only 0-9a-f');

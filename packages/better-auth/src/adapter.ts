@@ -14,7 +14,7 @@ import { type Call, type Perform, performAlone, transact } from './transaction.t
 
 /** Rows that one operation reads or changes. */
 const pageRowsMax = 1000;
-/** Each deleted user is revoked by a write of its own, and a mutation has 256. */
+/** The most users that one mutation deletes. Revoking each takes one of the mutation's 256 writes. */
 const deletedUsersMax = 100;
 
 interface Target {

@@ -34,7 +34,7 @@ export class MemoryCounts implements Counts {
 }
 
 const model = 'rateLimit';
-/** better-auth keeps the counts of the application's own rules in the same table. */
+/** Keeps these counts apart from those of the application's own rules, which better-auth stores in the same table. */
 const prefix = 'count:';
 
 /**

@@ -12,7 +12,7 @@ type Context = AuthContext & {
 /** better-auth lists this many rows by default, and runs delete hooks only for those. */
 const listedRowsDefault = 100;
 
-/** better-auth only logs a failure to delete the session. */
+/** Notices when a sign-out fails to delete its session, which better-auth would only log. */
 function watchSignOut(context: Context): void {
   const { internalAdapter } = context;
   let hasFailed = false;
@@ -34,7 +34,7 @@ function reportSignOut({ hasKeptSession, responseHeaders }: Context): void {
   throw new APIError('SERVICE_UNAVAILABLE', { code: 'FAILED_TO_SIGN_OUT', message: 'Signing out failed. Try again.' });
 }
 
-/** better-auth revokes only the first sessions that it lists. */
+/** Revokes the user's other sessions that better-auth has missed. It revokes only the first ones that it lists. */
 async function revokeRemaining({ adapter, internalAdapter, options, returned, session: own }: Context): Promise<void> {
   if (own === null || returned instanceof Error) return;
   const model = 'session';

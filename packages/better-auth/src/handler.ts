@@ -9,7 +9,7 @@ import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMax
 
 /** Bodies beyond either size take turns, so that few of them are in memory as values. */
 const large = { bytes: 262_144, values: 1000, runningMax: 2 } as const;
-/** Each session stores this header. */
+/** The User-Agent header is limited to this length, because each session stores it. */
 const userAgentLengthMax = 1024;
 
 /** Whether the store has rejected a value that the caller has sent. */

@@ -6,7 +6,10 @@ import { Turns } from './turns.ts';
 const hashesMax = 2;
 const [ofAddress, ofProcess] = [new Turns(), new Turns()];
 
-/** An address first waits for its own hashes, so that it holds few places in the queue that all share. */
+/**
+ * Runs a password hash when its turn comes. It first queues behind the other hashes from its address, so that one
+ * address holds few places in the shared queue.
+ */
 async function inTurn<T>(address: string, work: () => Promise<T>): Promise<T> {
   const endOwn = await ofAddress.take(address, () => hashesMax);
   const endShared = await ofProcess.take('', () => hashesMax);

@@ -18,7 +18,7 @@ export const addressHeader = 'kimberlite-address';
 /** Bounds the memory of a process that serves many tenants or domains. */
 const instancesMax = 100;
 
-/** better-auth ties several protections to `NODE_ENV`, which a node need not set. */
+/** Adds explicit defaults, because better-auth ties several protections to `NODE_ENV`, which a node need not set. */
 function withDefaults(options: BetterAuthOptions, hashing: Hashing): BetterAuthOptions {
   const { advanced, emailAndPassword, verification } = options;
   const { hash = hashing.hash, verify = hashing.verify } = emailAndPassword?.password ?? {};

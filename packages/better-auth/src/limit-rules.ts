@@ -13,7 +13,7 @@ export interface Rule {
 export interface Limit extends Rule {
   readonly name: string;
   readonly counts: 'failures' | 'successes' | 'all';
-  /** What this request adds, if not one. */
+  /** How much this request adds to the count. The default is 1. */
   readonly amount?: number;
   readonly runningMax?: number;
   /** An account that is exempt once it has succeeded from this address. */
@@ -46,7 +46,7 @@ const cookiesMax = 4;
 /** A profile without an inline picture fits `free`, and a row holds `counted`. */
 const profileBytes = { free: 2048, counted: 262_144, perWindow: 5_242_880 } as const;
 
-/** The window is at least a minute, so that it takes a burst. */
+/** A rule with `factor` times the rate. Its window is at least a minute, so that it allows a burst. */
 function times(factor: number, { window, max }: Rule): Rule {
   const longer = Math.max(60, window);
   return { window: longer, max: Math.ceil((factor * max * longer) / window) };
@@ -64,7 +64,10 @@ function credentialsOf({ headers }: Request, cookieNames: readonly string[]): st
   return tokens.size === 0 || tokens.size > cookiesMax ? [''] : [...tokens].sort();
 }
 
-/** Without the edition, it allows the 18 full rows a minute that better-auth's own rule does. */
+/**
+ * Limits the bytes of profile data that requests may store. Without the edition, the limit matches better-auth's own
+ * rule, which allows 18 full rows a minute.
+ */
 function limitOfBytes({ path, bytes, hasEdition }: Visit): Limit[] {
   const amount = Math.min(bytes, profileBytes.counted) - profileBytes.free;
   if (amount <= 0 || !(hasEdition ? storesProfile(path) : path.startsWith('/sign-'))) return [];

@@ -34,7 +34,10 @@ export function withLimiter(given: RateLimit = {}): RateLimit {
   return { ...given, enabled, customRules: { ...given.customRules, '/**': given.customRules?.['/**'] ?? last } };
 }
 
-/** A fault of the server is no failure of the user. A redirect may be one, because a hook can answer either outcome with it. */
+/**
+ * Whether a response counts towards the limit. A server error is not counted as the user's failure. A redirect counts
+ * as both a success and a failure, because a hook can answer either with one.
+ */
 const isCounted = ({ counts }: Limit, status: number): boolean =>
   counts === 'all' || (counts === 'successes' ? status < 400 : status >= 300 && status < 500);
 

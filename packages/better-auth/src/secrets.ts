@@ -11,7 +11,7 @@ export interface Secrets {
   readonly options: { readonly secret: string; readonly secrets: BetterAuthOptions['secrets'] };
   /** Signs cookies and links, and seals texts. */
   readonly current: string;
-  /** Its signatures count too, because other nodes may use it during a rotation. */
+  /** A further secret whose signatures are accepted, because other nodes may be using it during a rotation. */
   readonly accepted: string | undefined;
   /**
    * Encrypts lasting values in place of `current`, while that follows from the signing key. An operator replaces that key without
@@ -49,7 +49,10 @@ async function withSigningKey(context: ActionContext, stored: string): Promise<s
   return derived === '' ? stored : derive(derived + stored, 'default secret');
 }
 
-/** It is read for every request, so that all nodes agree after the row is deleted or the tenant replaced. */
+/**
+ * The tenant's stored secret, which is created on first use. It is read for every request, so that all nodes agree
+ * after the row is deleted or the tenant replaced.
+ */
 async function defaultSecret(context: ActionContext): Promise<{ secret: string; lasting?: string }> {
   const stored = (await readStored(context)) ?? (await createStored(context));
   const secret = editionHas(context, 'derived-secret') ? await withSigningKey(context, stored) : stored;

@@ -27,7 +27,7 @@ export interface Step {
 }
 
 export const tokenTtlMs = 3_600_000;
-/** Also covers a token that was being signed while its session ended. */
+/** A revocation lasts twice as long as a token, to cover a token that was being signed while its session ended. */
 const revocationTtlMs = 2 * tokenTtlMs;
 
 export const digestOf = ({ rows }: Found): string => createHash('sha256').update(JSON.stringify(rows)).digest('base64');

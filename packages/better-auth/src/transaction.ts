@@ -33,8 +33,8 @@ const writesSessions = ({ operation: { type, model } }: Step): boolean =>
 const conditionOf = (query: { where?: unknown }): string => JSON.stringify(query.where);
 
 /**
- * better-auth lists sessions for its hooks before it ends them. The commit checks neither result, or an intruder who keeps signing in
- * could make every attempt of a password reset conflict.
+ * Drops the read with which better-auth lists sessions before it ends them. If the commit checked that result, an
+ * intruder who keeps signing in could make every attempt of a password reset conflict.
  */
 const withoutListing = (steps: readonly Step[], ended: object): readonly Step[] =>
   steps.filter(

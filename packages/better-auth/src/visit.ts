@@ -11,7 +11,9 @@ export interface Visit {
   readonly hasEdition: boolean;
 }
 
-/** These take lists of scopes, roles or permissions, and better-auth describes each invalid item. */
+/**
+ * The paths that take lists of scopes, roles or permissions. better-auth describes each invalid item of such a list.
+ */
 const takesLists = /^\/(sign-in\/(social|sso)|link-social|(admin|organization)\/.*(permission|role|member))/;
 
 /** Values in a body. Without the edition, an additional field may have as many as a row can hold as JSON. */
@@ -26,7 +28,7 @@ export const storesProfile = (path: string): boolean =>
 
 export type Format = 'json' | 'form' | 'other';
 
-/** As better-auth's router decides it. */
+/** The format of the request's body, by the same rules as in better-auth's router. */
 export function formatOf({ headers }: Request): Format {
   const type = headers.get('content-type')?.toLowerCase() ?? '';
   if (/^application\/([a-z\d.+-]*\+)?json/.test(type)) return 'json';
@@ -61,7 +63,7 @@ function membersOf(body: Uint8Array, format: Format): Members {
   }
 }
 
-/** The organization plugin has its changes in `data`. */
+/** The names in a request's body, including those under `data`, where the organization plugin has its changes. */
 export function namesOf(body: Uint8Array, format: Format): Visit['names'] {
   const members = membersOf(body, format);
   const within = (prefix: string, parent: Members) =>

@@ -5,7 +5,7 @@ import { line, processTerminal } from './terminal.ts';
 export type { ExecRow, QueryDocument, StatusDocument } from '@kimberlite/tooling';
 export type { BenchDocument } from './bench/measure.ts';
 
-/** At its exit, Node.js restores the modes of its terminals, and aborts if one has closed. It skips a closed descriptor. */
+/** Closes the descriptors of lost terminals at exit. Node.js would otherwise try to restore their modes, and abort. */
 function outliveTerminals(): void {
   const terminals = [0, 1, 2].filter(isatty);
   process.once('exit', () => {

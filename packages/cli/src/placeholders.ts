@@ -5,7 +5,10 @@ import { type ConfigProblem, configKeys, decodeTextFile, parseConfigText, variab
 export const placeholderIn = (value: string): string | undefined =>
   /\$\{[A-Za-z_]\w*(?=[}:?+=-])/.exec(value)?.[0].concat('}');
 
-/** Only warnings, because a path may have such a name, and a script may check a template. */
+/**
+ * Reports placeholders that are left in the file. They are only warnings, because a real path may look like one, and a
+ * script may be checking a template.
+ */
 export function checkPlaceholders(file: string): readonly ConfigProblem[] {
   let text: string;
   try {

@@ -203,7 +203,10 @@ async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: 
   return at;
 }
 
-/** Only a later primary can have acknowledged a write that began while this one was stopped. */
+/**
+ * Waits until every register has been written since the primary was stopped. Only a later primary can have acknowledged
+ * a write that began while this one was stopped.
+ */
 export const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
   waitFor(
     'an acknowledged write of every register since the primary was stopped',

@@ -34,7 +34,7 @@ interface StandardIssue {
 /** Marks a schema that wraps another library's validator. @internal */
 export const wrapperMark = Symbol.for('kimberlite.standardSchema');
 
-/** More than an error lists. */
+/** The most issues that are kept, which is more than an error lists. */
 const issuesMax = 100;
 
 function report(issues: readonly StandardIssue[], context: z.RefinementCtx): void {

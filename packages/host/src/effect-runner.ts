@@ -59,7 +59,7 @@ export class EffectRunner<State> {
     return this.nextTicket++;
   }
 
-  /** The same for `change-members`. */
+  /** Returns a ticket for a `change-members` event. `done` receives its result. */
   awaitChanged(done: (result: MembersChanged) => void): number {
     this.changing.set(this.nextTicket, done);
     return this.nextTicket++;

@@ -428,7 +428,7 @@ export class Host<State> {
     if (this.phase === 'opening') this.monitors.scrub.opened(opened.mended, recovered);
   }
 
-  /** A sole voter may have no peer to replace a damaged segment. */
+  /** Has a sole voter store each segment twice, because it may have no peer to replace a damaged one. */
   private setCopies({ voters }: Group): void {
     this.log?.segments.setCopies(voters.length === 1 && voters[0] === this.options.replica ? 2 : 1);
   }
@@ -452,7 +452,9 @@ export class Host<State> {
     }
   }
 
-  /** The replica reads the clock once per step, so it cannot time its own work. */
+  /**
+   * Records how long applying took. The replica cannot time that itself, because it reads the clock only once per step.
+   */
   private noteApplied({ shares, intake, now }: Replica<State>): void {
     if (!shares.hasSlowCallers || now >= intake.sharedUntilUs) return;
     const endUs = this.ports.clock.read().monotonicUs;

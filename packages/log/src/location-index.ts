@@ -18,7 +18,7 @@ function wordOf(id: Checksum, index: number): number {
 /** The location of each op's intact prepare. Only durable prepares are added. */
 export class LocationIndex {
   private readonly chunks = new Map<number, Uint32Array>();
-  /** Nothing below it is kept. */
+  /** The lowest op that the index keeps. */
   lowest = 0;
   /** Highest op ever entered. */
   highest = 0;

@@ -330,7 +330,8 @@ export class OpenLog implements Log {
       const now = index.place(op);
       // The op was appended again meanwhile, so damage to the old record does not matter.
       if (!intact && now !== null && isAfter(now, place)) return this.read(op, id, done);
-      // It may have been trimmed meanwhile, and its file removed.
+      // A failed read is damage only if the index still holds the op. It may have been trimmed meanwhile, and its file
+      // removed.
       const isDamaged = !intact && index.holds(op, id);
       if (isDamaged) this.options.mark?.('read-found-damage');
       // The next append of this prepare writes it again at the end of the log.
@@ -415,7 +416,10 @@ export class OpenLog implements Log {
     );
   }
 
-  /** Any held file may have erased data, until the erasure has trimmed the last log file that has some. */
+  /**
+   * Deletes the trimmed files that are held for archivers, because any of them may contain erased data. This is
+   * repeated until the erasure has trimmed the last log file with such data.
+   */
   private eraseHeld({ op }: OpInView, isLogErased: boolean, done: () => void): void {
     const { hold } = this.options;
     if (hold === undefined || hold.erasedOp === op) return done();

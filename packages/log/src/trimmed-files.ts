@@ -106,7 +106,10 @@ export class TrimmedFiles {
     }
   }
 
-  /** A headers file locates the prepares of many log files, so it goes only after them. */
+  /**
+   * Which kind of file to delete next. A headers file locates the prepares of many log files, so it goes only after all
+   * of them.
+   */
   private *oldest(): Job<FileKind> {
     const { disk, identity } = this.options;
     const [[logFile], [headers]] = [this.files.segment, this.files.headers];

@@ -86,7 +86,7 @@ function checked(machine: unknown): AnyMachine {
   return machine as AnyMachine;
 }
 
-/** Nodes of every release run a single `apply`, so the handlers become one. */
+/** Combines a machine's handlers into one `apply`, which is the form that nodes of every release can run. */
 function withSingleApply(definition: object, handlers: Readonly<Record<string, unknown>>): AnyMachine {
   const apply = (state: unknown, command: NamedCommand, context: ApplyContext): unknown =>
     (handlers[command.type] as typeof apply)(state, command, context);

@@ -169,7 +169,10 @@ function endOnUnexpected(logger: Logger): void {
   process.on('uncaughtException', end).on('unhandledRejection', end);
 }
 
-/** Only logs what the application leaves behind, because the same call would otherwise end each new primary in turn. */
+/**
+ * Ends the process on the node's own uncaught errors. The application's are only logged, because the same call would
+ * otherwise end each new primary in turn.
+ */
 function endOnOwnErrors(current: () => RunningNode | undefined, complain: (line: string) => void): void {
   let earlyFaults = 0;
   containApplication({

@@ -14,7 +14,7 @@ export const entryPoints = {
   testing: '@kimberlite/testing',
 } as const;
 
-/** They need Node's APIs, so the tarball has no separate modules of them. */
+/** The entry points that the tarball has only as bundles, because they need Node's APIs. */
 const onlyBundled: readonly string[] = ['auth', 'testing'];
 
 /** `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */

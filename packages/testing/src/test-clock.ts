@@ -6,7 +6,7 @@ const advanceMsMax = 100 * 365 * 86_400_000;
 /** Real time for the timers and expiries of one deadline to commit. */
 const stuckMs = 30_000;
 
-/** Skipping time during an attempt would expire its lease. */
+/** Waits until no started action is due or running. Skipping time during an attempt would expire its lease. */
 async function settleActions(node: RunningNode, signal: AbortSignal): Promise<void> {
   for (const untilMs = performance.now() + stuckMs; node.hasDueActions(); await sleep(1)) {
     signal.throwIfAborted();

@@ -112,7 +112,7 @@ export interface Replay {
   readonly restore: (ref: CheckpointRef) => Restoring;
   /** The bytes of a checkpoint at the op that was applied last. */
   readonly content: () => Iterable<Uint8Array>;
-  /** The same with its segments. */
+  /** Encodes a checkpoint of the state, together with its segments. */
   readonly checkpoint: () => EncodedCheckpoint;
   /** Moves the changes to segments if they have grown large. Run it after each op to bound the memory. */
   readonly settle: () => Steps<Result<void, string>>;

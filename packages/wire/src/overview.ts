@@ -181,7 +181,7 @@ export interface TenantReport extends TenantLoad {
   readonly name: string;
   /** `active`, `frozen`, or the phase of its move, which `, frozen` may follow. */
   readonly state: string;
-  /** Those of the other cluster of its move. */
+  /** The endpoints of the other cluster in the tenant's move. */
   readonly endpoints: readonly string[];
   readonly rows: number;
   readonly usedBytes: number;

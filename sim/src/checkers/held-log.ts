@@ -5,7 +5,7 @@ import type { Checker, Fail } from './checker.ts';
 export class HeldLog {
   readonly checker: Checker;
   private readonly fail: Fail;
-  /** By replica: it may lack the ops up to this one. */
+  /** For each replica, the highest op that it is allowed to lack. */
   private readonly excusedTo: number[] = [];
   private highestOp = 0;
 
@@ -18,7 +18,7 @@ export class HeldLog {
     };
   }
 
-  /** The replica may lack any op that has been prepared so far. */
+  /** Allows the replica to lack any op that has been prepared so far. */
   excuse(replica: number): void {
     this.excusedTo[replica] = this.highestOp;
   }

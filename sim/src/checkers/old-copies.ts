@@ -9,7 +9,7 @@ import type { Groups } from './groups.ts';
  */
 export function oldCopies(groups: Groups, fail: Fail): Checker {
   const rolledBack = new Set<number>();
-  /** Those of them that have not received a primary's log since. */
+  /** The old copies that have not yet received a primary's log. */
   const forgetful = new Set<number>();
   /** By view: the senders of the do_view_changes that its primary has received, and whether each was intact. */
   const reports = new Map<number, Map<number, boolean>>();

@@ -81,7 +81,7 @@ function pendingOf(step: ScheduleStep, timestamp: number): PendingTimer {
   return { step, dueAt: nextDueAt(step, timestamp, timestamp), untilMs: Math.floor(timestamp / 1000) + repeatsForMs };
 }
 
-/** Only a mutation reads the results of its writes. */
+/** Runs a program on the model. Its reads see its own writes only if it is a mutation. */
 export function runProgram(
   before: TenantModel,
   { steps }: Program,

@@ -55,7 +55,7 @@ class Timeline {
     this.unlink(this.count + rank);
   }
 
-  /** In the opposite order of `take`. */
+  /** Undoes a `take`. Calls must come in the opposite order. */
   putBack(rank: number): void {
     this.relink(this.count + rank);
     this.relink(rank);

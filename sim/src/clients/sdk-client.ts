@@ -55,7 +55,7 @@ export interface SdkClientOptions {
   readonly rerouted?: (reroute: Reroute) => void;
 }
 
-/** Simulated clients read far less often than a real one must before it leaves the primary. */
+/** Moves reads to a backup at once, because simulated clients read too seldom to reach the real threshold. */
 const eagerly: BackupReadsOption = { backupReads: (state) => new BackupReads(state, 1) };
 
 /** Error codes that the client itself produces. Every other code is a rejection by the state machine. */
@@ -244,7 +244,10 @@ export class SdkClient implements ClusterClient {
   }
 }
 
-/** A replay has the position of the key's first use. A rejection does not say whether it is one. */
+/**
+ * Whether the outcome may be a replay, and so have the position of its key's first use. A rejection does not say
+ * whether it is one.
+ */
 const mayBeReplay = (command: CommandInput, outcome: Outcome): boolean =>
   outcome.ok ? outcome.isReplay : 'idempotencyId' in command;
 

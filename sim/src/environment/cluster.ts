@@ -76,7 +76,7 @@ export type SimulatedStateMachine = StateMachine<KernelState> &
   Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'> &
   Pick<HostOptions<KernelState>, 'isPublic'>;
 
-/** A host runs its guards only if it has a heap. */
+/** A heap that never fills. The host needs one, or it would not run its guards at all. */
 const endlessHeap: Heap = { limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} };
 
 export interface ClusterSetup {

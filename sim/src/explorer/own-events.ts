@@ -36,7 +36,7 @@ export function ownEvents(local: Local, world: World): readonly Exclude<LocalEve
   ];
 }
 
-/** Each pending write is kept or lost. */
+/** Every combination of pending writes being kept or lost in a crash. */
 function writeOutcomes(count: number): readonly string[] {
   let outcomes: readonly string[] = [''];
   for (let i = 0; i < count; i++) outcomes = outcomes.flatMap((before) => [before + kept, before + lost]);

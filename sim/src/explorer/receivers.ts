@@ -9,7 +9,7 @@ import { replicaCount } from './world.ts';
 
 /** The facts about a receiver that the rules depend on. */
 export interface Receiver {
-  /** It will never again be in a view below this one. */
+  /** The replica will never again be in a view below this one. */
   readonly leastView: number;
   /** The view in which it is normal; 0 if it is not. */
   readonly normalView: number;

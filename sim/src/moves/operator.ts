@@ -176,7 +176,10 @@ export class Operator {
     }
   }
 
-  /** Only a mover that ran alone ends a move, since another one may have begun it again. */
+  /**
+   * Handles the end of one mover. The move counts as over only if that mover ran alone, since another one may have
+   * begun it again.
+   */
   private onEnded(outcome: MoveOutcome | null, wasAlone: boolean): void {
     const { cluster } = this;
     if (outcome?.type === 'failed' && (outcome.reason === 'mismatch' || outcome.reason === 'undecided'))

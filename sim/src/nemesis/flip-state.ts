@@ -186,7 +186,10 @@ const overwritable: ReadonlySet<FlipPart> = new Set([
   'session',
   'other-row',
 ]);
-/** These may leave damage that only a comparison reveals. A replica that stays broken takes part in none. */
+/**
+ * The kinds of corruption that only a comparison with peers may reveal. A replica that stays broken takes part in no
+ * comparison.
+ */
 const comparedOnly: ReadonlySet<FlipPart> = new Set(['other-row', 'row-hash']);
 
 /** A shorter fault phase executes too few ops for a comparison, which happens at every 64th op and when idle. */

@@ -1,4 +1,7 @@
-/** These need packs, which other faults can prevent. A run that has other faults is not hollow without them. */
+/**
+ * The faults that need packs on disk. Other faults can prevent those, so a run with other faults does not fail as
+ * `hollow` if these never strike.
+ */
 export const segmentFaultKinds = ['slow-reads', 'rot-segment', 'lose-pack', 'crash-in-packs'] as const;
 
 export const isSegmentFault = (kind: FaultKind): boolean => segmentFaultKinds.some((each) => each === kind);

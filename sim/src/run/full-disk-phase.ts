@@ -14,7 +14,7 @@ const text = '.'.repeat(2_000);
 const rowsPerInsert = 100;
 /** A first refusal can end by itself, when a checkpoint has freed the log. */
 const refusalsInARow = 4;
-/** Several times what freeing space and a failover take together. */
+/** The time allowed for one command: several times what freeing space and a failover take together. */
 const commandSecondsMax = 30;
 /** Hosts read their free space four times a second. At the simulator's speed, a small disk would fill between two readings. */
 const insertSeconds = 0.1;

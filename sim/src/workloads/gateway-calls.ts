@@ -39,7 +39,10 @@ interface Origin {
   readonly timeoutMs: number;
 }
 
-/** The short ones end many calls while they are in flight. The default outlasts a run, so such a call must get its answer. */
+/**
+ * The timeouts from which calls draw. The short ones end many calls in flight. The default outlasts a run, so such a
+ * call must get its answer.
+ */
 const timeoutsMs = [5, 50, 500, defaultTiming.callTimeoutMs, defaultTiming.callTimeoutMs];
 const people = ['ann', 'bob', 'visitor at a', 'visitor at b'];
 

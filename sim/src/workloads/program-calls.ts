@@ -35,7 +35,10 @@ interface Made {
   readonly program: Program;
   /** The highest position that any of these calls had received when this one began. */
   readonly floor: number;
-  /** The same for the calls of its tenant. Tenants on different clusters have unrelated positions. */
+  /**
+   * Like the floor above, but from the calls of the same tenant only. Tenants on different clusters have unrelated
+   * positions.
+   */
   readonly tenantFloor: number;
   /** Whether another call has the same idempotency key. */
   readonly isShared: boolean;
@@ -146,7 +149,7 @@ export class ProgramCalls {
       case 'race':
         return this.race(client, tenantId, isActive, done);
       case 'timer': {
-        // It needs no expansion, and shares a queue with the timers that do.
+        // This timer runs no mutation, but shares a queue with the timers that do.
         const commands = [{ type: 'Publish', topic: 'other', message: 0 } as const];
         return client.submit({ type: 'Schedule', tenantId, timer: 'plain', afterMs: 30, commands }, done);
       }

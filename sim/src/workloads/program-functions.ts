@@ -152,7 +152,7 @@ function planBadRelease(runner: FunctionRunner, load: () => void, options: Progr
   });
 }
 
-/** The tickets' table comes and goes, and their mutation may fail. */
+/** Counts the tables except that of the tickets, which comes and goes. */
 const lastingTables = ({ tables }: KernelState): number =>
   tables.size - Number(tables.has(namedKey(ticketTenant, ticketTable)));
 

@@ -107,7 +107,7 @@ export class Programs {
     return this.of(this.some(1, 3, () => this.read()));
   }
 
-  /** A client reads before it writes. */
+  /** A program for a client's transaction, in which all reads come before the writes. */
   transaction(): Program {
     return this.of([...this.some(1, 3, () => this.read()), ...this.some(0, 2, () => this.write())]);
   }

@@ -141,7 +141,10 @@ export class ProjectCalls {
     });
   }
 
-  /** Once positions have jumped to the time of day, most of those between two writes are not of the tenant's history. */
+  /**
+   * Draws a past position. Once positions have jumped to the time of day, it picks a known one, because most numbers in
+   * between are not in the tenant's history.
+   */
   private pastPosition(first: number, last: number): number {
     const { random } = this.options;
     return last < epochUs / 2 ? randomInt(random, first, last) : randomPick(random, this.positions);

@@ -26,7 +26,10 @@ const guardsPerRun = 4;
 const textIndex = 'stock_words';
 const shelfIndex = { table, index: 'stock_by_shelf', columns: ['shelf', 'count'], ifNotExists: true } as const;
 
-/** Each of these may be repeated. Protocol version 1 rejects them, so the workload starts under a later version. */
+/**
+ * The commands that create the schema, each of which is safe to repeat. Protocol version 1 rejects them, so the
+ * workload starts under a later version.
+ */
 export const stockSchema = (tenantId: number): readonly CommandInput[] => [
   {
     type: 'CreateTable',

@@ -82,7 +82,7 @@ export function withArchive<T>(
   });
 }
 
-/** `subject` names the archive or the cluster. */
+/** Throws unless the given state machine is the one that wrote the data. `subject` names the archive or the cluster. */
 export function expectMachineOf(subject: string, origin: backupProtocol.Origin, machine: LoadedMachine | null): void {
   const given = machine?.machine.name ?? null;
   if (origin.machine === given) return;

@@ -3,7 +3,10 @@ import type { ArchivedBase, Pack } from './catalog.ts';
 
 // A new base shares the previous one's packs, or copies its segments out of them. Pruning therefore only deletes whole files.
 
-/** A base's packs take at most one and a half times its size, and each replaced byte causes at most two to be copied. */
+/**
+ * A base keeps using a pack only if it needs this share of it. Its packs then take at most one and a half times its
+ * size, and each replaced byte causes at most two to be copied.
+ */
 const usedShareMin = 2 / 3;
 /** Small packs are merged above this count. Otherwise each base would add one that stays until its data is replaced. */
 const smallPacksMax = 16;

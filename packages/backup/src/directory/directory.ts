@@ -21,7 +21,10 @@ export function openDirectory(path: string, workspace: Workspace): InspectOption
 export const withDirectory = <T>(path: string, work: (options: InspectOptions) => Promise<T>): Promise<T> =>
   new Workspace().use((workspace) => work(openDirectory(path, workspace)));
 
-/** Also refuses files that this user may not read. They would look like damage that requires replacing the node. */
+/**
+ * Throws unless the path is a directory whose files this user may read. Unreadable files would otherwise look like
+ * damage that requires replacing the node.
+ */
 export function requireDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return requireReadable(path);

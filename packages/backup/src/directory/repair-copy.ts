@@ -29,7 +29,10 @@ export async function repairCopy(path: string): Promise<void> {
   }
 }
 
-/** The log rewrites no damaged pack while it cannot read the root of some checkpoint file, even of a leftover one. */
+/**
+ * Deletes the checkpoint files that the superblock does not name. If such a leftover were unreadable, the log would
+ * refuse to rewrite any damaged pack.
+ */
 async function removeUnnamedCheckpoints(path: string, inspect: InspectOptions): Promise<void> {
   const { checkpoints } = (await openWholeLog(inspect)).durable;
   for (const file of readdirSync(path)) {

@@ -12,9 +12,12 @@ type Problem = string | false;
 /** Compares a node of the source with a node of the target. */
 type Check = (from: NodeFacts, to: NodeFacts, tenantBytes: number) => readonly Problem[];
 
-/** The tenant is unavailable while the target's clock catches up, and a lead ends its locks early. */
+/**
+ * How far the two clusters' clocks may differ. If the target's is behind, the tenant is unavailable until it catches
+ * up. If it is ahead, the tenant's locks end early.
+ */
 const skewMsMax = 500;
-/** Packs take up to twice the data. */
+/** Disk space needed for each byte of data, since packs can take twice the size of their data. */
 const diskPerByte = 2;
 
 const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;

@@ -41,7 +41,7 @@ export interface DriverOptions {
   readonly reporter: Reporter;
   /** Stops the mover, but not while it is switching. */
   readonly stop: AbortSignal;
-  /** Also stops a switch, once a cluster has failed to answer. */
+  /** Stops the move even during the switch, once a cluster has failed to answer. */
   readonly insist: AbortSignal;
 }
 
@@ -53,7 +53,7 @@ export class MoveDriver {
   private stage: MoveStage | null = null;
   private read: PartRead | null = null;
   private fencedAtMs: number | null = null;
-  /** By kind of request, since when it has had no answer. */
+  /** For each kind of request, the time since which it has gone unanswered. */
   private readonly silentSinceMs = new Map<string, number>();
   private notedAtMs = 0;
 
@@ -158,7 +158,10 @@ export class MoveDriver {
     return record === undefined ? { type: 'unknown' } : { type: 'applied', record };
   }
 
-  /** Only the first pass rests, because the later ones must catch up before the fence. */
+  /**
+   * Pauses after a step of the copy, as the throttle advises. Only the first pass pauses, because the later ones must
+   * catch up with the tenant's writes before the fence.
+   */
   private async rest(at: MoveSide, tookMs: number): Promise<void> {
     if (this.stage !== 'copying' || this.read?.isCurrent !== false) return;
     const copy = { bytes: this.figures.bytes, pendingChanges: this.read.pendingChanges };

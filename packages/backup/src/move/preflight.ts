@@ -80,7 +80,7 @@ async function factsOf(
   return facts;
 }
 
-/** Who answers at one endpoint. Null if nothing does. */
+/** Which cluster answers at one endpoint. Null if nothing answers there. */
 async function clusterAt({ id, endpoints }: MoveCluster, url: string): Promise<'target' | 'other' | null> {
   try {
     return (await statusOf({ ...endpoints, urls: [url] })).cluster === id ? 'target' : 'other';
@@ -130,7 +130,10 @@ async function refuseProblems(options: Redirect, found: readonly CheckProblem[])
 /** Rejects unless the advertised endpoints lead clients to the target. */
 export const checkRedirect = (options: Redirect): Promise<void> => refuseProblems(options, []);
 
-/** An older target cannot store a subject's hash or a sign-out, and would reject the part that has it. */
+/**
+ * Refuses the move if the tenant has revocations that the target's older protocol version cannot store: a subject's
+ * hash or a sign-out.
+ */
 async function requireRevocations({ tenantId, source, target }: Preflight, from: readonly NodeFacts[]): Promise<void> {
   if (isInForce('tenant-revocations', target.version) || !isInForce('tenant-revocations', source.version)) return;
   const { rows } = await askWhole(source.client, {
@@ -147,7 +150,10 @@ async function requireRevocations({ tenantId, source, target }: Preflight, from:
   );
 }
 
-/** The same for the ids that a restore has recorded, and for its sign-out of a whole tenant. */
+/**
+ * Refuses the move if the target's older protocol version cannot store what a restore has recorded: the issued ids, or
+ * the sign-out of a whole tenant.
+ */
 async function requireIssuedIds({ tenantId, source, target }: Preflight): Promise<void> {
   if (isInForce('issued-ids', target.version) || !isInForce('issued-ids', source.version)) return;
   const { rows: ids } = await askWhole(source.client, { tenantId, table: '$issuedIds' });
@@ -160,7 +166,10 @@ async function requireIssuedIds({ tenantId, source, target }: Preflight): Promis
   );
 }
 
-/** An older target would lose a hold or a failed timer, and rejects the part that has one. */
+/**
+ * Refuses to move held work or failed timers to a cluster whose protocol version lacks them. That cluster could not
+ * keep them, and would reject that part of the copy.
+ */
 async function requireDueWork({ tenantId, source, target }: Preflight): Promise<void> {
   if (isInForce('failed-timers', target.version) || !isInForce('failed-timers', source.version)) return;
   const select = ['heldAt', 'failedTimers', 'retryingTimers'];

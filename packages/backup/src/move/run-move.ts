@@ -101,7 +101,10 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
   }
 }
 
-/** An abort may be repeated, and may only have a copy left to delete. A mistyped id must not look like a success. */
+/**
+ * Throws if neither cluster knows the tenant, so that aborting with a mistyped id does not look like a success. Any
+ * trace is enough, because a repeated abort may have only a copy left to delete.
+ */
 async function requireTenant(tenantId: number, source: MoveCluster, target: MoveCluster): Promise<void> {
   const found = [tenantSize(source, tenantId), tenantSize(target, tenantId), moveRecord(target.client, tenantId)];
   if ((await Promise.all(found)).every((each) => each === null))
@@ -112,7 +115,7 @@ async function requireTenant(tenantId: number, source: MoveCluster, target: Move
     );
 }
 
-/** Null if an abort must do without it. */
+/** Connects to the target cluster. Returns null if the move is being aborted and the target is not available. */
 async function openTarget(
   options: MoveOptions,
   urls: readonly string[],
@@ -135,7 +138,10 @@ async function openTarget(
   return null;
 }
 
-/** The mover goes by the records of the move, which a restore or `forget` may have removed although the target serves the tenant. */
+/**
+ * Checks the outcome of an abort against the target. The mover goes by the records of the move, which a restore or
+ * `forget` may have removed although the target serves the tenant.
+ */
 async function checkAbort(
   { tenantId, reporter }: MoveOptions,
   source: MoveCluster,

@@ -8,7 +8,10 @@ import type { MoveSide } from '@kimberlite/kernel';
 
 /** A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as load. */
 const comparedSteps = 64;
-/** The first steps count as delay in full: the nodes are still compiling their code, so none is a fair comparison. */
+/**
+ * For this many steps, a step's whole time counts as delay. The nodes are still compiling their code, so there is no
+ * fast step to compare with yet.
+ */
 const firstSteps = 16;
 /** The copy rests for this many times a step's delay. The limit keeps a failover from causing a long rest. */
 const restFactor = 2;

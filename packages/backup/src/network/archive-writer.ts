@@ -26,7 +26,10 @@ import { LocalFiles } from '../archive/local-files.ts';
 
 /** Bounds what pruning copies, and what a replay reads before it reaches its base. */
 const logFileBytesMax = 67_108_864;
-/** The catalog only trails the last log file, whose later ops a reader finds by itself. */
+/**
+ * How often the catalog is saved. It may lag behind the last log file, because a reader finds that file's later ops by
+ * itself.
+ */
 const catalogEveryMs = 5000;
 
 const emptyLog = (end: backupProtocol.OpMark): LogFile => ({ after: end, end, bytes: 0, state: null });
@@ -112,7 +115,7 @@ export class ArchiveWriter {
     log.bytes += bytes.length;
     this.appendedBytes += bytes.length;
     log.end = markOf(last.header);
-    // It described the previous op, and a wrong clock may have put it after this one.
+    // Reset this time, which belonged to the previous op. A wrong clock may have put it after the new op's.
     this.range.completeTo = 0;
     this.noteHistory('same');
   }
@@ -172,7 +175,10 @@ export class ArchiveWriter {
     this.savedAtMs = performance.now();
   }
 
-  /** The stored catalog must be current, and no base may be in transfer. */
+  /**
+   * Deletes the data files that the catalog does not list. The stored catalog must be current, and no base may be in
+   * transfer.
+   */
   removeUnlisted(): void {
     const listed = this.catalog.ranges.flatMap(({ bases, logs }) => [
       ...filesOfBases(bases).keys(),

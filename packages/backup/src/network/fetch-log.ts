@@ -94,7 +94,8 @@ export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<n
       const { catalog } = writer;
       const oldestId = catalog.firstOp === null ? await writer.oldestId(signal) : null;
       const doubt = (offer: backupProtocol.Offer): string | null => {
-        // Such a cluster has never known its first op. One that was formatted again would know it by its first trim.
+        // This cluster has never known its first op, which is no reason for doubt. A cluster that was formatted again
+        // would know it by its first trim.
         if (offer.firstOp === null && catalog.firstOp === null && !catalog.hasMetOtherLog) return null;
         const reason = writer.isRestorable && last.op > 0 ? doubtAbout(catalog, offer, oldestId) : null;
         return reason && `it has trimmed op ${last.op + 1}, and ${reason}`;

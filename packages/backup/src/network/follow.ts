@@ -73,7 +73,10 @@ interface Following extends Fetching, FollowOptions {
   readonly metrics: MetricsReporter;
 }
 
-/** Such a failure says nothing about the archive's files. */
+/**
+ * Whether a read failed because of the store or the key. Such a failure does not mean that the archive's files are
+ * damaged.
+ */
 const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(error) || failedWith(error, 'WrongKey');
 
 /** A failure names the log file that caused it, if one is damaged. */
@@ -269,8 +272,9 @@ async function extend(following: Following): Promise<never> {
 }
 
 /**
- * The catalog keeps the id, wherever the archive goes. A new id follows from the location, so an archive that is begun
- * again, or whose catalog is rebuilt, replaces its predecessor on the nodes.
+ * The name under which the nodes know this archive. The catalog keeps the id, wherever the archive goes. A new id
+ * follows from the location, so an archive that is begun again, or whose catalog is rebuilt, replaces its predecessor
+ * on the nodes.
  */
 function nameOf({ catalog, path, spool }: ArchiveWriter): backupProtocol.ArchiveName {
   const location = spool?.destination.store.location ?? path;

@@ -7,7 +7,7 @@ import { takenOver } from '../store/store-writer.ts';
 import { verificationReport } from './scheduled-verification.ts';
 import type { Sources } from './sources.ts';
 
-/** Each report is a line in a node's audit log. */
+/** The interval between reports. It is long because each report adds a line to a node's audit log. */
 export const reportEveryMs = 30_000;
 const pollMs = 250;
 /** Under load it reports after this much log, so that the nodes hold only a file or two for it. */
@@ -39,7 +39,7 @@ export class MetricsReporter {
   private stored: Success = { verifiedAtMs: undefined, currentAtMs: null, appendedBytes: 0 };
   private sending: Promise<void> = Promise.resolve();
   private gaps = 0;
-  /** By replica, how many of the gaps it has counted. */
+  /** For each replica, how many of the archive's gaps it has already counted. */
   private readonly counted = new Map<number, number>();
 
   /** A single backup has no `name`, because it needs no later log. */
@@ -63,7 +63,7 @@ export class MetricsReporter {
     return { verifiedAtMs, currentAtMs: this.currentAtMs, appendedBytes: this.writer.appendedBytes };
   }
 
-  /** The store has all that the spool had at the time of this `localSuccess`. */
+  /** Records that everything which the spool held at the time of this `localSuccess` has reached the store. */
   noteStored(success: Success): void {
     this.stored = success;
   }

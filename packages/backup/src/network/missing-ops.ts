@@ -6,7 +6,10 @@ import { CommittedOps } from './committed-ops.ts';
 import { requestFrames, requestOffer, SourceError, type SourceNode } from './node-requests.ts';
 import { Sources, Trimmed } from './sources.ts';
 
-/** The ops stay in memory for a whole restore. An archive normally lacks about a second of them. */
+/**
+ * The most bytes of missing ops to fetch, since they stay in memory for a whole restore. An archive normally lacks
+ * about a second of ops.
+ */
 const missingBytesMax = 134_217_728;
 /** Outlasts a failover. */
 const stuckMsMax = 10_000;

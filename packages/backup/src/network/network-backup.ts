@@ -17,7 +17,10 @@ import { Sources } from './sources.ts';
 import { type Setback, Standby } from './standby.ts';
 import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
 
-/** It outlasts a failover of the cluster, and the search for another node after one has gone silent. */
+/**
+ * How long a standby waits by default before it replaces a silent archiver. That outlasts a failover of the cluster,
+ * and the search for another node after one has gone silent.
+ */
 const takeoverMsDefault = 20_000;
 /** The wait after a failed turn doubles up to this. */
 const setbackMsMax = 300_000;
@@ -43,7 +46,10 @@ async function claimPlain(path: string): Promise<Target> {
   return { disks: path, open: async (signal) => ({ path, signal }), isUsable: () => hasCatalog(path), release };
 }
 
-/** A mistake in the endpoints or the machine must not fence the archiver that has them right. */
+/**
+ * Checks the endpoints and the state machine before taking over the store. An archiver with a mistake in them must not
+ * displace one that has them right.
+ */
 async function expectCluster(
   { path, endpoints, machine }: Requested<BackupOptions>,
   catalog: Catalog | null,

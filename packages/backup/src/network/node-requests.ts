@@ -89,7 +89,7 @@ async function post(
   if (response.statusCode === 200) return response;
   const body = await bodyOf(response);
   const text = Buffer.from(body).toString().trim().slice(0, 200);
-  // Such a node answers with a list of the actions that it knows.
+  // A node of an old release answers with a list of the actions that it knows.
   if (response.statusCode === 404 && text.includes('/transfer')) {
     throw new SourceError('OldRelease', `network backups need release ${releaseOfVersion[2]} or later`);
   }

@@ -10,7 +10,10 @@ import { lastReportMsMax, reportEveryMs } from './metrics-reporter.ts';
 import { requestOffer, sendReport } from './node-requests.ts';
 import { Sources } from './sources.ts';
 
-/** Each poll is a billed request. It also bounds how long a stopped archiver has no successor. */
+/**
+ * The longest interval between polls of the store. Each poll is a billed request, but a stopped archiver has no
+ * successor until the next one.
+ */
 const pollMsMax = 2000;
 const pollsPerTimeout = 10;
 const firstReadPollMs = 50;
@@ -60,7 +63,10 @@ export class Standby {
     }
   }
 
-  /** Silence is measured on this process's monotonic clock, so the hosts' clocks need not agree. */
+  /**
+   * Polls the store until its archiver has stopped or gone silent. Silence is measured on this process's monotonic
+   * clock, so the hosts' clocks need not agree.
+   */
   private async watch(signal: AbortSignal): Promise<Turn> {
     const { holder, timeoutMs } = this.options;
     let last = { pulse: null as string | null, atMs: 0, silentMs: 0 };

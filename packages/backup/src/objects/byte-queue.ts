@@ -6,7 +6,7 @@ export class ByteQueue {
   private chunks: Uint8Array[] = [];
 
   push(chunk: Uint8Array): void {
-    // Not a Buffer, whose `slice` does not copy as decoders expect.
+    // Convert to a plain Uint8Array. Decoders expect `slice` to copy, and a Buffer's does not.
     this.chunks.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     this.length += chunk.length;
   }

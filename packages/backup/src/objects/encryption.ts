@@ -22,7 +22,7 @@ async function* through(
   let sourceError: unknown;
   const source = (async function* () {
     try {
-      // Not a Buffer, whose `slice` does not copy.
+      // Yield plain Uint8Arrays, because a Buffer's `slice` does not copy.
       for await (const chunk of chunks) yield new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     } catch (error) {
       sourceError = error;

@@ -30,7 +30,9 @@ export interface ObjectStore {
   readonly location: string;
   /** Throws `UnreadableObject`. */
   readonly read: (name: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
-  /** An object above 64 GiB needs `bytesAbout`, which may be too low by a tenth. */
+  /**
+   * Stores an object. One above 64 GiB needs an estimate of its size in `bytesAbout`, which may be too low by a tenth.
+   */
   readonly write: (name: string, content: Chunks, signal: AbortSignal, bytesAbout?: number) => Promise<void>;
   /** Succeeds if the object is missing. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<void>;

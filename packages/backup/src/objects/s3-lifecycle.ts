@@ -15,7 +15,10 @@ function covers({ Status, Filter = {}, Prefix }: LifecycleRule, prefix: string):
   return Status === 'Enabled' && isUnconditional && prefix.startsWith(own);
 }
 
-/** Every object but the catalog has only one version, so a rule that retains the newest few never removes it. */
+/**
+ * Whether a lifecycle rule removes old versions. One that retains the newest few does not, because every object but the
+ * catalog has only one version.
+ */
 const removesVersions = ({ NoncurrentVersionExpiration: expiration }: LifecycleRule): boolean =>
   expiration !== undefined && !expiration.NewerNoncurrentVersions;
 

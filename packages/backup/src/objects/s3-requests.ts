@@ -12,7 +12,10 @@ const firstRetryMsMax = 10_000;
 const warningAfterMs = 3000;
 const warningEveryMs = 60_000;
 
-/** These have a status of 400 to 499. The SDK corrects its clock after the second. */
+/**
+ * Errors that are worth retrying although their status is 4xx. After `RequestTimeTooSkewed`, the SDK corrects its
+ * clock.
+ */
 const transientNames = /^(RequestTimeout|RequestTimeTooSkewed|BadDigest|IncompleteBody|OperationAborted|Throttling)/;
 /** 409 is a conditional write that raced with another. */
 const transientStatuses = [408, 409, 429];
@@ -35,10 +38,13 @@ function describe(error: unknown): string {
   return text.replace(/\.?\s*$/, '');
 }
 
-/** A store can also report an error in the body of a 200 answer. 501 names a feature that it lacks. */
+/**
+ * Whether a request is worth retrying. A store can also report an error in the body of a 200 answer. 501 names a
+ * feature that it lacks.
+ */
 function isTransient(error: unknown): boolean {
   const status = statusOf(error);
-  // Only credentials come from files.
+  // An error with a `path` comes from reading a file of credentials, which a retry will not fix.
   if (status === undefined)
     return nameOf(error) !== 'CredentialsProviderError' && !Object.hasOwn(Object(error), 'path');
   if (status < 300 || status >= 500) return status !== 501;

@@ -55,7 +55,10 @@ const unless =
     if (isExpected(error)) return null;
     throw error;
   };
-/** Not any 404: a gateway can answer that while the store behind it is down. */
+/**
+ * Whether the store says that the object or upload does not exist. A bare 404 is not enough, because a gateway can
+ * answer that while the store behind it is down.
+ */
 const isGone = (error: unknown): boolean => nameOf(error) === 'NoSuchKey' || nameOf(error) === 'NoSuchUpload';
 
 /** Reads an object, or `partBytes` of it from `start` on. */
@@ -223,7 +226,8 @@ export async function openS3Store(
         await sleep(Math.max(0, s3.written.atMs + limitedCatalogEveryMs - performance.now()), undefined, { signal });
       if (!isSingleWriter)
         return putCatalog(s3, bytes, version === null ? { IfNoneMatch: '*' } : { IfMatch: version }, signal);
-      // Not atomic, but it notices most second writers.
+      // Compare the version and then write. The two steps are not atomic, but they notice a second writer in most
+      // cases.
       return ((await readCatalog(signal))?.version ?? null) === version ? putCatalog(s3, bytes, {}, signal) : null;
     },
     close: () => client.destroy(),

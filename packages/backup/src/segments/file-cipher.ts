@@ -44,7 +44,7 @@ export function newCipher(keys: BackupKeys | null): FileCipher {
   return identity === undefined ? noCipher : derive(identity, randomBytes(saltBytes));
 }
 
-/** For a file that no other process needs to read. */
+/** A cipher with a random key that is never stored, for a file that no other process needs to read. */
 export const temporaryCipher = (): FileCipher => ({
   ...derive(randomBytes(keyBytes).toString('hex'), randomBytes(saltBytes)),
   header: noCipher.header,

@@ -19,13 +19,13 @@ export interface PackFile {
   readonly appendedBytes: () => number;
   /** Returns the offset of the segment's bytes. */
   readonly append: (segment: Segment) => number;
-  /** Unchecked, and shorter if the file ends. */
+  /** Reads bytes without verifying them. The result is shorter than requested if the file ends first. */
   readonly read: (offset: number, lengthBytes: number) => Uint8Array;
   readonly sync: () => Promise<void>;
   readonly close: () => void;
 }
 
-/** To be appended to, the file must end after the cipher's header. */
+/** Wraps an open file as a pack. Appending works only if the file holds nothing but the cipher's header so far. */
 export function packOnDisk(descriptor: number, cipher: FileCipher): PackFile {
   const encrypt = cipher.from(0);
   let end = 0;
@@ -41,7 +41,7 @@ export function packOnDisk(descriptor: number, cipher: FileCipher): PackFile {
       const stored = Buffer.allocUnsafe(lengthBytes);
       const readBytes = readSync(descriptor, stored, 0, lengthBytes, cipher.header.length + offset);
       const { buffer, byteOffset } = cipher.from(offset)(stored);
-      // Not a Buffer, whose `slice` does not copy as decoders expect.
+      // Return a plain Uint8Array. Decoders expect `slice` to copy, and a Buffer's does not.
       return new Uint8Array(buffer, byteOffset, readBytes);
     },
     sync: () => promisify(fsync)(descriptor),

@@ -1,7 +1,10 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Steps } from '@kimberlite/vsr';
 
-/** An archiver must keep fetching the log, which takes several iterations of the event loop for each batch. */
+/**
+ * Slices are short, because an archiver must keep fetching the log, which takes several iterations of the event loop
+ * for each batch.
+ */
 export const sliceMs = 2;
 
 /** Runs the steps beside other tasks. `onSlice` may throw to end them. */

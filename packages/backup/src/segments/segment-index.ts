@@ -31,7 +31,7 @@ export class SegmentIndex {
     return file === 0 ? undefined : { file: file - 1, offset, lengthBytes };
   }
 
-  /** Without places, the index is a set. */
+  /** Records where a segment is stored. A caller that needs only a set of names can omit the place. */
   set(name: Checksum, { file, offset, lengthBytes }: Place = nowhere): void {
     if (this.size >= (this.words.length / slotWords) * loadMax) this.grow();
     const at = this.slotOf(name);

@@ -24,14 +24,17 @@ export interface Destination {
   readonly close: () => Promise<void>;
 }
 
-/** The same for each run, so that a restart finds what its predecessor had not uploaded. */
+/** The spool's path is the same on every run, so that a restarted archiver finds what was not yet uploaded. */
 function spoolPathOf(location: string, { env, spoolDir }: StoreAccess): string {
   const server = isUrl(location) ? [env['AWS_ENDPOINT_URL_S3'], env['AWS_ENDPOINT_URL'], env['AWS_PROFILE']] : [];
   const hash = nodeHasher(Buffer.from(JSON.stringify([process.getuid?.(), location, ...server])));
   return join(spoolDir, `kimberlite-spool-${hash.slice(0, 16)}`);
 }
 
-/** A spool can hold plain data, and any user can create its name in a temporary directory. */
+/**
+ * Creates a directory that only this user can access. A spool can hold unencrypted data, and in a temporary directory
+ * another user could have created it first.
+ */
 function createPrivate(path: string): void {
   const fix = 'Choose a writable directory with --spool-dir.';
   try {

@@ -97,7 +97,10 @@ function describeKept(range: Range): string {
   return hasBase(range) ? ops : `${ops}, which cannot be restored because the store has no base for them`;
 }
 
-/** The backup appears by a rename, and the spool is deleted only after that, so a crash at any point repeats the work. */
+/**
+ * Saves a spool that was never uploaded as a local backup. The backup appears by a rename, and the spool is deleted
+ * only after that, so a crash at any point repeats the work.
+ */
 async function keepOne(destination: Destination, path: string, signal: AbortSignal, isRoutine: boolean): Promise<void> {
   const { store, spoolPath, access, warn } = destination;
   const kept = join(dirname(spoolPath), `kimberlite-${basename(path)}`);

@@ -25,5 +25,5 @@ export function timeoutOf(head: Head | null): number {
   return lease === undefined ? activeMsMax : lease.timeoutMs * (lease.beat === 0 ? firstBeatFactor : 1);
 }
 
-/** False if another standby was faster, or the holder has recovered. */
+/** Whether the lease can still be taken over. It cannot if another standby was faster, or its holder has recovered. */
 export const isStillAbandoned = (head: Head | null, { pulse }: Turn): boolean => [null, pulse].includes(pulseOf(head));

@@ -17,7 +17,7 @@ export interface StoreCopyOptions extends CopyOptions, StoreSettings {
   readonly access?: StoreAccess;
 }
 
-/** The log's files are preallocated, and so mostly zeros. */
+/** Uploads a file compressed, because the log's files are preallocated and so are mostly zeros. */
 async function putCompressed(writer: StoreWriter, path: string, file: string, signal: AbortSignal): Promise<Piece> {
   let bytes = 0;
   async function* compressed(): AsyncGenerator<Buffer> {

@@ -85,7 +85,8 @@ export class StoreWriter {
     signal: AbortSignal,
   ): Promise<{ readonly writer: StoreWriter; readonly stored: Stored }> {
     const { head, version } = await replaceHead(store, claim, signal);
-    // Both conditions are false. A store that ignores one gets the catalog that it already has.
+    // Test the store with two writes whose conditions are false. If it ignores a condition, it only gets the catalog
+    // that it already has.
     for (const unmet of [null, `"${'0'.repeat(32)}"`]) {
       if ((await store.replaceCatalog(encodeHead(head), unmet, signal)) !== null)
         throw conditionsFail(store.location, 'ignores the conditions of a write');
@@ -178,7 +179,9 @@ export class StoreWriter {
     }
   }
 
-  /** Also deletes the objects and unfinished uploads that a crashed or fenced writer has left. */
+  /**
+   * Deletes unneeded objects, including the objects and unfinished uploads that a crashed or fenced writer has left.
+   */
   async sweep(signal: AbortSignal): Promise<void> {
     const isAbandoned = (name: string): boolean => {
       const object = parseObjectName(name);

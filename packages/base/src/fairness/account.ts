@@ -22,7 +22,10 @@ export function subjectKey(caller: Caller): string {
   return key;
 }
 
-/** Visitors choose their tenant and must not crowd out its users, so they count as one. Without a tenant, `source` is the caller. */
+/**
+ * The account to charge for a caller's work. All visitors count as one tenant, because they can name any tenant and
+ * must not crowd out its users. A caller without a tenant is identified by `source`.
+ */
 export function accountOf(
   caller: Caller | undefined,
   source: unknown,

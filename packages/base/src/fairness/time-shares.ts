@@ -10,13 +10,16 @@
 
 /** Recorded use is halved this often. */
 const halfLifeMs = 250;
-/** Uses that differ by less rank equally, so ordinary callers keep their order of arrival. It is 5 to 10% of the node's time. */
+/**
+ * The use of time that raises a rank by one, which is 5 to 10% of the node's time. Ordinary callers stay below it, and
+ * so keep their order of arrival.
+ */
 const rankStepMs = 25;
 /**
  * The factor of the tenant's use in a rank. No caller's own use reaches it, so the tenant's use always decides first.
  */
 const ranksPerTenant = 1_024;
-/** A handler cannot be interrupted. From this length its caller must rest afterwards. */
+/** A handler that takes this long counts as slow. It cannot be interrupted, so its caller must rest afterwards. */
 export const slowHandlerMs = 15;
 /** After a slow handler, no handler starts for this part of its time, so that heartbeats and replies go out between two. */
 const pauseShare = 1 / 4;
@@ -40,7 +43,7 @@ interface Use {
   restsUntilMs: number;
   /** Until when the caller is known to wait, for its own rest or that of all slow callers. */
   waitsUntilMs: number;
-  /** Its quick handlers since the last slow one. */
+  /** How many quick handlers the caller has run since its last slow one. */
   quickRuns: number;
 }
 
@@ -194,7 +197,10 @@ export class TimeShares {
     return use;
   }
 
-  /** Also forgets idle callers, so the memory is bounded by the callers of the last few seconds. */
+  /**
+   * Halves the recorded use for each half-life that has passed. It also forgets idle callers, so only those of the last
+   * few seconds take memory.
+   */
   private decay(nowMs: number): void {
     const halvings = Math.floor((nowMs - this.halvedAtMs) / halfLifeMs);
     if (halvings < 1 || this.tenants.size === 0) return;

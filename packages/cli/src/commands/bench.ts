@@ -112,7 +112,10 @@ async function act(context: Context, flags: Flags): Promise<void> {
 
 const stoppedEarly = (): CliFailure => fail('NothingAcknowledged', 'Stopped before the measurement began.');
 
-/** Only an interrupt aborts a call. Once the load runs, errors are counted instead of thrown. */
+/**
+ * Rethrows an error from before the load began, and reports an aborted call as the user's interrupt. Once the load
+ * runs, errors are counted instead of thrown.
+ */
 function tooEarly(error: unknown): never {
   throw reportOf(error).code === 'Aborted' ? stoppedEarly() : error;
 }

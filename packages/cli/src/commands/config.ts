@@ -42,7 +42,10 @@ async function checkFunctions(context: Context, path: string | undefined): Promi
   }
 }
 
-/** Only a warning, because scripts check the files of a machine's nodes on hosts that lack the module. */
+/**
+ * Loads the machine to check it. A failure is only a warning, because scripts check a node's files on hosts that lack
+ * the module.
+ */
 async function checkMachine(context: Context, path: string | undefined): Promise<readonly ConfigProblem[]> {
   try {
     return path === undefined ? [] : warningsOf('machine', await besideModule(context, () => loadMachine(path)));
@@ -53,7 +56,10 @@ async function checkMachine(context: Context, path: string | undefined): Promise
   }
 }
 
-/** Also gives the variables to the modules that are checked next. Only a warning, as for the machine. */
+/**
+ * Checks the secrets file, and makes its variables available to the modules that are checked next. A problem is only a
+ * warning, because the file may be usable on the node's own host.
+ */
 function checkSecrets(path: string | undefined): readonly ConfigProblem[] {
   try {
     if (path !== undefined) void new NodeSecrets(path);
@@ -65,7 +71,7 @@ function checkSecrets(path: string | undefined): readonly ConfigProblem[] {
   }
 }
 
-/** Only a warning, because a node starts without this key. */
+/** Reports a missing signing key. It is only a warning, because a node starts without this key. */
 function checkSigningKey(path: string | undefined): readonly ConfigProblem[] {
   if (path === undefined || existsSync(path)) return [];
   const fix = 'Copy signing-key.pem there, or users cannot sign in at this node.';

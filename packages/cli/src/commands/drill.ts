@@ -55,7 +55,7 @@ import { addDrillRestore } from './drill-restore.ts';
 const rateMin = 50;
 /** Keeps the budget that a drill sets within its limit. */
 const sizeMibMax = 262_144;
-/** Each user has connections of its own, all in one process. */
+/** The number of users is limited, because each has connections of its own, all in one process. */
 const usersMax = 1_000;
 
 export function addDrill(program: Command, context: Context): void {

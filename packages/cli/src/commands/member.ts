@@ -242,7 +242,7 @@ function readChanged(answer: Readonly<Record<string, unknown>>): Changed | null 
   return { epoch, voters, standbys, canLose, checkpointInterval, membership };
 }
 
-/** Only a refusal from the primary proves that nothing changed. */
+/** The error for a change whose outcome is unknown. Only a refusal from the primary proves that nothing changed. */
 const unknown = (reason: string): Error =>
   fail('NotKnown', `It is not known whether the members have changed: ${reason}.`, 'See `kimberlite member list`.');
 

@@ -58,7 +58,10 @@ function report(context: Context, { json }: ClusterOptions, fields: object, text
   else line(context.terminal.out, text);
 }
 
-/** The target of an aborted move keeps sending the tenant's calls to the source, including CreateTenant. */
+/**
+ * Whether the record sends the tenant's calls to another cluster. The target of an aborted move keeps sending them to
+ * the source, including CreateTenant.
+ */
 const hasDestination = (move: MoveStatus): boolean =>
   isOutgoing(move) || (move.phase === 'discarded' && move.cluster !== null);
 

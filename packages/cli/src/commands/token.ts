@@ -55,7 +55,9 @@ const example = {
 const parseTenant = (text: string): number | 'all' =>
   text === 'all' ? text : wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER)(text);
 
-/** By default a later value replaces an earlier one, which would leave that token valid. */
+/**
+ * Collects every value of a repeated flag. By default only the last would count, and the other tokens would stay valid.
+ */
 const repeated = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
 
 export function addToken(program: Command, context: Context): void {

@@ -104,7 +104,10 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
   );
 }
 
-/** Each attempt costs the clients a view change, so none is made for a replica that the primary cannot reach. */
+/**
+ * Waits until the primary can reach the wanted replica. An attempt without that would cost the clients a view change
+ * for nothing.
+ */
 async function awaitContact(endpoints: Endpoints, first: StatusDocument, wanted: number): Promise<StatusDocument> {
   const until = Date.now() + contactMsMax;
   for (let status = first; Date.now() < until; status = await statusOf(endpoints)) {

@@ -12,7 +12,7 @@ export interface Loaded {
   readonly schema: string;
   /** Known only after a trial. */
   readonly editions: NodeEditions;
-  /** By node, after a trial. Undefined for one of release 0.5.0. */
+  /** What each node reported as changed after loading the release on trial. Undefined for a node of release 0.5.0. */
   readonly changes: readonly Extract<ReleaseAnswer, { ok: true }>['change'][];
   /** The replicas that did not answer. Each loads the release in force before it serves again. */
   readonly down: readonly number[];

@@ -6,7 +6,7 @@ import type * as Esbuild from 'esbuild';
 /** Runs esbuild without writing anything, and returns its first output. */
 export type Bundler = (options: Esbuild.BuildOptions) => Promise<Uint8Array>;
 
-/** esbuild has a native binary, which the tarball cannot carry. */
+/** Loads an installed esbuild. It is not bundled, because the tarball cannot carry its native binary. */
 function findEsbuild(places: readonly string[]): typeof Esbuild {
   for (const place of places) {
     try {

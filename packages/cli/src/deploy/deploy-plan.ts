@@ -13,7 +13,7 @@ export interface PlanOptions {
   readonly tenants: readonly number[];
   /** The exports of the release that is to be in force. */
   readonly incoming: Exports;
-  /** Those of the module that the nodes run, or null if they run none. */
+  /** The exports of the module that the nodes run now, or null if they run none. */
   readonly outgoing: Exports | null;
   readonly hasFormerNames: boolean;
   readonly isRollback: boolean;

@@ -7,7 +7,10 @@ export type NodeEditions = ReadonlyMap<number, string | null | undefined>;
 export const editionInSources = (sources: readonly string[]): string | undefined =>
   /\bedition['"]?\s*[:=]\s*['"`](0\.\d+)['"`]/i.exec(sources.join('\n'))?.[1];
 
-/** The guess counts only if no node can tell the edition. */
+/**
+ * Warns about each node that reports no edition although the module has one. `guessed` is used only if no node reports
+ * one.
+ */
 export function editionWarnings(found: NodeEditions, guessed: string | undefined): string[] {
   const edition = [...found.values(), guessed].find((each) => each !== undefined) ?? null;
   if (edition === null) return [];

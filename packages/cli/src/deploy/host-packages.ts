@@ -13,7 +13,7 @@ function isNative(root: string): boolean {
 
 /** The packages that a release leaves to the hosts: native ones, and those that `--external` names. */
 export class HostPackages {
-  /** Those that the module imports. */
+  /** The packages that the module imports. */
   readonly used = new Set<string>();
   private readonly named: readonly string[];
   private readonly nativeRoots = new Map<string, boolean>();

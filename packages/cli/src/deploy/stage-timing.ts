@@ -81,7 +81,7 @@ function alterationTiming(command: AlterTable, { shapes }: PlannedTables): Timin
   return { phase: command.dropReferences === undefined ? phases.restrict : phases.convert, changes, needs };
 }
 
-/** For a command that follows from a definition, or that writes the migration log. */
+/** When in a deploy a command may run, if it follows from a definition or writes the migration log. */
 export function commandTiming(command: Command | undefined, tables: PlannedTables): Timing {
   if (command?.type === 'AlterTable') return alterationTiming(command, tables);
   if (command?.type === 'CreateTable')
@@ -95,7 +95,7 @@ export function commandTiming(command: Command | undefined, tables: PlannedTable
   return { phase: phases.add, changes: [], needs };
 }
 
-/** For writing a backfill's values. */
+/** When in a deploy a backfill may write its values. */
 export function fillTiming({ table, backfill = {}, where }: Step, { shapes }: PlannedTables): Timing {
   const own = named(table, Object.keys(backfill));
   // A condition can follow references into any table.

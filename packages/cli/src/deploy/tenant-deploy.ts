@@ -54,7 +54,10 @@ const confirming =
 export const lacksSpace = (problem: unknown): boolean =>
   /the (tenant|cluster) uses \d+ of \d+ bytes/.test(String(problem));
 
-/** A migration refuses to go on while one of its indexes has failed. */
+/**
+ * Drops the indexes whose build failed for lack of space, because a migration refuses to go on while one of its indexes
+ * has failed.
+ */
 async function dropIndexesThatLackedSpace(client: Database, migration: TenantMigration): Promise<void> {
   const { goal, catalogue } = await migration.survey();
   for (const { tenantId, index } of goal.wanted.flatMap(({ indexes }) => indexes)) {

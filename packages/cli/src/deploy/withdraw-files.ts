@@ -8,7 +8,7 @@ import { ReleaseStore } from './release-store.ts';
 
 // Lists and withdraws the files that only earlier releases have.
 
-/** More would push the command's other lines off the screen. */
+/** The most paths to list. More would push the command's other lines off the screen. */
 const pathsShownMax = 20;
 
 export const pathLines = (paths: readonly string[]): string[] => [

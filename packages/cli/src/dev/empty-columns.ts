@@ -37,7 +37,7 @@ async function hasRow({ client, wanted: { tenantId, table } }: Comparison, where
   return Number(rows[0]?.['count']) !== 0;
 }
 
-/** A default is no data, because existing rows got it without a write. */
+/** Whether any row has a value other than the column's default, which existing rows got without a write. */
 function holdsData(comparison: Comparison, column: ListedTable['columns'][number]): Promise<boolean> {
   const fallback: unknown = JSON.parse(columnShape(column).default ?? 'null');
   return hasRow(comparison, { [column.name]: { ne: fallback } } as Where);

@@ -3,7 +3,10 @@ import { decodeTextFile } from '@kimberlite/node';
 import { parse } from 'dotenv';
 import { placeholderIn } from '../placeholders.ts';
 
-/** These would configure the nodes rather than the application, and a project's file often has them for other programs. */
+/**
+ * Whether a variable would configure the nodes rather than the application. A project's file often has such variables
+ * for other programs.
+ */
 const isReserved = (name: string): boolean => /^(KIMBERLITE|NODE)_/i.test(name);
 
 interface EnvFile {

@@ -1,7 +1,7 @@
 import { epochOf, escapeControls, viewInEpoch } from '@kimberlite/base';
 import type { Colors } from '../terminal.ts';
 
-/** In pino's numbers. */
+/** The log levels, with the numbers that pino gives them. */
 const levels: ReadonlyMap<unknown, number> = new Map([
   ['trace', 10],
   ['debug', 20],

@@ -23,7 +23,7 @@ interface Slot {
   readonly node: DevNode;
   child: ChildProcess | null;
   startedMs: number;
-  /** Until then, the process may have no handler for SIGHUP. */
+  /** Whether the node has reported that it is up. Until then, it may have no handler for SIGHUP. */
   isUp: boolean;
   deaths: number;
   /** The node was removed from the cluster, so it would exit again after a restart. */

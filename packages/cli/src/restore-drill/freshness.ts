@@ -14,8 +14,8 @@ export interface Freshness {
 }
 
 /**
- * A busy cluster is always a little ahead of its archive, and so is one whose archiver has just died. Only the first archive
- * then gets the missing write. `undecided` means that it still may.
+ * Judges whether the archive keeps up. An archive that is slightly behind may have a busy cluster, or an archiver that
+ * has just died. Only in the first case does the missing write arrive, and `undecided` means that it still may.
  */
 export function judgeFreshness({ loss, end, sinceMs, maxLossMs }: Freshness): 'fresh' | 'stale' | 'undecided' {
   if (loss.firstOp === null) return 'fresh';

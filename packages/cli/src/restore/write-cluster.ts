@@ -61,7 +61,7 @@ export async function writeCluster<Restored>(
   const release = await lockStaging(directory);
   try {
     clear(directory);
-    // Also before the replay, which can take minutes.
+    // Check before the replay as well as after it, because it can take minutes.
     refuseExisting(directory, [...names, dataDirDefault]);
     const restored = await restore(data);
     refuseExisting(directory, [...names, dataDirDefault]);

@@ -49,7 +49,7 @@ function mappingOf(database: Executor, { name, columns, primaryKey }: StepTable)
   return schemaMapping(definition, { ints: internals.get(database)?.ints ?? 'auto' });
 }
 
-/** At least the number of conditions that validation counts. */
+/** An upper bound on the number of conditions that validation will count in this `where`. */
 function weightOf(where: unknown): number {
   if (!isRecord(where) && !Array.isArray(where)) return 0;
   return Object.entries(where).reduce(
@@ -100,7 +100,10 @@ export class Backfill {
     return database.query({ tenantId, table, orderBy: primaryKey, nulls: 'lowest', ...query }, call);
   }
 
-  /** A conflict halves the batch and narrows its guards. A success doubles it. */
+  /**
+   * Backfills one range of keys in batches. A conflict with another write halves the batch, so that its guards cover
+   * fewer rows. A success doubles it.
+   */
   private async fillRange(range: Where, start: Key | null, last: Key, progress?: Progress): Promise<void> {
     const { primaryKey } = this.table;
     let passed = start;
@@ -215,7 +218,7 @@ export class Backfill {
   }
 }
 
-/** The same row, which adds each column that is read to `used`. */
+/** Wraps a row so that each column that is read from it is added to `used`. */
 const noting = (row: Row, used: Set<string>): Row =>
   new Proxy(row, {
     get(target, name) {

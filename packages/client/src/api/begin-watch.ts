@@ -54,7 +54,10 @@ export async function tableNow(ask: Ask, { tenantId, table }: ChangeFilter, hasR
   };
 }
 
-/** A projection has no changes of its own, so its watch would stay silent. */
+/**
+ * Throws if the name is that of a projection. A projection has no changes of its own, so a watch on it would stay
+ * silent.
+ */
 async function refuseProjection(ask: Ask, tenantId: number, projection: string): Promise<void> {
   const { rows } = await ask({ tenantId, table: '$projections', where: { projection }, limit: 1 });
   const [found] = rows;

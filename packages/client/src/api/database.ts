@@ -293,7 +293,7 @@ export class Database implements Executor {
 
 /** The timeout of the queries that start a watch. It outlasts a failover, even if the client's own timeout does not. */
 const beginMs = 30_000;
-/** The same for a query that later writes wait for: half of their default timeout. */
+/** The timeout of a query that later writes wait for. It is half of their default timeout. */
 const barrierMs = 15_000;
 
 const isList = (value: CommandInput | readonly CommandInput[]): value is readonly CommandInput[] =>

@@ -44,14 +44,14 @@ export const forEachAction = (tenant: TenantWork, where: Fields, type: string): 
 export const failedTimers = (timer?: string) => ({ failedDueAt: { gte: 0 }, ...(timer !== undefined && { timer }) });
 export const failedActions = (runId?: string) => ({ state: 'failed', ...(runId !== undefined && { runId }) });
 
-/** Its own precondition has stopped the timer, as it was meant to. */
+/** Whether the timer was stopped by its own `if` precondition, which is intended and not a fault. */
 export const wasDeclined = ({ lastError, lastErrorPart }: Fields): boolean =>
   lastError === 'PreconditionFailed' && String(lastErrorPart).startsWith('if[');
 
 export const retryActions = (tenant: TenantWork, runId?: string): Promise<number> =>
   forEachAction(tenant, failedActions(runId), 'RetryAction');
 
-/** A declined timer is retried only by its name. */
+/** Retries failed timers. A timer that its own precondition has stopped is retried only if `name` names it. */
 export const retryTimers = (tenant: TenantWork, name?: string): Promise<number> =>
   forEachRow(
     tenant,

@@ -162,7 +162,10 @@ export class Lock {
     this.ended.abort();
   }
 
-  /** Also deletes the row: a renewal whose reply was lost would otherwise block other clients for a full TTL. */
+  /**
+   * Marks the lock as lost and deletes its row. A renewal whose reply was lost would otherwise block other clients for
+   * a full TTL.
+   */
   private giveUp(why: string): void {
     this.lose(why);
     this.giveBack(inBackgroundOptions).catch(() => undefined);
@@ -198,7 +201,10 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
     timeoutMs: Math.max(0, untilMs - performance.now()),
     ...(signal && { signal }),
   });
-  /** An insert may have succeeded without this client using the lock, which would block others for a full TTL. */
+  /**
+   * Deletes the lock's row, in case an insert succeeded although this client will not use the lock. It would block
+   * other clients for a full TTL.
+   */
   const giveBack = (): void => {
     void changeOf(tenant, { name, holder }, (row) => row.delete({ name }), inBackgroundOptions).catch(() => undefined);
   };

@@ -407,7 +407,10 @@ export class Tenant {
     return subscribe({ tenantId: this.tenantId, table: null, ...source }, options);
   }
 
-  /** Also waits for a build that `ifNotExists` found in progress. */
+  /**
+   * Creates an index or a projection and waits until it is built, even if `ifNotExists` found the build already in
+   * progress.
+   */
   private async build(command: CommandInput, derived: Derived, options?: CreateOptions): Promise<SchemaResult> {
     const untilMs = deadlineOf(options);
     const done = await execSchemaCommand(this.database, command, options);

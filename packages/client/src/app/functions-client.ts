@@ -49,7 +49,7 @@ export function functionsClient(
   let preloadedFor: string | undefined;
   /** The identity whose results `keepResults` has kept, until the token function has named its own. */
   let keptFor: Login['identity'];
-  /** Each stops holding one preloaded query. The oldest comes first. */
+  /** One function for each preloaded query, which releases that query. The oldest comes first. */
   const holds: (() => void)[] = [];
   /** Ended calls that wait for a frame. Later ones must not overtake them. */
   let waiting = 0;
@@ -76,7 +76,10 @@ export function functionsClient(
     return new FunctionCalls(driver, tenantId);
   }
 
-  /** A visitor's results are public, so they may stay until the user's arrive. */
+  /**
+   * Restarts the queries after the login has changed. A visitor's results are public, so they may stay on screen until
+   * the user's arrive.
+   */
   function loginChanged(before?: Login): void {
     const { current } = logins;
     const areOthers =

@@ -21,7 +21,7 @@ export interface Login {
   pending: number;
 }
 
-/** Between checks of whether an earlier login's calls have ended. */
+/** The interval between checks of whether an earlier login's calls have ended. */
 const drainMs = 50;
 /** Stands for the identity of a token function's first token. */
 const firstUser = 'first';
@@ -102,7 +102,8 @@ export class Logins {
     login.identity = identityOf(token);
     login.subject = subjectOf(token);
     this.#tokens.set(login, token);
-    // Their tokens may have expired, and this login's calls wait for theirs.
+    // Give the token to the earlier logins too. Their own tokens may have expired, and this login's calls wait for
+    // their calls.
     for (let { earlier } = login; earlier; earlier = earlier.earlier) earlier.tokens.replace(token);
   }
 

@@ -32,7 +32,7 @@ export type Change = readonly [name: string, isOfList: boolean, change: (value: 
 interface Update {
   readonly number: number;
   readonly changes: readonly Change[];
-  /** Where its mutation has committed, or 0 if it has failed. */
+  /** The position at which its mutation has committed, or 0 if it has failed. */
   position?: number;
 }
 

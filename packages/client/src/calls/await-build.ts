@@ -45,7 +45,7 @@ export async function untilEnded(
       if (row === undefined || hasEnded(row)) return row;
     } catch (error) {
       if (!(error instanceof KimberliteError)) throw error;
-      // It was deleted with its tenant.
+      // What was being built has been deleted with its tenant.
       if (error.code === 'TenantNotFound') return undefined;
       if (error.code === 'Aborted' || error.code === 'Closed') throw ended({ code: error.code, message: unfinished });
       if (error.code === 'Unauthenticated' || error.code === 'PermissionDenied') {

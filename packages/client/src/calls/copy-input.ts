@@ -5,7 +5,7 @@ import { toDate, toMicros } from './dates.ts';
 /** Above the depth of any valid command. It ends the walk of an object that contains itself. */
 const depthMax = 4 * nestingMax;
 
-/** Each object takes at least a byte of a request. */
+/** How many more objects may be copied. Each takes at least a byte, so the size of a request bounds them. */
 let objectsLeft = 0;
 
 const { hasOwnProperty } = Object.prototype;
@@ -38,7 +38,10 @@ export function copyInput<T>(input: T): T {
   }
 }
 
-/** The same for a command that the SDK has built, in which only the members are the caller's. */
+/**
+ * Copies the members of a command in place. The SDK has built the command itself, so only its members belong to the
+ * caller.
+ */
 export function copyMembers(command: Record<string, unknown>): object {
   for (const name in command) {
     const member = command[name];

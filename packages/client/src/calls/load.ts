@@ -32,7 +32,7 @@ const valueBytes = 9;
 /** Deeper values are invalid, and may contain themselves. */
 const depthMax = 34;
 
-/** At least the bytes that a value takes in a request, until that exceeds a batch. */
+/** An upper bound on the bytes that a value takes in a request. Counting stops once it exceeds a batch. */
 function sizeOf(value: unknown, depth = 0): number {
   if (typeof value === 'string') return valueBytes + 3 * value.length;
   if (typeof value !== 'object' || value === null) return valueBytes;

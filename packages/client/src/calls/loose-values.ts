@@ -34,7 +34,10 @@ export class LooseValues {
     this.cluster = cluster;
   }
 
-  /** A cluster that does not check types does not record alterations either. */
+  /**
+   * Whether the value is accepted without a further check. It always is on a cluster too old to check types, which does
+   * not record alterations either.
+   */
   isAccepted(tenantId: number, { id }: LooseValue): boolean {
     return !this.cluster.acceptsTypes || this.accepted.has(`${tenantId} ${id}`);
   }

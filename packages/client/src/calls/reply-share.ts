@@ -13,7 +13,7 @@ export const rowShare = 1 / rowsPerRequest;
 /** Written rows per request. Each may return a generated key. */
 const keysPerRequest = 10_000;
 
-/** A transaction with a `result` is valid without commands. */
+/** The commands of a transaction. The list may be absent, because a transaction with a `result` needs none. */
 const partsOf = ({ commands = [] }: Extract<CommandInput, { readonly type: 'Transaction' }>) => commands;
 
 /** The fraction of a request's returned rows to reserve for a valid command. From 1, it is sent alone. */

@@ -21,7 +21,7 @@ export interface TableNow {
   readonly position: number;
   /** The type of each, with `?` if it is nullable. */
   readonly columns: ReadonlyMap<string, string>;
-  /** Its `replaced` in `$tables`. Empty before protocol version 4. */
+  /** The table's `replaced` column in `$tables`. Empty before protocol version 4. */
   readonly replaced: object;
 }
 
@@ -40,13 +40,15 @@ export interface RowMapping {
   input<T extends object>(input: T): T;
   /** The `types` of a query, or of reading a whole row. Undefined if the cluster cannot check them. */
   queryTypes(query?: object): Expected | undefined;
-  /** The same for a write, a precondition or a watch filter. They are added to `into`, if it is given. */
+  /**
+   * The column types that a write, a precondition or a watch filter expects. They are added to `into`, if it is given.
+   */
   writeTypes(call: object, into?: Expected): Expected | undefined;
   /** Whether the row of a `get` that was sent without `types` needs no further check by the cluster. */
   isSettled(types: StoredTypes, select: readonly string[] | undefined): boolean;
   /** Returns the conversion for the rows of one result. That throws if they do not fit the definition, by default also for a loose value. */
   output(shape?: ResultShape, onLoose?: OnLoose): ConvertRow;
-  /** The same for the rows of a watch, whose changes up to `now` may be older than some columns. */
+  /** The conversion for the rows of a watch, whose changes up to `now` may be older than some columns. */
   changes(now: TableNow): ConvertChange;
   /** What an insert returns unless the caller chooses: the primary key, if the cluster can generate it. */
   readonly generatedKey: readonly string[] | undefined;

@@ -10,7 +10,7 @@ import { answerOf, levelOf } from './read-results.ts';
 
 /** A query with its result in the snapshot. */
 export interface Observed {
-  /** It has no `at`. */
+  /** The query, without an `at`. */
   readonly query: Query;
   readonly answer: TypedAnswer;
   /** Of the rows as they arrived, before any conversion. */
@@ -69,7 +69,7 @@ export class Snapshot {
     return answerOf(await this.driver.pinnedQuery(packed, level, this.options(), query.tenantId)).answer;
   }
 
-  /** Null for a projection. */
+  /** Runs the query on the state at `position`. Returns null if it reads a projection. */
   private async askAt(query: Query, position: number): Promise<TypedAnswer | null> {
     // A cursor belongs to its query's `at`. With that position as a prefix, it stays valid at any other.
     const prefix = `${position}.`;

@@ -12,7 +12,7 @@ export class TimeZone {
 
   /** Throws a `RangeError` for an unknown zone. */
   constructor(timeZone: string) {
-    // Without a field, it would also print the date, which is slower.
+    // Ask for the seconds only. Without any field, the formatter would also print the date, which is slower.
     this.format =
       timeZone === 'UTC'
         ? null

@@ -32,7 +32,10 @@ export function moveOptions(command: object, options: object | undefined, names:
   return others ?? noOptions;
 }
 
-/** Validation treats an undefined member as absent, which would turn a guarded write into an unguarded one. */
+/**
+ * Throws on an explicit `where: undefined`. Validation treats an undefined member as absent, which would turn a guarded
+ * write into an unguarded one.
+ */
 export function checkGuard(guarded: object): void {
   if (!('where' in guarded) || guarded.where !== undefined) return;
   throw new KimberliteError(

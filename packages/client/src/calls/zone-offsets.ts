@@ -14,7 +14,7 @@ const stepMs = 6 * dayMs;
 /** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
 export const zonesMax = 4;
 
-/** By name in lower case. The IANA database bounds its size. */
+/** The time zones that have been used, by name in lower case. The IANA database bounds their number. */
 const known = new Map<string, LocalTime>();
 
 const refusal = (problem: string): KimberliteError => new KimberliteError(invalidOption(`timeZone: ${problem}`));

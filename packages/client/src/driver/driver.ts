@@ -72,7 +72,7 @@ export class Driver {
   #flushPending = false;
   #closed: Promise<void> | null = null;
   #onWelcome: (() => void) | null = null;
-  /** Each result has its own client id and source of jitter. */
+  /** Creates the options for a session. Each call gives a new client id and source of jitter. */
   readonly #sessionOptions: () => SessionOptions;
   readonly #dialect: Dialect;
   #watching: WatchDriver | null = null;

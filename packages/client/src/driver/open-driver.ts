@@ -57,7 +57,7 @@ function checkEndpoints(caller: string, endpoints: unknown): asserts endpoints i
   }
 }
 
-/** A browser does not reveal why a connection was refused. */
+/** Lists the likely causes of a failed connection in a web page, because a browser does not reveal the real one. */
 const pageAdvice = (origin: string | null): string =>
   origin === null
     ? ''

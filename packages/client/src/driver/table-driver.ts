@@ -40,7 +40,7 @@ export class TableDriver extends Driver {
     return this.#forms.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
   }
 
-  /** The same for a command. */
+  /** Encodes a command in the compact, shaped form. Null if it needs full validation first, or MessagePack. */
   encodeShort(command: object, id?: string, takesWhere = true): Uint8Array | null {
     return this.#forms.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
   }

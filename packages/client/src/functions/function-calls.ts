@@ -29,7 +29,7 @@ const invalid = (message: string, code: CallFailure['code'] = 'InvalidCommand'):
 // This keeps the general form out of a browser bundle.
 const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
 
-/** An ignored `idempotencyId` would let a retry commit twice. */
+/** Rejects unknown options. If a mistake such as `idempotencyId` were ignored, a retry could commit twice. */
 function checkOptions(options: FunctionOptions): void {
   if (typeof options !== 'object' || options === null) throw invalid('options: must be an object');
   for (const name in options) {

@@ -120,7 +120,7 @@ class Attempt<R, Query extends LiveQueryInput> {
     if (!signal.aborted) this.publish(result);
   }
 
-  /** One watch per table, so that a token needs no others. */
+  /** Opens a separate watch for each table that the query reads, so that the token needs access to no other table. */
   private watch({ base, columns }: Schema, related: readonly string[]): readonly Changes[] {
     const { database, tenantId, name, watch } = this.source;
     const altered = (): void => {

@@ -8,7 +8,10 @@
 export type Subscribe<Snapshot> = ((listener: () => void) => () => void) &
   ((run: (...snapshot: Snapshot[]) => void, invalidate?: ReturnType<JSON['parse']>) => () => void);
 
-/** A plain listener must not run before `subscribe` has returned, so only the number of arguments can select Svelte's contract. */
+/**
+ * Builds a `subscribe` that also follows Svelte's store contract, which calls the listener at once. A plain listener
+ * must not run that early, so the number of arguments tells the two apart.
+ */
 export const subscriber =
   <Snapshot>(listen: (listener: () => void) => () => void, read: () => Snapshot): Subscribe<Snapshot> =>
   (run: (...snapshot: Snapshot[]) => void, ...more: unknown[]) => {

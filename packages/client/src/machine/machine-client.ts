@@ -24,7 +24,10 @@ import type {
   TopicMessage,
 } from './machine-types.ts';
 
-/** For the query that starts a subscription. It outlasts a failover, and leaves time to the commands that wait for it. */
+/**
+ * The timeout of the query that starts a subscription. It outlasts a failover, and leaves time for the commands that
+ * wait for it.
+ */
 const beginMs = 15_000;
 
 const parse = <T>(json: unknown): T => (typeof json === 'string' ? JSON.parse(json) : undefined) as T;
@@ -144,7 +147,7 @@ export class MachineClient<M extends AnyMachine> {
     const watch = new Watch(this.begin(type, name, options), (change) => change, signal);
     return {
       close: () => watch.close(),
-      // Not a generator, which would delay `return` until the next message.
+      // The iterator is written by hand, because a generator would delay `return` until the next message.
       [Symbol.asyncIterator]: () => {
         const changes = watch[Symbol.asyncIterator]();
         return {

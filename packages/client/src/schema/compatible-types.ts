@@ -6,11 +6,11 @@ import { columnRules, columnTypes, typeSet } from '@kimberlite/language/values';
 
 /** The sets for each use of a column. */
 export interface Compatible {
-  /** Its values are returned, and `read-values.ts` checks each. */
+  /** For a column whose values are returned. `read-values.ts` checks each value. */
   readonly read: number;
   /** A value is stored in it or tested for equality. See {@link typesForValue}. */
   readonly value: number;
-  /** It is sorted, grouped, searched or compared with a bound. */
+  /** For a column that is sorted, grouped, searched or compared with a bound. */
   readonly order: number;
   readonly sum: number;
   readonly avg: number;
@@ -27,7 +27,10 @@ const uuid = typeSet('uuid');
 const json = typeSet('json');
 const timestamp = typeSet('timestamp');
 
-/** A timestamp arrives as a number, so only its column tells it from an int. */
+/**
+ * The column types that are compatible with each use of a column. A read excludes timestamps, because they arrive as
+ * numbers and could not be told from ints.
+ */
 const sets = (value: number, order: number): Compatible => ({
   read: allTypes & ~timestamp,
   value,

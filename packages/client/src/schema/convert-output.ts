@@ -50,7 +50,7 @@ export const unreadable = (table: string, column: string, expected: string, foun
 export class Output {
   /** The steps for the table's own columns. */
   readonly own: readonly Step[];
-  /** The same, but they accept null in any column. */
+  /** Like the steps above, except that these accept null in any column. */
   readonly ownOrNull: readonly Step[];
   private readonly layout: TableLayout;
   private readonly isBigint: boolean;

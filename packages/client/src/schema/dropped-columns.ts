@@ -8,7 +8,7 @@ import { nameAfter, type Step } from './migration-steps.ts';
 export const dropNote = (step: Step, version: number | undefined): string | null =>
   step.drop !== undefined && ofModule in step ? JSON.stringify({ drop: step.drop, version }) : null;
 
-/** Undefined for any other text. */
+/** Parses the note that lists dropped columns. Returns undefined if the text is not such a note. */
 export function parseDropNote(text: string | null): { readonly drop: string[]; readonly version: number } | undefined {
   try {
     const { drop, version } = JSON.parse(String(text));

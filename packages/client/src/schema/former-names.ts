@@ -39,7 +39,10 @@ type StoredColumns = ReadonlyMap<string, { readonly type: string }>;
 /** Marks a step that a module exports. Others are not recorded, because even the newest module lacks them. */
 export const ofModule = Symbol.for('kimberlite.step');
 
-/** Undefined for any other text, such as the progress of a backfill. */
+/**
+ * Parses the note that records renamed columns. Returns undefined for any other text, such as the progress of a
+ * backfill.
+ */
 export function parseRenameNote(text: string | null): Note | undefined {
   try {
     const { names, order, version } = JSON.parse(String(text));

@@ -165,7 +165,7 @@ function planCreation(planning: Planning, comparison: Comparison): void {
   const { tenantId, log, plan } = planning;
   const { shape, steps } = comparison;
   const create = creatable(planning, comparison.create);
-  // They were applied to a table that has been dropped.
+  // These steps were applied to an earlier table of this name, which has been dropped.
   for (const entry of unknownSteps(planning, create.table, steps)) {
     const key = keyOf(entry);
     plan.stages.push(commandStage(null, { type: 'Delete', tenantId, table: logTable, key, ifVersion: entry.$version }));
@@ -192,7 +192,10 @@ function refuseMissingParents({ present }: Planning, { create, plan }: Compariso
   }
 }
 
-/** An older version changes nothing in a table that a newer one has migrated. */
+/**
+ * Reports the changes of an outdated definition as kept or refused. An older version must change nothing in a table
+ * that a newer one has migrated.
+ */
 function reportOutdated({ plan, keepsNewer }: Planning, { reason, isCertain }: Outdated, own: Plan): void {
   const texts = [...own.stages.flatMap((stage) => stage.texts), ...own.refused.map(withoutRemedy), ...own.kept];
   if (isCertain || keepsNewer) plan.kept.push(...texts);

@@ -130,7 +130,10 @@ function requireColumn(planning: StepPlanning, column: string): void {
   shape.columns.set(column, { ...current, nullable: false });
 }
 
-/** A column is required before the next step runs, which may drop the columns that its backfill reads. */
+/**
+ * Plans a backfill. Its columns become required before the next step runs, because that step may drop the columns that
+ * the backfill reads.
+ */
 function planBackfill(planning: StepPlanning, backfill: Fill['backfill']): void {
   const { step, shape, stage, log } = planning;
   const targets = Object.keys(backfill);

@@ -39,14 +39,17 @@ export const alteration = ({ create }: Pick<TablePlanning, 'create'>, changes: A
 export const olderVersionFix =
   "pass extraColumns: 'keep' if this is an older version of the application, or a higher version to change it";
 
-/** A caller with another version or number of steps is not the one that had this setting, and may ask for it again. */
+/**
+ * The key of the log entry that records a replaced setting. It includes the definition's version and number of steps,
+ * so that a different definition may ask for that setting again.
+ */
 const replacedEntry = ({ create, shape, version = 0, steps }: Comparison, what: string, setting: string): EntryKey => ({
   table: create.table,
   kind: 'replaced',
   name: `${what} ${fingerprintOf([shape.created, version, steps.length, setting])}`,
 });
 
-/** A definition that asks for a setting which a migration has replaced is probably the older one. */
+/** Whether a migration has replaced this setting. A definition that still asks for it is probably an outdated one. */
 const wasReplaced = (comparison: Comparison, what: string, setting: string): boolean =>
   findEntry(comparison.log, replacedEntry(comparison, what, setting)) !== undefined;
 

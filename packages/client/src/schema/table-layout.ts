@@ -22,7 +22,7 @@ export class TableLayout {
   readonly definition: TableDefinition;
   /** The names of the defined columns. */
   readonly names: readonly string[];
-  /** Those that are not nullable. */
+  /** The columns that are not nullable. */
   readonly required: ReadonlySet<string>;
   /** The types of the columns, and of `$expiresAt`. */
   readonly types = new Map([['$expiresAt', 'timestamp']]);
@@ -81,7 +81,10 @@ export class TableLayout {
     return dot < 0 ? own : this.related(path.slice(0, dot))?.typeAt(path.slice(dot + 1));
   }
 
-  /** A column that is a timestamp in only one of the definition and these types. Its values would not show that. */
+  /**
+   * Finds a column that is a timestamp in the definition but not in the stored table, or the reverse. The values alone
+   * would not reveal the mismatch.
+   */
   confusedColumn(stored: StoredTypes, counts?: (name: string, type: ColumnType) => boolean): string | undefined {
     return this.names.find(
       (name) =>

@@ -9,7 +9,7 @@ export interface ColumnShape {
   readonly name: string;
   readonly type: ColumnType;
   readonly nullable: boolean;
-  /** As JSON text. Null if there is none. */
+  /** The column's default as JSON text, or null if it has none. */
   readonly default: string | null;
   readonly generated: string | null;
   /** Sorted, because their order has no meaning. */
@@ -37,7 +37,10 @@ interface ListedColumn {
   readonly values?: readonly string[];
 }
 
-/** `$tables` lists large ints, bytes and nested JSON as text. This gives one form for those and for a definition's. */
+/**
+ * Normalizes a default, so that a definition's can be compared with a stored one. `$tables` lists large ints, bytes and
+ * nested JSON as text.
+ */
 function defaultText(value: Value, type: ColumnType): string {
   try {
     if (type === 'json' && typeof value === 'string' && /^[[{]/.test(value)) return JSON.stringify(JSON.parse(value));

@@ -13,7 +13,10 @@ const periodMs = 1_000;
 /** This many reads within `countMs` are worth a status request and a second connection. */
 const readsMinDefault = 50;
 const countMs = 5_000;
-/** New reads wait for those at the primary until one of them is this old, or more while replies are slow. The client then gives up moving. */
+/**
+ * Before reads move to a backup, those at the primary must finish. The client gives up the move once one of them is
+ * this old, or older while replies are slow.
+ */
 const drainMs = 100;
 /** The periods with a refusal after which another backup is tried. */
 const refusalsMax = 3;
@@ -73,7 +76,7 @@ export class BackupReads {
   /** Ends a step, and sends its reads. */
   flush(): void {
     this.#backup.slow.stepped(this.#inputMs);
-    // Such a session may get no more ticks.
+    // Close now if the session has no connection and no calls, because it may get no more ticks.
     if (this.#state.links.active === null && this.#state.calls.size === 0) this.close();
     if (this.#outbox.length > 0) this.#used?.send(this.#outbox.splice(0));
   }
@@ -112,7 +115,10 @@ export class BackupReads {
     return 'sent';
   }
 
-  /** Only a client that reads often asks whether the primary is busy. */
+  /**
+   * Counts a read that goes to the primary. A client that reads often asks whether the primary is busy, and if so dials
+   * a backup.
+   */
   #countRead(primary: Link, call: Call, nowMs: number): void {
     this.#backup.slow.sent(call, null, nowMs);
     if (this.#backup.isOpen || primary.version < backupReadsVersion) return;
@@ -133,7 +139,10 @@ export class BackupReads {
     if (this.#used !== this.#backup.ready) this.#recall(nowMs);
   }
 
-  /** Only a tick finds silence, because it comes after the sockets were read. */
+  /**
+   * Whether the backup has sent nothing for too long while a read waits. Only a tick checks this, because the sockets
+   * have been read by then.
+   */
   #isSilent(link: Link, nowMs: number): boolean {
     const { flight, timing } = this.#state;
     const beforeMs = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);

@@ -30,7 +30,10 @@ export class CallQueue {
     if (this.#items.length >= this.#sweepAt) this.#sweep();
     this.#items.push(call);
   }
-  /** While no node is reachable nothing leaves the queue, so timed-out calls would otherwise pile up in memory. */
+  /**
+   * Removes the calls that have ended. While no node is reachable nothing leaves the queue, so timed-out calls would
+   * otherwise pile up in memory.
+   */
   #sweep(): void {
     this.#items = this.#items.slice(this.#at).filter(waits);
     this.#at = 0;

@@ -16,7 +16,10 @@ export class Call {
   declare readonly tenantId: number;
   declare type: 'command' | 'query';
   declare packed: Uint8Array;
-  /** It may yet become a query. Until that is decided, it holds its place in the queue and is not sent. */
+  /**
+   * Whether the call may yet turn out to be a query. Until that is decided, it holds its place in the queue and is not
+   * sent.
+   */
   declare isUndecided: boolean;
   /** While it is a command, it is chained, and sent again until it has run. */
   declare readonly isMutation: boolean;
@@ -103,7 +106,7 @@ export class QueryInFlight {
   declare after: RequestNumber;
   /** The highest op that the client had seen when it first sent the query. */
   declare readonly seenOp: number;
-  /** It is awaited on the active link. */
+  /** Whether it has been sent on the active link, and its answer is awaited there. */
   onWire = false;
   /** The link to a nearer or less busy replica on which it is awaited instead. */
   near: MeasuredLink | null = null;

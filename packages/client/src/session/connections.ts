@@ -243,7 +243,9 @@ export class Connections {
     return promoted;
   }
 
-  /** Beside a primary that serves, the only use for a scout is to wait at its successor. */
+  /**
+   * Keeps a spare connection (the scout) at the primary's successor. That is its only use while the primary is serving.
+   */
   #awaitSuccessor(nowMs: number): void {
     if (nowMs >= this.#successorUntilMs) return this.#releaseScouts();
     const endpoint = this.#policy.of(this.#successor, nowMs);
@@ -306,7 +308,10 @@ export class Connections {
     return this.#policy.isIncomplete() || (this.known !== null && this.#policy.isBehind(this.known.view));
   }
 
-  /** Otherwise a client that connected before the other members joined would have no endpoint when its node fails. */
+  /**
+   * Asks for the list of members if the known one is outdated or incomplete. A client that connected before the other
+   * members joined would otherwise have no endpoint when its node fails.
+   */
   #askForMembers(nowMs: number): void {
     const { active, known } = this;
     if (active?.phase !== 'ready' || known === null) return;
@@ -335,7 +340,9 @@ export class Connections {
     this.#flight.noteArrived(link.askedMs, nowMs);
   }
 
-  /** A network counts as slow until a request is answered quickly. */
+  /**
+   * Records how long a request took. After a silence, the network counts as slow until a request is answered quickly.
+   */
   answered(tookMs: number): void {
     if (tookMs < this.#timing.deadLinkMs) this.#silences = 0;
   }

@@ -4,7 +4,10 @@ import type { Call } from './call-records.ts';
 // The commands of one op share limits, and a command that exceeds them is rejected without effect. The client can
 // resend it transparently as long as no later call has taken effect.
 
-/** A command with this much `replyShare` is likely to exceed those limits, so later calls wait for its outcome. */
+/**
+ * Whether a command is likely to exceed the limits that the commands of a request share. Later calls then wait for its
+ * outcome.
+ */
 export const isLarge = ({ replyShare }: Call): boolean => replyShare >= 0.5;
 
 export const isCrowdedOut = (error: KernelError): boolean => error.code === 'QuotaExceeded' && error.scope === 'batch';

@@ -8,7 +8,7 @@ import type { SessionState } from './session-state.ts';
 
 // Fails calls that have no reply yet: on a timeout, an abort, a missing token or a close.
 
-/** The outcome is `unknown` if any transmission of the call's request may have been admitted. */
+/** Fails a call. The outcome is `unknown` if any transmission of the call's request may have been admitted. */
 export function giveUp(
   state: SessionState,
   call: Call | undefined,

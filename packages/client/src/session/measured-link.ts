@@ -42,7 +42,10 @@ export class MeasuredLink {
   roundTripMs = Infinity;
   /** The lowest median that the round trips have had. */
   usualMs = Infinity;
-  /** Their median while that is far above the usual one, and otherwise 0. The shortest would not show a CPU limit. */
+  /**
+   * The median of the recent round trips while it is far above the usual one, and otherwise 0. The shortest round trip
+   * would not reveal a CPU limit.
+   */
   slowMs = 0;
   /** One of the last three round trips was slow, and further ones must decide. */
   mayBeSlow = false;

@@ -11,7 +11,7 @@ const checkMs = 2_000;
 const searchMs = 3_000;
 /** The near link is closed after this long without a weak read. */
 const idleMs = 300_000;
-/** A `local` answer that is older is discarded. It spans many heartbeats. */
+/** A `local` answer that is staler than this is discarded. The limit spans many heartbeats. */
 const staleMaxUs = 1_000_000;
 
 /**
@@ -89,7 +89,7 @@ export class NearReads {
     link.strikes ||= 1;
   }
 
-  /** Only a `tick` finds silence, because it comes after the sockets were read. */
+  /** Leaves a replica that has gone silent. Call it only from `tick`, when the sockets have been read. */
   checkSilence(nowMs: number): void {
     const link = this.#link;
     const timing = this.#timing;
@@ -151,7 +151,10 @@ export class NearReads {
     this.#learn(better.welcome);
   }
 
-  /** A newer token may stand for another identity, so no read is sent under the old one. */
+  /**
+   * Whether the link logged in with an earlier token. The new token may stand for another identity, so no read is sent
+   * under the old one.
+   */
   #isOutdated(link: Link): boolean {
     return link.credential !== this.#state.options.credentials?.current();
   }

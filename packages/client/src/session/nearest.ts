@@ -3,7 +3,7 @@ import { marginMs, type MeasuredLink, samplesMin } from './measured-link.ts';
 import type { ReconnectPolicy } from './reconnect-policy.ts';
 import type { SessionInput, SessionOptions } from './session-types.ts';
 
-/** A replica is nearer only by more than `marginMs` and this factor. */
+/** A replica counts as nearer only if its round trip is shorter by more than both `marginMs` and this factor. */
 const marginFactor = 1.25;
 /** Round trips of one link that differ by more than this factor are due to load. */
 const busyFactor = 1.5;
@@ -149,7 +149,10 @@ export class Nearest<Link extends MeasuredLink> {
     this.probe = null;
   }
 
-  /** A move runs all live queries again, so each of the probe's round trips must take less than half as long. */
+  /**
+   * Decides whether to leave a slow replica for the probed one. Moving runs all live queries again, so each of the
+   * probe's round trips must take less than half as long.
+   */
   #judgeSpeed(probe: Link, current: MeasuredLink, nowMs: number): Link | null {
     // The first round trip includes the login.
     const isFaster = 2 * Math.max(...probe.samplesMs.slice(1)) < current.slowMs;

@@ -16,7 +16,7 @@ export class PendingCalls {
   queuedQueries = 0;
   /** The queued queries that any replica may answer. */
   queuedWeak = 0;
-  /** No call's deadline is earlier. */
+  /** A lower bound on the deadlines of all calls. */
   nextDeadlineMs = Infinity;
   /** Sees each result first, and returns true to withhold it. `isOldest` means that no earlier call is pending. */
   intercept: ((call: Call, result: CallResult, isOldest: boolean) => boolean) | undefined;

@@ -121,12 +121,14 @@ export class ReconnectPolicy {
     return this.#find(endpoint)?.via?.endpoint ?? null;
   }
 
-  /** This client has needed forwarding, and the address has never answered: it is probably in another network. */
+  /**
+   * Whether the address is probably in another network: it has never answered, and this client has needed forwarding.
+   */
   isUnlikely(endpoint: string): boolean {
     return this.#wasForwarded && this.isUnproven(endpoint);
   }
 
-  /** The address has never answered, and another one that could forward has. */
+  /** Whether the address has never answered, while another one that could forward has. */
   isUnproven(endpoint: string): boolean {
     return (
       this.#forwarding && this.#find(endpoint)?.wasReached === false && this.#entries.some((entry) => entry.wasReached)

@@ -201,7 +201,7 @@ export class RequestsInFlight {
     if (this.#givenUp.requests > 0) this.#givenUp = { requests: 0, bytes: 0, largest: 0 };
   }
 
-  /** Whatever was sent on the active connection will not be answered there. */
+  /** Marks everything in flight as lost and due for resending, because the active connection will not answer it. */
   loseAll(): void {
     this.#startOver(0);
     for (const request of this.requests.values()) loseTransmissions(request);

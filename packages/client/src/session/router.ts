@@ -173,7 +173,10 @@ export class Router {
     else search.end ??= [session, result];
   }
 
-  /** Undefined if that cluster could only be reached by giving up TLS. */
+  /**
+   * The session for the cluster that a tenant has moved to. Undefined if that cluster could only be reached by giving
+   * up TLS.
+   */
   #sessionAt({ cluster, endpoints }: { cluster: ClusterId; endpoints: string[] }, from: Session): Session | undefined {
     const safe = from.look().endpoints.some(hasTls) ? endpoints.filter(hasTls) : endpoints;
     const known = this.#sessions.all.find(({ state }) => state.links.cluster === cluster);

@@ -68,7 +68,7 @@ export class Sender {
     this.registrationSentMs = null;
   }
 
-  /** Whatever was sent on the active link will not be answered there. */
+  /** Marks everything that was sent on the active link as lost, because no answer will arrive there. */
   loseWire(): void {
     this.#flight.loseAll();
     this.registrationSentMs = null;

@@ -18,7 +18,10 @@ export class SessionGroup<Input extends object, Output, M extends Member<Input, 
     return member;
   }
 
-  /** An event of a connection goes to its session, and any other to all. They ignore the calls and watches of the others. */
+  /**
+   * Passes a connection's event to the session that owns the connection, and any other event to all sessions. A session
+   * ignores calls and watches that are not its own.
+   */
   step(input: Input, nowMs: number): readonly Output[] {
     const { all } = this;
     if (all.length === 1) return (all[0] as M).step(input, nowMs);

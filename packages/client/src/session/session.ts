@@ -17,7 +17,10 @@ import type { VersionRequests } from './version-in-force.ts';
 const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
 const askShare = 0.6;
-/** The same part while replies are quick. A primary that has lost its backups claims to lead for another 150 ms. */
+/**
+ * The share that applies instead while replies are quick. A primary that has lost its backups claims to lead for
+ * another 150 ms.
+ */
 const quickAskShare = 0.75;
 /** The most that slow replies multiply `waitTickMs` by. */
 const slowdownMax = 3;
@@ -174,7 +177,10 @@ export class Session {
   }
 }
 
-/** While slow replies extend the timeouts, ticks are rarer too. Those of many sessions would otherwise slow their process further. */
+/**
+ * The time until the next tick while calls are pending. It grows when replies are slow, because the ticks of many
+ * sessions would slow a busy process further.
+ */
 function pendingTickMs({ calls, links, refusals, flight, timing }: SessionState, nowMs: number): number {
   if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return tickMs;
   const slowdown = flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs || 1;

@@ -8,7 +8,10 @@ const periodMs = 500;
 /** How long a slow backup is avoided. The time doubles whenever it is found slow again. */
 const avoidMs = { first: 60_000, max: 600_000 } as const;
 
-/** A healthy backup needs a round trip to the primary for each read, and the clients that move to it add load. */
+/**
+ * Whether reads are slower by a wide margin. Even a healthy backup needs a round trip to the primary for each read, and
+ * the clients that move to it add load.
+ */
 const isSlower = (ms: number, thanMs: number): boolean => ms > 2 * thanMs + 25;
 
 /** How long the reads of one replica took in the latest periods. */
@@ -21,7 +24,10 @@ class ReadTimes {
   #periodsMs: readonly number[] = [];
   #period: { readonly endsMs: number; sum: number; squares: number } | null = null;
 
-  /** Each read is weighted by its time. Under a CPU limit most reads are quick, yet a caller spends its time in the others. */
+  /**
+   * Records the duration of a read. The average weights each read by its duration: under a CPU limit most reads are
+   * quick, yet a caller spends its time in the few slow ones.
+   */
   add(tookMs: number, nowMs: number): void {
     const period = (this.#period ??= { endsMs: nowMs - tookMs + periodMs, sum: 0, squares: 0 });
     period.sum += tookMs;
@@ -73,7 +79,10 @@ export class SlowBackups {
     this.slowLink = this.#backup.link;
   }
 
-  /** If reads are now as slow at the primary, the cause was the client or its queries, and the backup may be used again. */
+  /**
+   * Whether a backup that was found slow is still avoided. If reads are now as slow at the primary, the cause was the
+   * client or its queries, and the backup may be used again.
+   */
   isAvoided(replica: ReplicaId, nowMs: number): boolean {
     const found = this.#found.get(replica);
     return found !== undefined && nowMs < found.untilMs && isSlower(found.readMs, this.#primary.medianMs);

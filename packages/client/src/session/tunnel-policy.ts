@@ -47,7 +47,7 @@ export class TunnelPolicy extends ReconnectPolicy {
     return others[this.#turn++ % others.length]?.endpoint ?? super.next(except, nowMs);
   }
 
-  /** Those that work, as far as the client knows. */
+  /** The given endpoints that serve as tunnels and, as far as the client knows, still work. */
   #tunnels(): readonly Given[] {
     const hasTunnels = this.#advertised === 'failing' && this.#given.length >= this.known().length;
     return hasTunnels ? this.#given.filter(({ isFailing }) => !isFailing) : [];

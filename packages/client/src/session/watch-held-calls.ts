@@ -23,7 +23,7 @@ export class HeldCalls {
   readonly #live: LiveSets;
   readonly #emit: (output: WatchOutput) => void;
   readonly #calls = new Map<CallId, HeldCall>();
-  /** No wait ends earlier. */
+  /** A lower bound on the time at which any wait ends. */
   #dueMs = Infinity;
 
   constructor(live: LiveSets, emit: (output: WatchOutput) => void) {

@@ -244,7 +244,10 @@ export class LiveSets {
     this.#emit({ type: 'live-round', tenantId, position, results, ...(set.key < 0 && { mayLag: true }) });
   }
 
-  /** One request is outstanding at a time, so a burst of writes shares a few rounds. */
+  /**
+   * Asks the node for the next round, if one is needed. One request is outstanding at a time, so a burst of writes
+   * shares a few rounds.
+   */
   #ask(set: LiveSet): void {
     const reached = set.ended ?? set.position;
     const needsRound = set.written > reached && set.asked <= reached;

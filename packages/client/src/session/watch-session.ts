@@ -119,7 +119,10 @@ export class Watches {
     return this.#count > 0 && !this.#link?.welcome;
   }
 
-  /** Without a connection, it misses membership changes. */
+  /**
+   * Takes a list of members from outside. While the session has no connection, it would otherwise miss membership
+   * changes.
+   */
   learn(members: readonly MemberAddress[] = []): void {
     if (this.#link === null) this.#policy.learn(0, members);
   }
@@ -281,7 +284,10 @@ export class Watches {
     this.#nearest.probe = this.#open([...alike, own, others[0]][attempt] ?? own, nowMs);
   }
 
-  /** Moves only if that node has lost a peer too. Otherwise the network may be slow, and a large message would start over. */
+  /**
+   * Moves to the probed node, but only if it has lost a peer too. Otherwise the silence may be due to a slow network,
+   * and a large message would have to start over.
+   */
   #leaveIfLost(link: Link, nowMs: number): void {
     const { probe } = this.#nearest;
     if (!probe?.welcome) return;
@@ -331,7 +337,7 @@ export class Watches {
     this.#outbox = [];
   }
 
-  /** Without a reason, the endpoint is not at fault. */
+  /** Closes the link. A null `reason` means that the endpoint is not at fault. */
   #drop(link: Link, reason: string | null, nowMs: number): void {
     this.#hangUp();
     this.#lose(link, reason, nowMs);
@@ -464,7 +470,10 @@ export class Watches {
     for (const number of altered) this.#reportAltered(number);
   }
 
-  /** Progress takes no credit, so it waits for a consumer that has batches left. */
+  /**
+   * Reports progress without changes. Credit does not limit such reports, so none is made while the consumer has
+   * batches left.
+   */
   #reportProgress(number: WatchId, watch: Watch): void {
     if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.#deliver(number, watch, none);
   }

@@ -123,7 +123,10 @@ function checked(found: Row | string, wanted: Wanted | null): Row | string {
   return found.replica === wanted.replica ? found : `replica ${found.replica} answered at ${found.via}`;
 }
 
-/** False if the row came from the node's own address and the other members advertise different ones. */
+/**
+ * Whether the row may have come through a load balancer. It has not if it came from the node's own address and the
+ * other members advertise different ones.
+ */
 function mayBeBalancer({ via, endpoint, members }: Row): boolean {
   return via !== endpoint || members.every((member) => member.endpoint === null || member.endpoint === via);
 }

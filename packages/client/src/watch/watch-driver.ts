@@ -174,7 +174,10 @@ export class WatchDriver {
     }
   }
 
-  /** Every snapshot changes before any listener runs. */
+  /**
+   * Publishes the results of a round. All snapshots are updated before any listener runs, so that a listener sees them
+   * agree.
+   */
   #showRound({ tenantId, position, results, mayLag }: Extract<WatchOutput, { type: 'live-round' }>): void {
     const shown: { readonly watch: WatchId; readonly result: LiveAnswer | null }[] = [...results];
     for (const { watch } of results) this.#joining.delete(watch);

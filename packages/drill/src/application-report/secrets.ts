@@ -25,7 +25,10 @@ const secretVariable = /key|secret|token|password|credential|webhook/i;
 
 const isDistinctive = (secret: string): boolean => secret.length >= secretCharactersMin && /[^a-z]/.test(secret);
 
-/** A webhook's URL is its secret, and reports quote URLs without their query. */
+/**
+ * The secret values in the environment. URLs are also listed without their query, because reports quote them that way
+ * and a webhook's URL is itself a secret.
+ */
 const secretsOf = (env: Readonly<Record<string, string>>): string[] =>
   Object.entries(env)
     .flatMap(([variable, value]) => (secretVariable.test(variable) ? [value, value.replace(/\?.*/s, '')] : []))

@@ -61,7 +61,10 @@ function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => st
 const mayWrite = ({ kind, name, position, outcome }: UserCall): boolean =>
   kind === 'route' ? !/^(GET|HEAD) /.test(name) : position !== undefined || outcome === 'unknown';
 
-/** A read's result may list every row, and would match any message. */
+/**
+ * The text by which a call is matched with a message. A read's result is left out, because it may list every row and
+ * would match any message.
+ */
 const textOf = (call: UserCall): string => (mayWrite(call) ? `${call.input} ${call.result}` : call.input);
 
 const overlap = (a: UserCall, b: UserCall): boolean => a !== b && a.startedAt < b.endedAt && b.startedAt < a.endedAt;

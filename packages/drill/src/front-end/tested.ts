@@ -19,7 +19,7 @@ export type Tested =
       readonly isTunnelled?: boolean;
     };
 
-/** With --all, scenarios that need five nodes get them. */
+/** How many nodes a drill runs on. With --all, the number is raised for the scenarios that need five. */
 export const nodesFor = (name: DrillName, { nodes = 3 }: DrillFlags): number =>
   Math.max(nodes, isScenario(name) ? scenarios[name].nodesMin : 3);
 

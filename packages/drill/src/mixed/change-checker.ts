@@ -92,7 +92,7 @@ export class ChangeChecker {
     if (table === 'rows' || table === 'registers') this.values.set(position, Number(after?.['value']));
   }
 
-  /** The changes of a transaction must arrive together. */
+  /** Checks that the balances add up, which they do only if the changes of each transaction arrive together. */
   private addUp(): void {
     let sum = 0;
     for (const balance of this.balances.values()) sum += balance;

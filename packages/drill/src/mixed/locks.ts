@@ -34,7 +34,7 @@ export class TenureRecord {
 const names = ['left', 'right'];
 /** Short, so that many failovers outlast it and an abandoned lock is soon free again. */
 const ttlMs = 2_500;
-/** Some holders keep the lock for longer than that, and must renew it. */
+/** How long a lock is held. The longest time makes its holder renew the lock. */
 const holdsMs = [20, 100, 3_500];
 /** One in this many holders disappears without releasing its lock. */
 const vanishEvery = 3;

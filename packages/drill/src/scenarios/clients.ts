@@ -6,7 +6,7 @@ import { insertRecorded, repeat, type RiggedInject, type RiggedStage } from './r
 
 // Faults that clients cause. Their writes join the load's history, so the verdict covers them.
 
-/** Each takes three file descriptors in the drill's process, and more while it reconnects. */
+/** The clients in the storm. Each takes three file descriptors in the drill's process, and more while it reconnects. */
 const stormClients = 200;
 const stormsMin = 3;
 const calmMs = 300;

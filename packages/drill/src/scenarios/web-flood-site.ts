@@ -15,7 +15,10 @@ export const downloadBytes = 4_000_000;
 /** A node that takes more resident memory fails the drill. */
 export const residentBytesMax = 512 * mebibyte;
 
-/** It takes its URL apart from `import.meta`, because the CLI's bundler rewrites the usual form, also in text. */
+/**
+ * The source of the drill's module. It avoids the usual way of reading its URL from `import.meta`, because the CLI's
+ * bundler rewrites that even inside a string.
+ */
 const moduleOf = (
   release: number,
   signIn: SignIn | null,

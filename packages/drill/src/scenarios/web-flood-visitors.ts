@@ -10,7 +10,7 @@ import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from
 type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number | string>;
 
 const pipelinedRequests = 300;
-/** Together they are larger than the process of the routes may be. */
+/** So many downloads together exceed the memory limit of the process that runs the routes. */
 const downloadsAtOnce = 102;
 /** A download pauses after each of its first chunks, and is then abandoned. */
 const slowReads = { count: 4, pauseMs: 250 } as const;

@@ -59,7 +59,7 @@ const groupOf = (timer: string): string =>
 const isOpen = ({ state }: Work): boolean => state === 'pending' || state === 'running';
 
 function timerWork({ timer, state, dueAt, runs, failures, lastRunAt, lastError, lastErrorPart }: TimerRow): Work {
-  // Its own precondition is how such a timer is meant to end.
+  // A timer that its own precondition has stopped has ended as intended, and is not a failure.
   const isDeclined = lastError === 'PreconditionFailed' && lastErrorPart?.startsWith('if[') === true;
   const error = isDeclined ? null : lastError;
   const hasGivenUpRun = state === 'pending' && error !== null && (lastRunAt ?? 0) < (dueAt ?? 0);

@@ -34,7 +34,10 @@ const client = '1'.repeat(32) as ClientId;
 const session = 1 as SessionNumber;
 const firstTimestampUs = 1.8e15;
 
-/** It has a meter, like a node's, because V8 discards compiled code when that reaches a branch which has never run. */
+/**
+ * Creates the state machine for the warm-up. It gets a usage meter as on a real node, because V8 discards compiled code
+ * on reaching a branch that has never run.
+ */
 function createMachine({ nowMs, hasher, observe = () => {} }: WarmUpOptions): KernelStateMachine {
   const usage = noUsage();
   const meter = new UsageMeter({

@@ -105,7 +105,7 @@ export class HostActions<State> {
     else this.dispatcher?.tickStalled(this.nowUs(replica));
   }
 
-  /** The replica's own time is that of its last step. */
+  /** The current log time. The replica knows only the time of its last step, so the time since then is added. */
   private nowUs(replica: Replica<State>): number {
     return logTimeUs(replica) + Math.max(0, this.ports.clock.read().monotonicUs - replica.now);
   }

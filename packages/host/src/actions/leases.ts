@@ -21,7 +21,7 @@ export interface Lease {
   readonly holder: string;
   /** The version of the row for which its latest step was proposed. */
   version: number;
-  /** In log time. */
+  /** When the lease ends, in log time. */
   expiresAt: number;
   /** Null until the attempt has begun. */
   abort: (() => void) | null;
@@ -32,7 +32,7 @@ export interface Lease {
 export class Leases {
   readonly all = new Set<Lease>();
   private readonly runKeys = new Set<string>();
-  /** Each action counts as a caller of its tenant. */
+  /** The slots in use. For fair sharing, each action is treated as one caller of its tenant. */
   private readonly slots = new Share();
   private readonly inputLengths = new Share();
   private readonly byName = new Map<string, number>();

@@ -130,7 +130,10 @@ export class Rotation<State> {
     if (throttle.dueUs <= nowUs) this.wake(throttle);
   }
 
-  /** A tenant that cannot use its turn leaves the throttle, and joins it again when its own lane is woken. */
+  /**
+   * Begins the attempts that an action's limits allow. A tenant that cannot use its turn leaves the throttle, and joins
+   * it again when its own lane is woken.
+   */
   private serveThrottle(round: DispatchPass<State>, throttle: Throttle, share: number): void {
     const { queue } = this.options;
     const { state, proposal, names, nowUs } = round;

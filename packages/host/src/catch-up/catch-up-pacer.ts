@@ -3,7 +3,10 @@ import { lagOpsMax, type StatusWarning } from '@kimberlite/wire';
 import { LogGrowth } from './log-growth.ts';
 import { PacePolicy } from './pace-policy.ts';
 
-/** A voter lags from the delay at which `status` shows it as catching up, until it is well within that. */
+/**
+ * A voter counts as lagging from the delay at which `status` shows it as catching up, until its delay is down to
+ * `until`.
+ */
 const lagUs = { from: 3_000_000, until: 1_000_000 } as const;
 /** A voter that has answered no heartbeat for this long counts as down. */
 const silenceUs = 3_000_000;

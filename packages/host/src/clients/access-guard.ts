@@ -72,7 +72,7 @@ export class AccessGuard<State> {
   readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
-  /** The same for the tenants' sign-outs. */
+  /** Marks the tenants' sign-outs as they were at the last check. */
   private checkedMark: object | undefined;
 
   constructor(options: HostOptions<State>, replica: () => Replica<State> | undefined) {

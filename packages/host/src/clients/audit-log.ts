@@ -7,7 +7,7 @@ const denialsMax = 20;
 const commandsMax = 200;
 /** Anyone can be a visitor, so all of them share one count, which lasts a minute. */
 const visitorsKey = 'visitors';
-/** A reason can quote the caller's input. */
+/** Reasons are cut to this length, because they can quote the caller's input. */
 const reasonLengthMax = 1_000;
 
 /** Logs admin actions and denials with their caller. */

@@ -31,7 +31,10 @@ export function tokenCheckOf(calls: readonly (FunctionCall | null)[], ahead: rea
 export const covers = ({ tokens }: TokenCheck, calls: readonly (FunctionCall | null)[]): boolean =>
   calls.every((call) => call?.token === undefined || tokens.has(call.token));
 
-/** A refusal has one message, and one user's must not reach another. */
+/**
+ * General messages for a request that holds the calls of several users. A refusal has only one message, and details
+ * about one user must not reach another.
+ */
 const commonMessages = {
   Unauthenticated: "the call's token is missing, invalid, expired or revoked; get a new one",
   PermissionDenied: "the call's token does not allow this function or tenant",

@@ -172,7 +172,10 @@ export class ClientIntake<State> {
     if (client) this.intake.post({ type: 'client-left', client });
   }
 
-  /** Only a query that waits for a position would keep its place for long. A running one ends for lack of a connection. */
+  /**
+   * Closes a single call's connection, and cancels its query if that waits for a position, which could take long. A
+   * running query ends by itself once its connection is gone.
+   */
   leave(connection: ConnectionId): void {
     const { client, message } = this.responses.singleCalls.get(connection) ?? {};
     if (client && message?.type === 'query' && message.query.level.type === 'at-least')
@@ -332,7 +335,10 @@ export class ClientIntake<State> {
     });
   }
 
-  /** A client from outside would wait in vain at the members' own addresses. */
+  /**
+   * The members' addresses as this client should see them. A client that came through a public endpoint gets only that,
+   * because it cannot reach their own addresses.
+   */
   private membersFor(connection: ConnectionId, members: StatusRow['members']): StatusRow['members'] {
     const endpoint = this.ports.clients.publicEndpoint?.(connection);
     return endpoint === undefined ? members : members.map(({ replica }) => ({ replica, endpoint, adminUrl: null }));
@@ -354,7 +360,7 @@ export class ClientIntake<State> {
       return this.responses.disconnect(connection, 'wrong-cluster', message);
     }
     const caller = this.access.callerOf(connection);
-    // Otherwise one connection could open sessions until it evicts those of other tenants.
+    // Allow only one hello. Otherwise one connection could open sessions until it evicts those of other tenants.
     if (caller && this.connections.clientOf(connection) !== null) {
       return this.responses.disconnect(connection, 'bad-frame', 'a second hello; open a new connection instead');
     }
@@ -373,7 +379,10 @@ export class ClientIntake<State> {
     });
   }
 
-  /** A mutation may sign out its own caller, who cannot ask for the outcome again, so such a connection gets its outcomes first. */
+  /**
+   * Closes the connections whose tokens have just been revoked. A signed-out connection first gets its pending
+   * outcomes: its own mutation may have been the sign-out, and it cannot ask again.
+   */
   private endNewlyRevoked(): void {
     const answered: ConnectionId[] = [];
     for (const connection of this.access.newlyRevoked()) {
@@ -390,7 +399,10 @@ export class ClientIntake<State> {
     this.responses.disconnect(connection, code === 'Unauthenticated' ? 'unauthenticated' : 'auth-unavailable', message);
   }
 
-  /** A revocation can commit, or this replica can become the primary, between a request's arrival and the flush. */
+  /**
+   * Checks a request's token again just before the request goes to the replica. A revocation can commit, or this
+   * replica can become the primary, between a request's arrival and the flush.
+   */
   private isStillAuthorized({ connection, request, caller }: Arrival): boolean {
     if (caller === undefined) return true;
     if (!this.connections.isOpen(connection)) return false;

@@ -101,7 +101,8 @@ export class MessageChecks<State> {
       const verdict = call?.token ? verdicts.get(call.token) : undefined;
       return verdict?.ok === true ? verdict.value : undefined;
     });
-    // Also if they are refused, or one user over its limit would use up the rate that all share.
+    // Calls with their own tokens do not count towards the connection's rate, even if they are refused. Otherwise one
+    // user over its limit would use up the rate that all share.
     const own = this.options.access.callerOf(connection);
     if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, holders.filter(Boolean).length);
     // The replica would refuse it anyway, and may not know the version in force yet.

@@ -141,7 +141,7 @@ export class Responses<State> {
     this.ports.timers.defer(this.options.flush);
   }
 
-  /** The nodes take their unanswered calls elsewhere. */
+  /** Ends all single calls with the current view, so that their nodes send them elsewhere. */
   endSingleCalls(): void {
     for (const [connection, call] of [...this.singleCalls])
       this.endCall(connection, call, [{ type: 'view', ...this.currentView() }]);

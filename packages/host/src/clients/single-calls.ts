@@ -33,7 +33,10 @@ export function whyNotHere<State>(
   return mayLackSession ? { reason: 'recovering', retryAfterMs: 0 } : null;
 }
 
-/** As for a token per call, a visitor or a run that is over a limit fails at once. It would hold its node's capacity while it waited. */
+/**
+ * Turns "overloaded" into a final error for a visitor or a token per call. Such a call would hold its node's capacity
+ * while it waited to retry.
+ */
 export function withoutWaiting(refusal: RefusalCause, caller: Caller | undefined): RefusalCause {
   const fails = refusal.reason === 'overloaded' && (caller?.isVisitor ?? caller?.isPerCall) === true;
   return fails ? { ...refusal, reason: 'denied', code: 'Overloaded' } : refusal;

@@ -2,7 +2,10 @@ import type { Caller } from '@kimberlite/base';
 import { subjectKey } from '@kimberlite/base/internal';
 import type { SubjectLimits, VisitorLimits } from '../context/host-options.ts';
 
-/** An address has enough for an office of readers. All visitors together get the rate of one subject. */
+/**
+ * The limits of one address are enough for an office full of readers. All visitors together get the rate of one
+ * subject.
+ */
 export const visitorLimitsDefault: VisitorLimits = {
   callsPerSecond: 100,
   liveQueries: 1_024,

@@ -9,13 +9,19 @@ export const notPublicMessage =
 export const crowdedMessage = 'this node is too busy for calls without a token; try again shortly';
 
 const queueShare = 1 / 4;
-/** The nth waiting query may have 1/n of this. Those of visitors then sum to about half of the queue's bytes. */
+/**
+ * A visitor's query that would be the nth in the queue may have 1/n of these bytes. Visitors' queries then sum to about
+ * half of the queue's bytes.
+ */
 const queryBytesMax = queryQueueBytesMax / 16;
 
 /** A visitor's input counts as a further call for each this many bytes. */
 export const visitorCallBytes = 4_096;
 
-/** `arriving` have been admitted, but have not reached the replica yet. */
+/**
+ * Whether the queue has space for a visitor's request. `arriving` counts the requests that are admitted but have not
+ * reached the replica yet.
+ */
 export const admitsVisitorRequest = <State>({ intake }: Replica<State>, arriving: number): boolean =>
   intake.queuedCount + arriving < queueShare * requestQueueMax &&
   intake.queuedBytes < queueShare * requestQueueBytesMax;

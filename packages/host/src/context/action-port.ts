@@ -8,7 +8,7 @@ export interface ActionAttempt {
   readonly name: string;
   /** JSON text. */
   readonly input: string;
-  /** The same for all attempts. */
+  /** Identifies the run. It is the same in all of its attempts. */
   readonly runId: string;
   /** The log time of the start, which tells it from other starts with this `runId`. */
   readonly startedAt?: number;

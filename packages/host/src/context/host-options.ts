@@ -41,7 +41,7 @@ export interface HostOptions<State> {
    * @default 86400
    */
   readonly scrubSeconds?: number;
-  /** Without it, each boot begins a new pass of the scrub. */
+  /** Stores how far the scrub has come. Without this, each boot begins a new pass. */
   readonly scrubPositions?: ScrubPositions;
   /** Without it, a restarted replica does not remember how far its peers had acknowledged. */
   readonly logHistory?: LogHistoryStore;
@@ -148,7 +148,7 @@ export interface SubjectLimits {
   readonly visitors?: VisitorLimits;
 }
 
-/** The same for the visitors of one address. */
+/** The limits for the visitors of one address. */
 export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
   /** Of all addresses together. */
   readonly callsPerSecondTotal: number;

@@ -11,7 +11,7 @@ export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
   /** Transmits buffered frames now, because reads may block the process for long. Omit it if `send` buffers nothing. */
   readonly flush?: () => void;
-  /** The same, if the process will not block. */
+  /** Sends what is buffered, for a process that is not about to block. */
   readonly transmit?: () => void;
   /** Asks the peers to extend their failure timeouts, because this process may block. */
   readonly expectPause?: () => void;

@@ -23,7 +23,10 @@ export class LiveBases<State> {
     if (group?.delete(member) === true && group.size === 0) this.groups.delete(basis);
   }
 
-  /** It ignores the members that must run anyway, whose last run may be from an earlier round's definitions. */
+  /**
+   * Whether the definitions that some member's last run used have changed. Members that must run anyway are skipped,
+   * because their last run may be from an earlier round.
+   */
   isAnyOutdated(state: State): boolean {
     for (const group of this.groups.values()) {
       for (const { mustRun, call } of group) {

@@ -11,7 +11,7 @@ import { LiveRound } from './live-round.ts';
 const retryMs = { first: 1_000, max: 30_000 } as const;
 /** A call that failed after this long ignores changes for a while, because each further failure would hold up its whole set. */
 const costlyMs = 50;
-/** That while is this multiple of the run's time. */
+/** After such a costly failure, the call ignores changes for this multiple of the time that its run took. */
 const restFactor = 10;
 /** Stale members that are checked for sharing, each time that a set is queued. */
 const sharingCheckedMax = 16;

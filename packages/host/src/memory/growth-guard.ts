@@ -22,7 +22,7 @@ import type { Meter } from './meter.ts';
 
 /** Entries after which the guard cleans up its lists: more than a primary can have queued. */
 const entriesMax = 4 * requestQueueMax;
-/** A collection or a full pipeline takes at least this long to finish. */
+/** When a client should retry. A garbage collection or a full pipeline takes at least this long to finish. */
 const retryAfterMs = 10;
 
 type Verdict = Pick<Refusal, 'reason' | 'message' | 'heap'>;
@@ -116,7 +116,10 @@ export class GrowthGuard<State> {
     return { reason: meter.reason, message, heap: { commands, usedBytes, neededBytes, limitBytes } };
   }
 
-  /** Scans only once the reservations take half of the free space, so that a node with plenty rarely does. */
+  /**
+   * Drops the reservations of applied requests. It scans them only once they take half of the free space, so that a
+   * node with plenty rarely does.
+   */
   private releaseApplied(replica: Replica<State>, usedBytes: number): void {
     const freeBytes = this.meter.ceilingBytes - usedBytes;
     if (2 * this.reservedBytes < freeBytes && this.reservations.length < entriesMax && this.gaps.size === 0) return;

@@ -95,7 +95,10 @@ export class ResidentMeter<State> implements Meter<State> {
     return this.usedBytes;
   }
 
-  /** The kernel frees history only for the budget, because it cannot know the members' memory. */
+  /**
+   * Proposes to trim history when memory is short, and returns whether there is any to trim. The kernel does so by
+   * itself only for the budget, because it cannot know the members' memory.
+   */
   private reclaim(replica: Replica<State>): boolean {
     if (this.usedBytes <= reclaimAbove * this.fullBytes) return false;
     if (!isInForce('elastic-history', replica.versions.inForce)) return false;

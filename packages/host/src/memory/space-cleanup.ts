@@ -17,7 +17,7 @@ import { copies, type SpareSpace, unstoredBytes } from './spare-space.ts';
 // For example, after a large table is dropped, regular checkpoints get ten seconds to replace those that hold it, and
 // then extra ones follow. If space is low, they begin at once and the history is trimmed too.
 
-/** While space is low: the time between two steps that free some, and the history that one trims. */
+/** While space is low, a step that frees some is taken every `intervalUs`, and trims `historyBytes` of history. */
 const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
 /** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
 const cleanupUs = 60_000_000;
@@ -25,7 +25,10 @@ const cleanupUs = 60_000_000;
  * A lagging replica may have skipped an extra checkpoint and kept an older one, so one more follows after this long.
  */
 const followUpUs = 5_000_000;
-/** The state must shrink by this much to be worth extra checkpoints: during a cleanup, and otherwise. */
+/**
+ * How much the state must shrink to be worth extra checkpoints: `cleanupBytes` during a cleanup, and otherwise the
+ * larger of `bytes` and `share` of its size.
+ */
 const shrunk = { cleanupBytes: mebibyte / 4, bytes: 16 * mebibyte, share: 1 / 16 } as const;
 /** With enough space, regular checkpoints get this long to replace those that hold the deleted data. */
 const regularUs = 10_000_000;
@@ -73,7 +76,7 @@ export class SpaceCleanup<State> {
     this.checkpointsOwed = checkpointsKept;
   }
 
-  /** `isLow`: no quorum has much spare space. */
+  /** `isLow` means that no quorum of voters has much spare space. */
   update(replica: Replica<State>, isLow: boolean): void {
     if (!isPaged(replica) || !replica.execution.stateLoaded) return this.report(replica);
     const { now, space } = replica;

@@ -82,7 +82,7 @@ export class SpareSpace {
     const heldBytes = log.held?.sizeBytes() ?? 0;
     this.options.disk.free((free) => {
       this.isReading = false;
-      // The disk reports an unknown size as the largest one.
+      // The disk reports unknown free space as the largest safe integer.
       this.freeBytes = free.ok && free.value < Number.MAX_SAFE_INTEGER ? free.value : undefined;
       const wasKnown = this.forCheckpoints !== undefined;
       this.bytes = this.forCheckpoints = undefined;

@@ -18,11 +18,14 @@ export class ArchiveHold<State> implements LogHold {
     return archives === undefined || archives.bytesMax === 0 ? null : archives.afterOp;
   }
 
-  /** The guards count held files as free space, so the files must go well before a write or a checkpoint needs it. */
+  /**
+   * How much log may be held for archivers. The guards count held files as free space, so the files must go well before
+   * a write or a checkpoint needs it.
+   */
   get bytesMax(): number {
     const { bytes = Infinity, forCheckpoints, lowBytes } = this.space;
     const replica = this.context.replica();
-    // That figure counts one copy of each segment.
+    // `forCheckpoints` counts one copy of each segment, so convert it back to disk space.
     const besideCheckpoints = (forCheckpoints?.bytes ?? Infinity) * (replica === undefined ? 1 : copies(replica));
     const spareBytes = Math.min(bytes, besideCheckpoints) - 2 * lowBytes;
     return Math.max(0, Math.min(this.context.host.archives?.bytesMax ?? 0, Math.floor(spareBytes)));

@@ -22,7 +22,7 @@ const stalledUs = 5_000_000;
 const isRecent = (atUs: number | undefined, nowUs: number): boolean => atUs !== undefined && nowUs - atUs <= recentUs;
 const isPrimary = <S>(r: Replica<S>): boolean => r.status === 'normal' && primaryIn(r.group, r.view) === r.self;
 
-/** A full disk is reported separately. */
+/** Whether the op is still waiting to be written. False on a full disk, which is reported separately. */
 const awaitsDisk = <S>({ wal }: Replica<S>, op: number): boolean =>
   !wal.diskFull && (wal.unwritten.has(op) || (wal.slots.get(op)?.writing ?? null) !== null);
 
@@ -172,7 +172,10 @@ function writeProblem<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], 
   return `op ${r.commit + 1} has waited ${Math.floor((nowUs - sinceUs) / 1_000_000)} s for a quorum to store it`;
 }
 
-/** A version 1 backup sends no vitals: its applied op stands for its lag, and its connections are presumed to work. */
+/**
+ * How many more voters can fail without stopping writes. A version 1 backup sends no vitals: its applied op stands for
+ * its lag, and its connections are presumed to work.
+ */
 function canLose<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], isComplete: boolean): number {
   const current = answers.filter(
     (answer) =>

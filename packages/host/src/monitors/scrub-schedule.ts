@@ -185,7 +185,10 @@ export class ScrubSchedule<State> {
       this.note('info', 'the damaged segments were repaired or replaced', {});
   }
 
-  /** A checkpoint may have written a lost segment again. One that a whole pass has not reported is no longer needed. */
+  /**
+   * Stops tracking lost segments that a checkpoint has written again, or that a whole pass has not reported and so are
+   * no longer needed.
+   */
   private settleSegments(passEnded: boolean): void {
     const store = this.options.log()?.segments;
     const settled = [...this.segments].filter(([name, pass]) => store?.has(name) === true || pass < this.passes - 1);

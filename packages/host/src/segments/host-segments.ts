@@ -140,7 +140,7 @@ export class HostSegments<State> implements SegmentSource {
     );
   }
 
-  /** See `holdState`. */
+  /** Keeps the current state readable until the returned function is called. See `holdState`. */
   hold(): () => void {
     const replica = this.options.replica();
     assert(replica !== undefined, 'a state is held only after the boot');
@@ -173,7 +173,10 @@ export class HostSegments<State> implements SegmentSource {
     return this.slowLead > slowLeadMin - 1;
   }
 
-  /** A mutation's rows are read again when they are stored, and the cache may not hold them all. */
+  /**
+   * Whether segments that are read now should be kept. A mutation's rows are read again when they are stored, and the
+   * cache may not hold them all.
+   */
   private get isKeeping(): boolean {
     return this.isSlowNow && (this.untilReadUs !== null || this.isConfined);
   }

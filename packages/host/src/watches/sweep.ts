@@ -40,7 +40,7 @@ export class Sweep<State> implements WatchHolder<State> {
     return this.unreported.has(watch);
   }
 
-  /** Not while `advance` is paused. */
+  /** Adds a watch to the sweep. It must not be called while `advance` is paused. */
   add(watch: Watch<State>, needsReport: boolean): void {
     assert(comparePlaces(this.place, watch.place) <= 0, 'a sweep has not passed a watch that joins it');
     let group = this.byFilter.get(watch.filter);

@@ -32,7 +32,9 @@ export class TopicWatches<State> {
   /** The sweep that last reached the end of the topic. */
   private head: Sweep<State> | null = null;
   private hasChanges = false;
-  /** Only one runs at a time, so no sweep moves while watches join it or leave it for another. */
+  /**
+   * The round in progress. Only one runs at a time, so no sweep moves while watches join it or leave it for another.
+   */
   private running: Working<void> | null = null;
 
   constructor(options: TopicWatchesOptions<State>) {
@@ -58,7 +60,7 @@ export class TopicWatches<State> {
     this.joining.push(watch);
   }
 
-  /** The topic may have grown. */
+  /** Notes that the topic may have new changes. */
   wake(): void {
     this.hasChanges = true;
   }
@@ -83,7 +85,10 @@ export class TopicWatches<State> {
     return work + readUs() - beforeUs;
   }
 
-  /** Each watch has its own place, so repeating the round sends no change twice. */
+  /**
+   * Discards the running round, so that it starts again. Each watch remembers how far it has come, so no change is sent
+   * twice.
+   */
   private abandonRound(): void {
     this.running = null;
     this.hasChanges = true;

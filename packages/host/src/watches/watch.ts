@@ -10,7 +10,7 @@ export interface Watch<State> {
   filter: Checksum | ChangeReader<State>;
   /** Set if the watch follows a query or a query function. It is then sent results instead of changes. */
   readonly call: LiveCall<State> | null;
-  /** Each run of a live call replaces it. */
+  /** Picks out the changes that concern this watch. For a live call, each run replaces it. */
   reader: ChangeReader<State>;
   /**
    * - `joining`: waits for a sweep.

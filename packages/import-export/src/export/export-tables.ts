@@ -136,7 +136,7 @@ async function begin(
   let bytes = sink.write(
     isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
   );
-  // They precede the rows, so that a revoked token never reads an imported one.
+  // Revocations are written before the rows, so that a revoked token can never read an imported row.
   if (!isCsv && names.length === 0 && (grant?.tables ?? null) === null) {
     const tenantIds = [...new Set(schema.tenants.map(({ tenantId }) => Number(tenantId)))];
     for await (const command of carryOverCommands(
@@ -181,7 +181,7 @@ async function exportRows(
   return now;
 }
 
-/** Only an interrupt aborts a query. */
+/** Reports an aborted query as an interrupted export, since only the user's interrupt aborts one. */
 const untilInterrupted = <T>(work: Promise<T>, rows: number): Promise<T> =>
   work.catch((error: unknown) => {
     throw reportOf(error).code === 'Aborted' ? interrupted(rows) : error;

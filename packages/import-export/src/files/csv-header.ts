@@ -148,7 +148,10 @@ class HeaderSearch {
     return values.filter((value) => this.names.has(folded(value))).length;
   }
 
-  /** One known name is not enough: `Name:,Ada` is a detail, and `user` may be a value. */
+  /**
+   * Whether the line looks like a header, because it names several known columns. One known name is not enough:
+   * `Name:,Ada` is a detail, and `user` may be a value.
+   */
   private namesColumns(line: CsvLine): boolean {
     const known = this.knownNames(line);
     return known >= 2 && known * 2 >= filled(line);

@@ -49,7 +49,9 @@ function recordOf({ line, values, quoted, padded }: CsvLine, layout: CsvLayout, 
   return { line, fields, changes };
 }
 
-/** A row of units has words above columns of numbers, and no number of its own. */
+/**
+ * Refuses a file whose first row holds units. Such a row has words above columns of numbers, and no number of its own.
+ */
 function refuseUnits([first, ...others]: readonly CsvLine[]): void {
   if (first === undefined || others.length < 2 || first.values.some(looksLikeData)) return;
   const isAboveNumbers = (value: string, i: number): boolean =>

@@ -9,7 +9,7 @@ const chunkBytes = 65_536;
 
 /** The file to import. */
 export interface ImportFile {
-  /** As the user typed it. `-` stands for stdin. */
+  /** The file's name as the user typed it. `-` stands for stdin. */
   readonly name: string;
   /** The absolute directory against which `name` is resolved. */
   readonly directory: string;

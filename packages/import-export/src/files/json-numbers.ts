@@ -18,14 +18,14 @@ export const isInexact = (token: string): boolean => !token.startsWith('"') && /
 export const isUnstorable = (token: string): boolean =>
   isLongInteger(token) || isInexact(token) || isNegativeZero(token);
 
-/** Matches every text with such a number, and few others. */
+/** A quick test that matches every JSON text with a number that cannot be stored exactly, and few other texts. */
 const mayBeUnstorable = /(?:^|[:,[])\s*(?:-?[\d.]{16}|-?[\d.]+[eE][-+]?\d{3}|-0(?![.\d]*[1-9]))/;
 
 /** The numbers of JSON text that a json column cannot store as they are. */
 export const unstorableInText = (json: string): readonly string[] =>
   mayBeUnstorable.test(json) ? (json.match(tokens) ?? []).filter(isUnstorable) : [];
 
-/** The same for a value from the JSON reader. */
+/** Lists the numbers that cannot be stored exactly in a value from the JSON reader. */
 export function unstorableIn(value: unknown): readonly string[] {
   if (typeof value === 'bigint') return [String(value)];
   if (value instanceof Numeral) return isUnstorable(value.text) ? [value.text] : [];

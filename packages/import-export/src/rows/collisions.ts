@@ -29,7 +29,10 @@ export class Collisions {
     else this.seen.set(value, { line, field, form });
   }
 
-  /** Two fields that collide. With too many values to compare, two whose forms leave a collision possible. */
+  /**
+   * Two fields that collide. If there were too many values to compare, two fields whose forms make a collision
+   * possible.
+   */
   pair(): readonly [Sample, Sample] | null {
     return this.found ?? (this.isComplete ? null : ([...this.mixed.values()][0] ?? null));
   }

@@ -119,7 +119,7 @@ async function check(
   return { name, path, source, target, plan, from, flags, advice };
 }
 
-/** It never falls, so the highest that a replica reports is in force. */
+/** The cluster's protocol version. It never falls, so the highest that any replica reports is in force. */
 async function versionInForce(client: Database): Promise<number> {
   const { replicas } = await client.status();
   return Math.max(0, ...replicas.map((replica) => (replica.reachable ? replica.versionInForce : 0)));

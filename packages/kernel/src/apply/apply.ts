@@ -49,7 +49,7 @@ export interface CommittedCommand<C = LoggedCommand> {
   readonly version?: number;
   /** Whether `applyBatch` rejects it too if the command before it met a shared limit. */
   readonly isChained?: boolean;
-  /** Its sender, if the log describes one. That needs protocol version 4. */
+  /** The command's sender, if the log describes one, which it can from protocol version 4. */
   readonly owner?: OutcomeOwner | undefined;
   /** Its caller's share of the idempotency window. That needs protocol version 6. */
   readonly share?: string | undefined;
@@ -79,13 +79,16 @@ function reject(draft: Draft, error: KernelError): Outcome {
   return { ok: false, error, position: draft.position };
 }
 
-/** A frozen tenant still takes these: an application's start-up commands, and transactions that only read. */
+/**
+ * Whether a command has no effect, so that even a frozen tenant accepts it. That covers an application's start-up
+ * commands, and transactions that only read.
+ */
 const changesNothing = (draft: Draft, command: Parsed): boolean =>
   command.type === 'Transaction'
     ? partsOf(command).length === 0 && command.result === undefined && command.failure === undefined
     : isSkipped(draft, command);
 
-/** A retry may succeed after these, although not soon. */
+/** Rejections whose cause is temporary: a retry may succeed, although not soon. */
 const passingCodes: readonly KernelError['code'][] = ['TenantFrozen', 'MoveConflict'];
 
 /** Runs a command that was not seen before. */

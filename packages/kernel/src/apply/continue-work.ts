@@ -40,7 +40,10 @@ function readyBuild({ buildTurns: { withoutText }, spentInOp }: Draft, first: Un
   return withoutText.size === 0 ? undefined : nextBuild(withoutText, intOfKey(first.key));
 }
 
-/** All slices have one size, so that no pattern of large and small commands favours a tenant. */
+/**
+ * Gives the tenants' background builds one slice each in turn. All slices have one size, so that no pattern of large
+ * and small commands favours a tenant.
+ */
 function takeTurns(draft: Draft, rows: number): void {
   let dueRows = draft.buildTurns.dueRows + rows;
   let { tenantId } = draft.buildTurns;

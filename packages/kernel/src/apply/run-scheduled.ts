@@ -209,7 +209,9 @@ export function calledTransaction(
   return decoded && guardedBy(decoded, transaction);
 }
 
-/** A timer is run at most once in a command, so that its name identifies its run. */
+/**
+ * Runs a timer that calls a mutation. A timer is run at most once in a command, so that its name identifies its run.
+ */
 function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf: RunOf): 'handled' | 'blocked' {
   const { tenantId } = due;
   const isRewritten = (): boolean => draft.table(tenantId, timersTable)?.rows.get(key)?.version === draft.position;
@@ -271,7 +273,10 @@ function recordCall(
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }
 
-/** A timer keeps its place after one conflict. After more it steps back, so that it cannot block the others for good. */
+/**
+ * Reschedules a timer whose run met a conflict. It keeps its place after the first. After further ones it is postponed,
+ * so that it cannot block the other timers for good.
+ */
 function noteConflict(draft: Draft, key: string, { lastError }: TimerRow, { tenantId, dueAt }: DueCall): void {
   const { timestamp } = draft;
   const retryAt = lastError === 'Conflict' ? timestamp + 1 + Math.min(timestamp - dueAt, timerBackoffUsMax) : dueAt;

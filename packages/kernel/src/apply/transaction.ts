@@ -153,7 +153,10 @@ function applyChanges(draft: Draft, command: Transaction<PackedFields>): KernelE
 
 const noReads: readonly never[] = [];
 
-/** A precondition may have been computed from a read that has changed. Its failure then says nothing about a new run. */
+/**
+ * Checks whether one of the transaction's first reads has changed. A failed precondition may have been computed from
+ * such a read, and could then succeed in a new run.
+ */
 function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<PackedFields>): KernelError | undefined {
   for (let i = 0; i < reads.length && ((reads[i] as Read<PackedFields>).after ?? 0) === 0; i++) {
     const problem = readProblem(draft, tenantId, reads[i] as Read<PackedFields>, null);
@@ -194,7 +197,10 @@ function applyParts(draft: Draft, transaction: Transaction<PackedFields>): Kerne
 /** What a result takes in a reply beyond its text. */
 const resultOverheadBytes = 32;
 
-/** The result has the form of a returned row, so the limits of replies and the erasure of deleted tenants cover it. */
+/**
+ * Stores the result of a function's run, or returns its failure. The result has the form of a returned row, so the
+ * limits of replies and the erasure of deleted tenants cover it.
+ */
 function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, json: string): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   if (failure !== undefined) return callFailure(tenantId, failure, json);

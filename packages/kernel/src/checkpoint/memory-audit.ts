@@ -65,7 +65,10 @@ export class Auditor {
   }
 }
 
-/** A corrupted length or offset can make a read fail before any hash is compared. */
+/**
+ * Takes one step of the audit, and reports an exception as damage. A corrupted length or offset can make a read fail
+ * before any hash is compared.
+ */
 function advance(audit: Audit): IteratorResult<undefined, string | null> {
   try {
     return audit.next();

@@ -30,7 +30,10 @@ export class Cells {
   private kept: PackedWriter | null = null;
   private readonly table: Layout;
   private readonly places: readonly number[];
-  /** By place. Null if none of `places` is a decimal, whose text does not sort as its value does. */
+  /**
+   * For each place, whether it holds a decimal, whose text does not sort as its value does. Null if none of `places`
+   * does.
+   */
   private readonly isDecimal: boolean[] | null = null;
 
   constructor(table: Layout, places: readonly number[]) {

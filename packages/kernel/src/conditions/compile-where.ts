@@ -45,7 +45,10 @@ type CompileRelated = (name: string, given: unknown) => Compiled | undefined;
 /** Up to this many values of an `in` are compared one by one. */
 const shortListMax = 8;
 
-/** Earlier versions compare every list that way, and the work of a query in the log is replicated behaviour. */
+/**
+ * Whether an `in` list is searched rather than compared one by one. Earlier protocol versions never search, which must
+ * stay so because the work of a query in the log is replicated behaviour.
+ */
 const isSearched = (length: number, version: number): boolean => length > shortListMax && rulesIn(version).hasLongLists;
 
 /** A column, or a path into one, with the condition's options. */
@@ -84,7 +87,7 @@ function compilePrefix(target: Target, operator: Operator, value: Value): Compil
   return ok(testOf(place, operator, operand, comparableOf(column.type, cell)));
 }
 
-/** A test for the values of a map from operands. */
+/** A test of whether the column at `place` has one of the listed values. */
 export function oneOf(
   place: number,
   listed: ReadonlyMap<string, Comparable>,

@@ -18,7 +18,7 @@ export interface DecodedTest {
   readonly operands: readonly Scalar[];
   /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
   readonly composites: readonly string[];
-  /** Both again, for a long list. */
+  /** The operands as sets, for searching a long list. */
   readonly sets: { readonly operands: ReadonlySet<Scalar>; readonly composites: ReadonlySet<string> } | null;
   readonly ignoreCase: boolean;
   readonly folding: Folding;

@@ -67,7 +67,7 @@ export class Matcher {
     return this.holds(this.predicate);
   }
 
-  /** Validation has bounded the depth. */
+  /** Evaluates a predicate. The recursion is safe, because validation has bounded its depth. */
   private holds(predicate: Predicate): boolean {
     switch (predicate.kind) {
       case 'test':

@@ -10,7 +10,7 @@ export interface Test {
   readonly kind: 'test';
   readonly place: number;
   readonly operator: Operator;
-  /** That of the operator. 0: it tests for a prefix. */
+  /** The comparison results that the operator accepts. 0 means that it tests for a prefix instead. */
   readonly accepts: number;
   /** A key part, or for json its canonical text. Empty for null in a column that is never null. */
   readonly operand: string;

@@ -50,7 +50,7 @@ export function indexEstimate(state: KernelState, table: TableState, places: rea
 /** Characters after which the sample for a text index ends. */
 const sampledTextMax = 65_536;
 
-/** The same for a text index. */
+/** Estimates the size of a text index from a sample of rows. */
 export function textIndexEstimate(state: KernelState, table: TableState, places: readonly number[]): number {
   const sizes: number[] = [];
   let length = 0;

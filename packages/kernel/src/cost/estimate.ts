@@ -30,11 +30,14 @@ type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
 const countedKeysMax = 256;
 /** A search in a table of up to this many rows cannot cost much more than its estimate. */
 const smallTableRowsMax = 1_000;
-/** A search of up to this many rows has too few misses to be worth a trial. */
+/** A search of up to this many rows causes too few cache misses to be worth trying out beforehand. */
 const fewRowsMax = 64;
 /** Searches of one request that are tried, each for one slice. */
 const trialsMax = 4;
-/** Less work has too few misses to be worth a prefetch, unless writes are already waiting for the disk. */
+/**
+ * The least work for which a write is prefetched, unless writes are already waiting for the disk. Less causes too few
+ * cache misses.
+ */
 const prefetchedWorkMin = fewRowsMax * bulkWork.row;
 const fewWordsBytesMax = 1_024;
 
@@ -152,7 +155,7 @@ const rowCopies = 3;
 /** Bytes of a text index for each byte of text, if no word repeats. */
 const wordBytesPerByte = 24;
 
-/** For `rows` rows, each with values of `sentBytes`. */
+/** Estimates the budget that a write takes for `rows` rows, each of which was sent with `sentBytes` of values. */
 function rowsBudgetBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: number, rows: number): number {
   const table = state.tables.get(namedKey(write.tenantId, write.table));
   if (table === undefined) return 0;
@@ -204,7 +207,7 @@ const schemaBytes = 16_384;
 /** The size of a small row in a part of a moving tenant. */
 const partRowBytes = 64;
 
-/** About the most rows that a step stores. */
+/** An estimate of the most rows that a step of a move can store. */
 const partRows = (move: MoveTenant): number => (move.step === 'store' ? Math.ceil(move.part.length / partRowBytes) : 0);
 
 /** The most rows that the command can update. At least one, since earlier commands may be about to insert some. */
@@ -359,6 +362,9 @@ export class WorkEstimate {
 export const heapGrowthBytes = (state: KernelState, command: ClientCommand): number =>
   estimate(command).heap(state, command);
 
-/** The same for the budget, which counts the heap too. `sentBytes`, its share of the request, stands for its values' size. */
+/**
+ * Estimates how much of the budget a command will take, including its heap. `sentBytes`, its share of the request,
+ * stands in for the size of its values.
+ */
 export const budgetGrowthBytes = (state: KernelState, command: ClientCommand, sentBytes: number): number =>
   heapGrowthBytes(state, command) + estimate(command).bytes(state, command, sentBytes);

@@ -33,7 +33,7 @@ export const repeatedBytesMax = 2_097_152;
 
 /** What the command being applied is given, and what it reports. None of it is part of the state. */
 export class CommandContext {
-  /** Its `CommittedCommand.rowsMax`. A rollback clears it. */
+  /** The `rowsMax` of the `CommittedCommand` that is being applied. A rollback clears it. */
   rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
   mutationWriter: RunWriter | null = null;

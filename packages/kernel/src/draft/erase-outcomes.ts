@@ -12,7 +12,7 @@ import { findMove } from './move-record.ts';
 
 // Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
 
-/** These rejections hold only numbers, ids and addresses. */
+/** Rejections that need not be erased, because they hold only numbers, ids and addresses. */
 const harmless: readonly KernelErrorCode[] = [
   'TenantNotFound',
   'TenantMoved',

@@ -21,7 +21,7 @@ const intBytes = 8;
 /** Orders the tables by tenant and first expiry. Undefined if none of the table's rows expires. */
 export const timerKey = (table: TableState): string | undefined => timerKeyOf(table, table.expiries.ascend().key);
 
-/** The same, given the table's first `expiryKey`. */
+/** The key under which a table's earliest expiry is queued, given its first `expiryKey`. */
 export const timerKeyOf = ({ tenantId, name }: TableState, first: string | undefined): string | undefined =>
   first === undefined ? undefined : tenantKey(tenantId) + first.slice(0, intBytes) + name;
 

@@ -22,7 +22,10 @@ export const windowTenant = (command: LoggedCommand): number => (usesTenantWindo
 export const hasFingerprint = (command: ClientCommand): boolean =>
   command.type === 'Transaction' && command.fingerprint !== undefined;
 
-/** A retry may come from a client with another definition, or from one that sends no types. */
+/**
+ * The command without its expected types, which must not affect whether a retry counts as the same command. The retry
+ * may come from a client with another definition, or from one that sends no types.
+ */
 const withoutTypes = (command: object): object =>
   (command as Expecting).types === undefined ? command : { ...command, types: undefined };
 

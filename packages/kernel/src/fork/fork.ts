@@ -34,7 +34,10 @@ export interface ForkedOp {
 const failed = callNotRun();
 const undone = callNotRun();
 
-/** Only the log knows what other tenants have left of the budget. Packing a rejection would sort the columns of its key. */
+/**
+ * Whether a rejection that arose on a fork can be logged as it is. `QuotaExceeded` cannot, because only the log knows
+ * what other tenants have left of the budget. Nor can one whose key has unsorted columns, which packing would reorder.
+ */
 function mayBeLogged(error: KernelError): boolean {
   const names = 'key' in error ? Object.keys(error.key ?? {}) : [];
   return error.code !== 'QuotaExceeded' && names.every((name, i) => (names[i - 1] ?? '') < name);
@@ -279,7 +282,7 @@ export class Fork {
     return hasSucceeded;
   }
 
-  /** Null if the log must repeat the run's commands. */
+  /** The rows that a run has changed. Null if the log must hold the run's commands instead. */
   private changesOf(
     { writes: parts, rejection: error }: Recording,
     writer: MutationWriter,

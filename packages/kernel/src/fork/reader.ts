@@ -51,7 +51,10 @@ export type Source =
   | { readonly table: string; readonly key: Row }
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
-/** A handler can safely build a small new overlay itself, and most maps are not read at all. */
+/**
+ * Undoes later writes in an old version of a map before a handler reads it. A small new overlay is left for the handler
+ * to build, which is safe, because most maps are not read at all.
+ */
 function catchUp(map: RecordMap<unknown> | undefined): void {
   if (map === undefined) return;
   const { writes, overlayBytes } = map.backlog;
@@ -82,7 +85,7 @@ export class PresentQuery {
   answered: Answered | undefined;
   private running: SlicedWork<Answered> | null;
 
-  /** Without `isWatched`, its source lacks the levels of its `with`, which only a live query needs. */
+  /** With `isWatched`, the query also records which relations its `with` has followed. Only a live query needs that. */
   constructor(state: KernelState, query: Query, isWatched = true) {
     const followed: FollowedRelation[] | undefined = isWatched ? query.with && [] : undefined;
     this.source = followed === undefined ? { query } : { query, followed };

@@ -34,7 +34,7 @@ import { isSignedOut } from '../state/sign-outs.ts';
 import type { TableState } from '../state/state.ts';
 import type { Reader, ReadState } from './reader.ts';
 
-/** No command has the position 0. */
+/** Stands for a run that is outdated. Its position 0 matches no command. */
 const staleRun: LoggedMutation = { position: 0, digest: null, changes: null };
 
 type Part = Parsed<TransactionPart['type']>;

@@ -13,7 +13,7 @@ import { Pageable } from './pageable.ts';
 const shapeOffset = 32;
 const keyLengthOffset = 34;
 const keyOffset = 36;
-/** In the key length: the row before is stored as a difference (row-difference.ts). */
+/** A flag in the key's length, which says that the old row is stored as a difference (row-difference.ts). */
 const differenceFlag = 0x8000;
 
 /** The start of a block, which holds whole changes. */

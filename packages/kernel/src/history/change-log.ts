@@ -95,7 +95,10 @@ function shapeIndex(chunk: ChangeChunk, table: string, columns: readonly Column[
   return equalShapeIndex(chunk, table, columns);
 }
 
-/** Equal columns may be different objects on different replicas, so their hash decides. */
+/**
+ * The index of this table and its columns among the chunk's shapes, which gain it if it is new. Shapes are compared by
+ * hash, because equal columns may be different objects on different replicas.
+ */
 function equalShapeIndex(chunk: ChangeChunk, table: string, columns: readonly Column[]): number {
   const hash = columnsHash(columns);
   const found = chunk.shapes.findIndex((shape) => shape.table === table && isSameHash(shape.hash, hash));

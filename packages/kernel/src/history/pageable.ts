@@ -45,7 +45,7 @@ export class Pageable<T extends object> {
     return (stored === null ? this.value : stored.loader.cache.peek(stored.name)?.value) as T | undefined;
   }
 
-  /** Its segment, if that is known to be among the loader's. */
+  /** The name of the value's segment, if it is known to be stored where this loader reads. */
   nameIn(loader: Loader<T>): Checksum | undefined {
     return this.stored?.loader === loader ? this.stored.name : undefined;
   }

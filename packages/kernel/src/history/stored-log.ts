@@ -24,7 +24,10 @@ export interface StoredChangeLog {
   readonly branches: readonly Checksum[];
   /** Whether a change in memory does not match its hash. The result must not be used then. */
   readonly isDamaged: boolean;
-  /** Each releases the memory of one stored part, in every state that has it. Call them in order: a node follows its children. */
+  /**
+   * Functions that each release the memory of one stored part, in every state that has it. Call them in order, because
+   * a node comes after its children.
+   */
   readonly releases: readonly (() => void)[];
 }
 

@@ -23,7 +23,7 @@ const channelsMax = 1_024;
 /** Chunks whose changes one trim examines one by one: a few milliseconds. Further chunks count as a whole. */
 export const examinedChunksMax = 64;
 
-/** FNV-1a. */
+/** The number of a channel: the FNV-1a hash of its kind and name. */
 export function channelOf(kind: 'table' | 'topic' | 'inbox', name: string): Channel {
   const text = kind + name;
   let hash = 0x811c9dc5;

@@ -52,10 +52,13 @@ export const alterationBuild = ({ key }: TableState, { created }: Alteration): B
   created,
 });
 
-/** Builds are in order of creation. One command can create several, and its alteration follows the indexes that it needs. */
+/**
+ * The key that sorts builds in order of creation. Among the builds of one command, an alteration comes after the
+ * indexes that it needs.
+ */
 const workKey = ({ kind, key, created }: Build): string => intKey(created) + (kind === 'alteration' ? '\u00ff' : key);
 
-/** Every key of a build starts with its tenant's. */
+/** A build's key in the queue. It starts with the tenant's key, which is taken from the start of the build's own. */
 const queueKey = (build: Build): string => tenantKey(intOfKey(build.key)) + workKey(build);
 
 /** Takes a queue in which this build was listed or removed. */

@@ -10,7 +10,7 @@ type Variant = readonly [letter: string, folded: string];
 
 let variants: ReadonlyMap<string, readonly Variant[]> | undefined;
 
-/** By the first byte of the result. */
+/** The letters that case folding changes, grouped by the first byte of their folded form. */
 function variantTable(): ReadonlyMap<string, readonly Variant[]> {
   if (variants !== undefined) return variants;
   const built = new Map<string, Variant[]>();

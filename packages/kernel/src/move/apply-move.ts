@@ -159,7 +159,10 @@ const finish: Step<'finish'> = (draft, command, record) => {
   return update(draft, command.tenantId, { phase: 'moved' });
 };
 
-/** A `discarded` record names a copy only if that copy has never served, because the source may then serve again. */
+/**
+ * Discards the target's copy. A `discarded` record names a copy only if that copy has never served, because the source
+ * may then serve again.
+ */
 const discard: Step<'discard'> = (draft, command, record) => {
   const { tenantId, copy } = command;
   if (isIn(record, command, 'arriving')) {

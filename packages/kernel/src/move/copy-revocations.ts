@@ -23,7 +23,10 @@ type Cells = Revocation['cells'];
 /** Each arriving tenant repeats its source's subjects. From this many entries on they share one, so that the list does not fill. */
 const scopedEntriesMax = revocationsMax / 2;
 
-/** The target logs the cursor, so that must not hold a subject either. No key starts with `#`. */
+/**
+ * Marks a place among the revocations by a hash, because the target logs the cursor and it must not reveal a subject.
+ * No real key starts with `#`.
+ */
 const bookmarkOf = ({ a, b, c, d }: Revocation): string => `#${new Digest(a, b, c, d).hex()}`;
 
 /** The key from which a pass continues. If the marked entry has been pruned or renewed, the pass starts again. */

@@ -12,7 +12,10 @@ import { findTenant, type IndexState, type KernelState, type TableState, type Te
 /** A state or a draft. */
 type Holder = Omit<KernelState, 'spent' | 'metrics' | 'branch'>;
 
-/** A pause stays behind, because it only shares one cluster's time among its tenants. */
+/**
+ * The tenant's entry as a move carries it. Its pause is left behind, because that only shares one cluster's time among
+ * its tenants.
+ */
 export const carriedTenant = (state: Holder, tenant: TenantState): Plain =>
   tenantPlain({
     ...tenant,

@@ -17,7 +17,7 @@ export const itemKinds = {
   row: 5,
   /** A row's key. */
   removal: 6,
-  /** Its position and value. */
+  /** A stored outcome: its position and its value. */
   outcome: 7,
   version1Outcome: 8,
   /** A position, and the most outcomes to remove below it. */
@@ -32,7 +32,10 @@ export const itemKinds = {
 
 /** Bytes of items after which a part ends, by default and at most. With one more item and its headers, it fits a request. */
 export const partBytesDefault = 524_288;
-/** A larger item is sent in fragments of this size. Any row is smaller: one that keeps changing would never be complete. */
+/**
+ * A larger item is sent in fragments of this size. Every row fits in one, because a row that kept changing between its
+ * fragments would never be complete.
+ */
 const fragmentBytes = 327_680;
 /** Outcomes that one item evicts. */
 export const evictedOutcomesMax = 256;

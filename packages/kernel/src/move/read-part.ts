@@ -58,7 +58,10 @@ function readChunk(out: PartWriter, writer: MutationWriter, chunk: FullChunk): b
   return true;
 }
 
-/** A log loses only whole chunks. If trimming has passed the cursor, the copy continues from the floor. */
+/**
+ * Adds the tenant's history to a part. A log loses only whole chunks. If trimming has passed the cursor, the copy
+ * continues from the floor.
+ */
 function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
   if (log === undefined) return true;
   const { cursor } = out;

@@ -190,7 +190,7 @@ class ItemStore {
     return this.table.lastId === lastId;
   }
 
-  /** The row may have come and gone between two parts. */
+  /** Removes a row from the copy. It may be absent, if it was inserted and deleted between two parts. */
   private removal(table: TableState, key: string): boolean {
     if (key.length > keyBytesMax) return false;
     const old = table.rows.get(key);

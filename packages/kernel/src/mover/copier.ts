@@ -13,7 +13,10 @@ import {
 } from './requests.ts';
 import { settle } from './settle.ts';
 
-/** The copy has caught up once this many parts make it current. The round under the fence is then no longer. */
+/**
+ * The copy counts as caught up once a round needs at most this many parts. The last round, during which writes are
+ * fenced, is then just as short.
+ */
 const caughtUpPartsMax = 4;
 /** A longer round shows that the fence has ended, or that the copy has started again. */
 const fencedPartsMax = 16;
@@ -96,7 +99,7 @@ export class Copier {
     return answer.type === 'applied' ? null : setbackOf('source', answer);
   }
 
-  /** Stores parts until one is current. */
+  /** Copies parts to the target until it has caught up with the source. */
   private *round(stage: 'copying' | 'following' | 'switching'): Moving<CopyRound | Setback | MoveOutcome> {
     const { arriving, copy } = this;
     const isFenced = stage === 'switching';

@@ -8,14 +8,16 @@ import { noSteps, type Step } from './rehearsal.ts';
 
 /** Rows that one step passes, and a miss repeats. */
 const passedMax = 8;
-/** A run can have more than its share of a slice's entries. */
+/** Prefetch this much more of each sorted run, because one can supply more than its share of a slice's entries. */
 const mergeMargin = 1.25;
 /** Bounds the steps for an index that is far larger than its runs. */
 const earlierPerMergedMax = 8;
 
 type MapIn = (state: KernelState) => ByteMap<unknown> | undefined;
 
-/** Each step leads to the next, so the scan ends at the first that is skipped. */
+/**
+ * A step that reads part of a map and returns the step for the next part. Skipping one step therefore ends the scan.
+ */
 const mapStep = (mapIn: MapIn, from: string, count: number): Step => ({
   kind: 'row',
   run: (state) => {

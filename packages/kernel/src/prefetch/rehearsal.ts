@@ -17,7 +17,7 @@ export type Step = PrefetchStep<KernelState>;
 
 export const noSteps: readonly Step[] = [];
 
-/** More than one op can do. */
+/** The limit on a rehearsal's work. It is more than one op can do. */
 const workMax = 3 * bulkWorkMax;
 /** Per step. They bound what a miss repeats. */
 const childrenMax = 32;
@@ -87,7 +87,10 @@ export class Rehearsal {
     return { kind: 'lookup', run };
   }
 
-  /** The last cascade of a command may begin just below the limit. */
+  /**
+   * Whether enough rows have been reached. It allows twice the limit, because the last cascade of a command may begin
+   * just below it.
+   */
   private isFull(reached: Reached): boolean {
     return reached.size > 2 * cascadeRowsMax || this.isSpent;
   }
@@ -124,7 +127,10 @@ export class Rehearsal {
     });
   }
 
-  /** One row can have thousands of words, so their entries become steps of their own. */
+  /**
+   * Tries a write on a throwaway draft, to load what it reads. One row can have thousands of indexed words, so their
+   * entries are returned as further steps.
+   */
   private rehearse(state: KernelState, write: (draft: Draft) => unknown): readonly Step[] {
     const draft = new Draft({ ...state, branch: forkBranch });
     const steps: Step[] = [];

@@ -72,7 +72,7 @@ function answerFrom(
   return ok(answer);
 }
 
-/** The page's limit keeps this scan within the limits of the log. */
+/** Answers a query that has a fixed plan. The page's limit keeps this scan within the limits of the log. */
 function* answerPlanned(state: QueryState, source: Source, { prepared, route, work }: PlannedQuery): Steps<Answered> {
   const { table, effort } = source;
   const wanted = prepared.query.with;
@@ -158,7 +158,10 @@ function* aggregate(
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
 }
 
-/** It takes no expressions, because a form cannot tell their constants from its sizes and names. */
+/**
+ * Resolves a grouping once for each form of query. It is not for queries with expressions, because a form cannot tell
+ * their constants from its sizes and names.
+ */
 const resolveGroups = oncePerForm(['groupBy', 'aggregates'], (table, asked) => {
   const grouping = groupingOf(table, asked);
   return grouping.ok ? ok({ grouping: grouping.value, groups: groupTable(grouping.value, table) }) : grouping;

@@ -26,7 +26,7 @@ export type Violation =
   | { readonly kind: 'type'; readonly name: string; readonly value: string; readonly type: string }
   | { readonly kind: 'reference'; readonly name: string; readonly value: string; readonly table: string };
 
-/** Replicated state too, as part of `alterationProblem`. */
+/** Describes a row that violates a constraint. The text is replicated state, as part of `alterationProblem`. */
 export function violationText(table: string, key: Row, violation: Violation): string {
   const row = `row ${showKey(key)} of table "${table}"`;
   const { name } = violation;

@@ -43,7 +43,7 @@ const problemLengthMax = 262_144;
 
 const textOf = (value: unknown): string => (typeof value === 'string' && isWellFormed(value) ? value : '');
 
-/** A client's transaction can hold any text. */
+/** Parses the description of an invalid input. It trusts nothing, because a client's transaction can hold any text. */
 function readInputProblem(json: string): { readonly message: string; readonly fields: readonly FieldError[] } {
   try {
     const problem = JSON.parse(json.slice(0, problemLengthMax)) as { message: unknown; fields: FieldError[] };

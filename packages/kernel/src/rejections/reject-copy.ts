@@ -16,7 +16,7 @@ export const invalidPart = (tenantId: number): KernelError =>
 export const incompleteCopy = (tenantId: number): KernelError =>
   moveConflict(tenantId, 'digest', "the copy's tables do not fit together");
 
-/** Only a read returns it, so it is never stored. */
+/** The replica cannot serve this part of a move. Only a read returns this error, so it is never stored. */
 export const partUnavailable = (tenantId: number): KernelError => ({
   ...stateTransitionFailed(
     `this replica is behind the copy of tenant ${tenantId}, or its move has ended; ask the primary`,

@@ -151,7 +151,7 @@ export const relatedRowsTooMany = defineInTable(
   }),
 );
 
-/** Never stored: a query in the log has no time limit. */
+/** A query ran out of time. This error is never stored, because a query in the log has no time limit. */
 export const queryTooSlow = (at: TableName, limitMs: number): KernelError =>
   overLimit(
     at,

@@ -29,7 +29,7 @@ export const timerColumns: readonly Column[] = [
 /** The queues of a tenant's timers that wait for another try, created by the first of them. No query reads it. */
 export const retriesTable = '$retries';
 
-/** The first three are the key. */
+/** The first three columns form the primary key. */
 export const retryColumns: readonly Column[] = [
   column('function', 'text'),
   column('place', 'timestamp'),
@@ -60,7 +60,7 @@ export const actionColumns: readonly Column[] = [
 export const readyActionsTable = '$readyActions';
 export const failedActionsTable = '$failedActions';
 
-/** All three are the key. */
+/** All three columns form the primary key. */
 export const actionListColumns: readonly Column[] = [
   column('action', 'text'),
   column('since', 'timestamp'),
@@ -70,7 +70,7 @@ export const actionListColumns: readonly Column[] = [
 /** The subjects and sessions that a tenant has revoked. */
 export const signOutsTable = '$signOuts';
 
-/** The first two are the key. */
+/** The first two columns form the primary key. */
 export const signOutColumns: readonly Column[] = [column('kind', 'text'), column('name', 'text'), column('at', 'int')];
 
 /** The highest generated ids of tables that the tenant lacks, because they were created after a restore's target. */

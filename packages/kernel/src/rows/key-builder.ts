@@ -30,7 +30,7 @@ export class KeyBuilder {
       this.add(packedKeyPart(column, packed, at));
   }
 
-  /** The same for a column of integers that takes no null. */
+  /** Adds the key part of an integer column that takes no null, which is always eight bytes. */
   addWord({ data }: Packed, at: number): void {
     if (this.length + 8 > pendingBytesMax) this.add('');
     const { pending, length } = this;

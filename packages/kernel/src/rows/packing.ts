@@ -9,7 +9,7 @@ import { isDropped } from './columns.ts';
 export const jsonBit = 1 << 16;
 export const droppedBit = 1 << 17;
 const uuidBit = 1 << 18;
-/** It holds integers and no null, so its key part is eight bytes. */
+/** Marks a column that holds integers and no null, so that its key part is eight bytes. */
 export const wordBit = 1 << 19;
 
 /** Whether a packed value with this tag is a cell of the column as it stands. */

@@ -15,7 +15,10 @@ function wasRenamed({ replaced }: TableState, name: string): boolean {
   return replaced.some(([id]) => id === wanted);
 }
 
-/** A missing table or column passes, unless the column has another name now. The call itself fails if it needs one. */
+/**
+ * Checks the types that a client expects against the schema. A missing table or column passes, unless the column was
+ * renamed: the call itself will fail if it needs what is missing.
+ */
 export function typesProblem(
   schema: Pick<KernelState, 'tables' | 'projections'> &
     Partial<Pick<Draft, 'table'>> & { readonly version?: number | undefined },

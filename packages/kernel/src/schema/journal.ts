@@ -21,7 +21,7 @@ export const copiedTablesMax = tablesPerTenantMax + redefinedTablesMax;
 
 export const lastSequence = ({ rows }: TableState): number => intOfKey(rows.descend().key ?? intKey(0));
 
-/** The journal has every entry after this one. */
+/** The sequence number at which the journal begins. No later entry is missing. */
 export const firstSequence = (journal: TableState): number => lastSequence(journal) - journal.rows.size + 1;
 
 export function beginJournal(draft: Draft, tenantId: number, sequence = 0): void {
@@ -35,7 +35,10 @@ function overflow(draft: Draft, tenantId: number): void {
   beginJournal(draft, tenantId, lastSequence(ownMoveTable(draft, '$journal', tenantId)) + 1);
 }
 
-/** A fork's writes are noted when the log applies them. */
+/**
+ * Whether writes must be noted for the copy of a tenant that is moving away. A fork's writes are not, because they are
+ * noted when the log applies them.
+ */
 const keepsJournal = (draft: Draft, tenantId: number): boolean =>
   draft.tenant(tenantId)?.move?.phase === 'leaving' && draft.edit.branch !== forkBranch;
 

@@ -43,7 +43,7 @@ export function formatCursor(cursor: PartCursor): string {
   return toHex(writer.take());
 }
 
-/** Leaves space to count on, and is above every position. */
+/** The largest number in a cursor. It is above every position, yet far enough below 2^53 to be incremented safely. */
 const numberMax = 2 ** 53 - 2 ** 32;
 
 /** Undefined if the text is malformed. */

@@ -117,7 +117,7 @@ export function asAltered(table: TableState, alteration: Alteration, key: string
   return sealed.countedBytes(1) - overheads[1].rowBytes > rowBytesMax ? { kind: 'size', name: '' } : sealed;
 }
 
-/** A row that has been tested against the alteration. */
+/** Converts a row that is already known to satisfy the alteration. */
 function testedRow(table: TableState, alteration: Alteration, key: string, row: RowView): RowView {
   const altered = asAltered(table, alteration, key, row);
   assert(!isViolation(altered), 'a row that an alteration covers can be converted');

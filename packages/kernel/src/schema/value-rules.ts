@@ -37,7 +37,7 @@ export function compileRules(table: TableState, version?: number): Result<ValueR
   }
   if (required.length + listed.length + checks.length === 0) return ok(null);
   const any: Predicate = { kind: 'or', parts: checks.map(({ opposite }) => opposite) };
-  // Not the table itself, which would keep its rows alive.
+  // Pass only the layout. A reference to the table itself would keep its rows in memory.
   const opposite = new Matcher(any, { columns, defaults });
   const work = opposite.extraWork + ((required.length + listed.length) >> 1);
   return ok({ required, listed, checks, opposite, work, passes: countPasses(any) });

@@ -43,7 +43,10 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
 /** Returned rows make an outcome much larger. They count against no quota, so they must give way to other tenants' rows. */
 const guaranteedOutcomeBytes = 1_024;
 
-/** Protocol version 1 stores no compact success, and guarantees every outcome. */
+/**
+ * The bytes of an outcome beyond those that are guaranteed. They are always 0 under protocol version 1, which stores no
+ * compact success.
+ */
 const excessOf = ({ isCompactSuccess, bytes }: OutcomeView): number =>
   isCompactSuccess ? Math.max(0, bytes - guaranteedOutcomeBytes) : 0;
 

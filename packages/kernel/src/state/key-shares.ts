@@ -57,7 +57,10 @@ const decodeTotals = (value: string | undefined): ShareTotals =>
 export const totalsOf = ({ records }: KeyShares, share: string): ShareTotals =>
   decodeTotals(records.get(kinds.totals + share));
 
-/** If the record holds a share's totals: those, and the keys of the records that rank it. */
+/**
+ * Decodes a record of a share's totals, and derives the keys of the records that rank it. Undefined for any other kind
+ * of record.
+ */
 export function readTotals(key: string, value: string): { totals: ShareTotals; rankKeys: string[] } | undefined {
   if (!key.startsWith(kinds.totals)) return undefined;
   const totals = decodeTotals(value);

@@ -51,8 +51,11 @@ export function readGaps(pairs: readonly Plain[], position: number): readonly Ga
   return gaps;
 }
 
-/** More than any cluster comes to, and few enough for thousands of restores, one after the other, within safe integers. */
+/**
+ * The range of positions reserved for one cluster. No cluster uses that many, and thousands of successive restores
+ * still fit in a safe integer.
+ */
 export const positionsOfOneCluster = 2 ** 40;
 
-/** The position behind which the cluster began that came to this one. */
+/** The start of the range that holds this position, after which its cluster began. */
 export const foundingPosition = (position: number): number => position - (position % positionsOfOneCluster);

@@ -142,7 +142,10 @@ export function isRevoked(
   );
 }
 
-/** More than a node has connections. Hashing takes ten times as long as the rest of a check. */
+/**
+ * How many hashes of subjects are cached, which is enough for all of a node's connections. Hashing takes ten times as
+ * long as the rest of a check.
+ */
 const subjectHashesMax = 65_536;
 const subjectHashes = new Map<string, string>();
 

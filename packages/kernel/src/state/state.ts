@@ -47,9 +47,12 @@ export interface Rate {
 
 /** The times before which a tenant's due work waits, in microseconds since 1970. From protocol version 3. */
 export interface Pause {
-  /** For timers and expiries, after a full turn. Tenants that have waited meanwhile then go first. */
+  /**
+   * Timers and expiries wait until then after the tenant has had a full turn. Tenants that have waited meanwhile then
+   * go first.
+   */
   readonly allUntil: number;
-  /** For timers, after a costly one or when they have used up the rate quota. */
+  /** Timers wait until then after a costly one, or when they have used up the rate quota. */
   readonly timersUntil: number;
 }
 

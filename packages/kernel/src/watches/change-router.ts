@@ -133,7 +133,10 @@ class TableReadings {
   private columns: readonly Column[] | null = null;
   private current: readonly Column[] | null = null;
   private index: FilterIndex<ChangeReading> | null = null;
-  /** Not in `index` yet. Indexing waits for a change, so a table without writes costs nothing. */
+  /**
+   * The readers that are not in `index` yet. They are indexed at the next change, so a table without writes costs
+   * nothing.
+   */
   private unindexed = new Set<ChangeReading>();
 
   add(reading: ChangeReading): void {

@@ -414,7 +414,7 @@ export interface Read<F = Row> {
   readonly after?: number;
   readonly table?: string;
   readonly key?: F;
-  /** It is repeated on the present state. Its `at` only identifies its cursor. */
+  /** The query that was read. It is repeated on the present state, and its `at` serves only to identify its cursor. */
   readonly query?: Query;
   /** The row's `$version`, or 0 if it was absent. */
   readonly version?: number;

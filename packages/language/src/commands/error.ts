@@ -79,7 +79,7 @@ export type KernelError =
         readonly key: Row;
         /** 0 if the row was expected not to exist; null if any version was acceptable. */
         readonly expectedVersion: number | null;
-        /** 0: there is no such row. */
+        /** The row's version, or 0 if there is no such row. */
         readonly actualVersion: number;
       })
   | (Rejection<'QuotaExceeded'> & {

@@ -34,7 +34,7 @@ export type MoveTenant = MoveStep & {
   readonly tenantId: number;
   /** The move's random id: 32 hex digits. */
   readonly move: string;
-  /** Every step is safe to repeat without one. */
+  /** A move takes no idempotency key, because every step is safe to repeat. */
   readonly idempotencyId?: never;
 };
 

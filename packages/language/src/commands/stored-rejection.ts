@@ -26,7 +26,10 @@ const builders = new Map<string, Build<never>>();
 
 const origin = Symbol('origin');
 
-/** The property is not enumerable, so an error still compares and encodes as plain data. */
+/**
+ * Attaches the stored form to an error. The property is not enumerable, so the error still compares and encodes as
+ * plain data.
+ */
 const storedAs = (stored: StoredRejection, error: KernelError): KernelError =>
   Object.defineProperty({ ...error }, origin, { value: stored });
 

@@ -123,7 +123,7 @@ export const bulkWork = {
 } as const;
 /** Maximum bytes of the rows that one command, or one request, returns: half a reply. */
 export const returnedBytesMax = queryReplyBytesMax;
-/** The same for all requests of one op. Bounds the replies that one op encodes and stores. */
+/** The bytes that all requests of one op may return together. It bounds the replies that one op encodes and stores. */
 export const opReturnedBytesMax = 4_194_304;
 /** Maximum rows expired by one command before protocol version 3. Bounds how long it blocks the event loop. */
 export const expiredRowsMax = 512;
@@ -151,7 +151,10 @@ export const searchSurcharge = { opMax: 750_000, foundRow: 32 } as const;
 export const dueWork = { turn: 64, expiry: 32 } as const;
 /** Maximum tenants that get a turn in one op. Each has an equal share of `timersWorkMax`. */
 export const turnsPerOpMax = 128;
-/** The largest share while other tenants have timers or expiries. Each of theirs waits for a few ops of a backlog. */
+/**
+ * The most work in one tenant's turn while other tenants have timers or expiries, each of which waits for a few ops of
+ * this tenant's backlog.
+ */
 export const crowdedTurnWorkMax = 5_000;
 /**
  * Work that earns one microsecond of pause, counted from the start of a full turn. `crowded` applies to timers that
@@ -216,7 +219,7 @@ export const budgetBytesDefault = 1_073_741_824;
  * changes encode to about 1.5 times what they count for.
  */
 export const budgetBytesMax = 21_474_836_480;
-/** The same with the feature `segments`: 1 TiB. */
+/** The largest budget once the feature `segments` is in force: 1 TiB. */
 export const segmentedBudgetBytesMax = 1_099_511_627_776;
 /** The fraction of a budget or quota at which an alert is raised. */
 export const quotaMarkShare = 0.9;

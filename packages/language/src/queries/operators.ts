@@ -23,7 +23,7 @@ export interface OperatorRules {
   readonly accepts?: number;
   /** Tests text, which is already folded for `ignoreCase`, or bytes as a string. */
   readonly finds?: (value: string, operand: string) => boolean;
-  /** It takes a list, and passes if any operand does. */
+  /** The operator takes a list of operands, and passes if it passes for any of them. */
   readonly isList?: true;
   /** It passes exactly the keys that start with its operand, so an index can serve it. */
   readonly isKeyPrefix?: true;

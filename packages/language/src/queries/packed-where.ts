@@ -4,7 +4,7 @@ import { packedEnd, packedValue } from '../packed/packed-fields.ts';
 
 /** A `where` without its operands, which the calls of one shape share. */
 export interface WhereShape {
-  /** Each operand is a number here. */
+  /** The form of the `where`, with a number in place of each operand. */
   readonly template: Where;
   /** The number of operands of each operator, in order. Null if the conditions have no shape: the template then holds the operands. */
   readonly arities: readonly number[] | null;

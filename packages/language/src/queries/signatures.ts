@@ -17,7 +17,7 @@ export interface Signature {
   readonly setting?: { readonly words: readonly string[] } | { readonly min: number; readonly max: number };
   /** Completes "takes …" in errors. */
   readonly takes: string;
-  /** Undefined if it does not take these types. */
+  /** The operator's result type for these operand types, or undefined if it does not accept them. */
   readonly result: (types: readonly TermType[], setting: unknown) => TermType | undefined;
 }
 

@@ -16,7 +16,7 @@ export function showValue(kind: string, text: string | null): string {
 export const explainMismatch = (type: ColumnType, kind: string, text: string | null): string =>
   `${showValue(kind, text)} ${columnRules[type].explain(kind, text ?? '')}`;
 
-/** The same for a string refused as `at` or `expiresAt`. Undefined for other values. */
+/** Explains why a string was refused as `at` or `expiresAt`. Undefined if the value is not a string. */
 export function timeProblem(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined;
   if (parseIsoTimestamp(value) === undefined) return explainMismatch('timestamp', 'string', clip(value));

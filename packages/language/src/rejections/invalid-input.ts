@@ -17,7 +17,10 @@ export const invalidField = defineRejection('invalidField', (path: string, probl
   invalidCommand(path, problemText(problemTexts, problem)),
 );
 
-/** Has no kind, so use it directly only for input that never reaches the log. */
+/**
+ * An `InvalidCommand` error with free text. It has no kind under which it could be stored, so use it directly only for
+ * input that never reaches the log.
+ */
 export const invalidCommand = (path: string, problem: string): KernelError => ({
   code: 'InvalidCommand',
   message: `${path === '' ? 'command' : clip(path)}: ${problem}`,

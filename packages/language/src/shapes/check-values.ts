@@ -34,7 +34,7 @@ export function checkedEnd(packed: Packed, at: number, depth = 0): number {
   return at + 9 <= bytes.length && isNumber(data, tag, at + 1) ? at + 9 : malformed;
 }
 
-/** The same for a value in the form of a stored cell. */
+/** Checks a value that must have the form of a stored cell, and returns where it ends. */
 export const storedCellEnd = (packed: Packed, at: number): number =>
   (packed.bytes[at] as number) <= tags.bytes ? checkedEnd(packed, at) : malformed;
 

@@ -86,7 +86,7 @@ function membersOf(types: readonly CommandType[], given: Readonly<Record<string,
   return new Map([...constants, ...Object.entries(given)]);
 }
 
-/** Those of the data commands and their preconditions. */
+/** The members of the data commands and their preconditions. */
 export const commandMembers = membersOf(['Transaction', ...partsIn(protocolVersion).keys()], {
   types: constant,
   exists: constant,

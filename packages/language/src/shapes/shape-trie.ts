@@ -69,7 +69,7 @@ export class Step {
     return text;
   }
 
-  /** The same as a shape. Null if it is invalid. */
+  /** The shape that these steps describe, or null if it is invalid. */
   shape(): PreparedShape | null {
     if (this.known !== undefined) return this.known as PreparedShape | null;
     const text = encodeUtf8(this.json());

@@ -109,7 +109,7 @@ function checkRead(value: unknown, tenantId: number, version: number): Checked<R
   return checkSource(value, read, tenantId, version);
 }
 
-/** Those of protocol version 3, which a replicated rejection lists. */
+/** The kinds of failure in protocol version 3. A replicated rejection lists them, so they must not change. */
 const failureKinds: Readonly<Record<Exclude<CallFailureKind, 'DiskFull' | 'InvalidInput'>, true>> = {
   FunctionRejected: true,
   FunctionFailed: true,

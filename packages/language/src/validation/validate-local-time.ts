@@ -6,7 +6,7 @@ import { checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
 export const localTimeMembers = ['utcOffsetMinutes', 'timeZone', 'offsetChanges'] as const;
 
-/** It bounds the changes that lie near the start of a period. */
+/** The least time between two changes of the offset. It bounds how many can lie near the start of a period. */
 const changeGapMinutesMin = 1_440;
 
 function areChanges(list: unknown): list is readonly number[] {

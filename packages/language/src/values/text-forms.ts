@@ -28,7 +28,7 @@ const uuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 export const parseUuid = (text: string): string | undefined => (uuid.test(text) ? text.toLowerCase() : undefined);
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-/** By character code. */
+/** The six-bit value of each base64 character, by its character code. */
 const sextets = Array.from({ length: 128 }, (_, code) => alphabet.indexOf(String.fromCharCode(code)));
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
@@ -52,7 +52,7 @@ export function parseBase64(text: string): Uint8Array | undefined {
 
 const alphabetCodes = Uint8Array.from(alphabet, (digit) => digit.charCodeAt(0));
 const paddingCode = '='.charCodeAt(0);
-/** Allocating a buffer takes longer than encoding a cursor. */
+/** A reused buffer for short texts, because allocating one takes longer than encoding a cursor. */
 const shortCodes = /* @__PURE__ */ new Uint8Array(512);
 
 /** Builds bytes and converts them once. Concatenated strings would take many times the memory, and cursors are long. */

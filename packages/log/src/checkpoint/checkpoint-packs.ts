@@ -9,13 +9,14 @@ import type { SuperblockWrites } from '../write/superblock-writes.ts';
 import { checkpointGrowth } from './checkpoint-files.ts';
 import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots.ts';
 
-/** A round reads every branch, so it waits until this share of the packs' size has been written. */
+/** A round of reclaiming reads every branch, so it waits until this share of the packs' size has been written. */
 const writtenShare = 1 / 16;
 /** Checkpoints may run ahead of a round by the same share, and by at least this many packs, so that a small state rarely waits. */
 const leadPacksMin = 8;
 /**
- * Free space, in log files, below which every trim reclaims, and below which it does so tightly: 4 and 2 GiB by default. Both exceed
- * the margin at which the host stops growth, or deletes would free nothing then.
+ * Thresholds of free space, counted in log files: 4 and 2 GiB by default. Below `eager`, every trim reclaims packs.
+ * Below `tight`, it copies much more to free a little. Both exceed the margin at which the host stops growth, or
+ * deletes would free nothing then.
  */
 const freeLogFiles = { eager: 64, tight: 32 } as const;
 /** With less free space than this, in log files, writes are about to wait, so pinned roots lose their segments. */
@@ -42,7 +43,10 @@ export class CheckpointPacks {
   private lastBytes = 0;
   /** The value of `packs.addedBytes` when the checkpoint in progress began. */
   private beganAtBytes: number | null = null;
-  /** Until a new checkpoint exists, segments without a root may belong to a transfer that a restart interrupted. */
+  /**
+   * Whether a checkpoint has been added since the start. Until then, segments without a root may belong to a transfer
+   * that a restart interrupted.
+   */
   private hasAdvanced = false;
   /** Whether a `tight` round has run since the roots last changed. */
   private isExhausted = false;
@@ -127,7 +131,10 @@ export class CheckpointPacks {
     this.packs.jobs.run(this.roots.current(), () => {});
   }
 
-  /** An unknown root may lack branches, which would stop all reclaiming. */
+  /**
+   * The pinned roots that belong to a known checkpoint. An unknown root may lack branches, which would stop all
+   * reclaiming.
+   */
   private validPins(): readonly Checksum[] {
     if (this.isTooFullToPin || this.options.isLowOnSpace()) this.pinned = [];
     return this.pinned.filter((root) => this.roots.refsOf(root).length > 0);

@@ -38,7 +38,10 @@ function isRecorded(scrub: Scrub, op: number): boolean {
   return scrub.index.place(op) !== null && !scrub.commit.isPending(op);
 }
 
-/** Also true if the index has no entry for the op, or the record is being written. */
+/**
+ * Whether a header record matches the index. It counts as matching if the index has no entry for the op, or the record
+ * is being written.
+ */
 function agreesWithIndex(scrub: Scrub, op: number, bytes: Uint8Array): boolean {
   const { index, identity } = scrub;
   const place = index.place(op);

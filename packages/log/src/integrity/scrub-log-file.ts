@@ -72,8 +72,9 @@ function noteLost({ index, lost }: Scrub, logFile: number, range: Range, intact:
 }
 
 /**
- * Padding shares a block with its prepare, so a torn write to it could destroy an acknowledged op. The prepare is
- * appended again instead, which leaves the old record unused. A disk that is short of space keeps it for new ops.
+ * Repairs damaged padding by appending its prepare again, which leaves the old record unused. Rewriting the padding is
+ * unsafe: it shares a block with the prepare, so a torn write could destroy an acknowledged op. A disk that is short of
+ * space keeps that space for new ops instead.
  */
 function relocate({ index, commit, files }: Scrub, prepare: Prepare, place: Location): boolean {
   const { op, id } = prepare.header;

@@ -32,7 +32,8 @@ function unusedBlocks(scrub: Scrub, logFile: number, blocks: readonly number[]):
   if (superblock.trim.op < index.lowest || logFile < superblock.trim.segment) return [];
   const unused = new Set(blocks);
   for (const place of [...lost.remains(), ...[...index.inLogFile(logFile)].map((held) => held.place)]) {
-    // Any damage may be the newest prepare of that op. Without it, a restart would trust an older one.
+    // If a lost prepare's place is unknown, any damaged block may hold it. Clearing that block would let a restart
+    // trust an older prepare of the op.
     if (place === null) return [];
     if (place.segment === logFile) for (const block of blocksOf(rangeOf(place))) unused.delete(block);
   }

@@ -250,7 +250,10 @@ export class Scrubber {
     });
   }
 
-  /** The new file is empty. The header records still name its prepares, so they count as damaged until fetched. */
+  /**
+   * Replaces a missing log file with an empty one. The header records still name its prepares, so they count as damaged
+   * until they are fetched.
+   */
   private recreateLogFile(sequence: number, done: Repaired): void {
     const { checkpoints, packed, files, onFailure } = this.scrub;
     if (sequence >= files.current) return done([]);

@@ -19,9 +19,14 @@ export type Goal = (typeof goals)[number];
 
 /** Bytes of packs per needed byte, above which the sparsest packs are copied. A lower bound costs more copying. */
 const bytesPerLiveByteMax = { space: 1.5, tight: 1.125, erase: 1 };
-/** For `tight`, dead bytes may take at most this share of the space that needed ones leave. An eighth of a large state could fill it. */
+/**
+ * Dead bytes may take at most this share of the disk space that the needed bytes leave. The bound of `tight` alone is
+ * not enough, because an eighth of a large state could fill that space.
+ */
 const deadShareMax = 1 / 4;
-/** More small packs than this are merged, because each costs a start three disk calls. */
+/**
+ * Small packs are merged once there are more than this, because each pack takes three disk calls when the node starts.
+ */
 const smallPacksMax = 16;
 
 export const isSmall = (pack: Pack, packBytes: number): boolean =>

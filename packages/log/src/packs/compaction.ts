@@ -70,7 +70,7 @@ export class Compaction {
       free?.ok ? free.value : Infinity,
     );
     const removable = chosen.filter((pack) => !this.mayHideSegments(pack));
-    // Otherwise a crash could bring back a removed checkpoint file without its segments.
+    // Sync the directory first, or a crash could bring back a removed checkpoint file without its segments.
     if (removable.length > 0) yield* call((done) => files.disk.syncDirectory(done));
     const wasComplete = marking.isComplete;
     for (const group of groupPacks(removable, liveBytes, packBytes())) {

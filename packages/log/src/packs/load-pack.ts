@@ -53,7 +53,10 @@ export function* readIndex({ disk, hasher }: PackOptions, file: string, sizeByte
   return index.ok && isPackIndex(index.value, sizeBytes, hasher) ? index.value : null;
 }
 
-/** A name comes from hashing the bytes, so a scan can miss a segment but never find a wrong one. */
+/**
+ * Rebuilds a pack's index by scanning it. A segment's name is the hash of its bytes, so the scan can miss a segment but
+ * never find a wrong one.
+ */
 function* rebuildIndex({ disk, hasher }: PackOptions, file: string, sizeBytes: number): Job<Uint8Array> {
   const entries: PackEntry[] = [];
   for (let at = 0; at < Math.min(sizeBytes, packBytesMax); ) {

@@ -85,7 +85,7 @@ export class Marking {
     }
   }
 
-  /** False if the segment has no intact copy. */
+  /** Marks a segment as needed. Returns false if it has no intact copy. */
   private need(name: Checksum): boolean {
     const places = this.files.find(name);
     const intact = this.keep(places);
@@ -100,7 +100,7 @@ export class Marking {
     if (!this.need(name)) this.missing.set(name, root);
   }
 
-  /** False if the branch was followed before. */
+  /** Marks a branch as followed. Returns false if it already was. */
   private follow(name: Checksum): boolean {
     return this.files.find(name).every((place) => this.flag(place, followed));
   }

@@ -45,7 +45,7 @@ function* loadStore(options: PackStoreOptions): Job<PackStore> {
       yield* pause(disk);
       return { names: packs.held, isComplete: true };
     },
-    // Only merging is safe without knowing that the caller holds its roots.
+    // Only merge packs. Any other goal drops segments, which is safe only if the caller is known to hold its roots.
     onNeed: (goal) => goal === 'merge' && packs.reclaimer.request(goal),
     onFailure: ({ code, file, message }) => onFatal(new Error(`The disk failed (${code}, ${file}): ${message}`)),
   });

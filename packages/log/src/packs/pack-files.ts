@@ -9,7 +9,10 @@ import { loadPack, type PackOptions } from './load-pack.ts';
 import { gapName, isIntact, type Pack, type Place } from './pack.ts';
 import { SegmentTable } from './segment-table.ts';
 
-/** Each listing is repeated only if a running node removed a pack before its index was read. */
+/**
+ * How often the packs may be listed. The listing is repeated only if a running node removed a pack before its index was
+ * read.
+ */
 const listingsMax = 16;
 /** Names that enter the table without yielding to the event loop. */
 const namesAtOnceMax = 65_536;
@@ -136,7 +139,10 @@ export class PackFiles implements PackOptions {
     return this.find(name).some(isIntact);
   }
 
-  /** Each change of state here is a single step, because V8 may terminate the caller between any two. */
+  /**
+   * Reads the first intact copy of a segment, synchronously. V8 may terminate the caller at any point, so each change
+   * of state here is a single step.
+   */
   readNow(name: Checksum): Uint8Array | null {
     for (const place of this.find(name)) {
       const bytes = this.readPlaceNow(place);

@@ -50,7 +50,7 @@ export class Pack {
     return entry === 0 ? 0 : this.view.getUint32((entry - 1) * packEntryBytes + nameBytes, true);
   }
 
-  /** The entry after those from `first` that fit `bytesMax`, of which there is at least one. */
+  /** The end of the run of entries from `first` that fits `bytesMax`. The run has at least one entry. */
   endOfWindow(first: number, bytesMax: number): number {
     let end = first + 1;
     while (end < this.count && this.start(end + 1) - this.start(first) <= bytesMax) end += 1;

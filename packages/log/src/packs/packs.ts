@@ -53,7 +53,7 @@ export class Packs {
   private readonly options: PacksOptions;
   private readonly writer: PackWriter;
   private readonly receiver: PackWriter;
-  /** Those that are being stored come first. */
+  /** The queued batches. Those that are being stored come first. */
   private readonly batches: Batch[] = [];
   private isWriting = false;
   private dueBytes = 0;

@@ -15,7 +15,10 @@ assert((shardCount & (shardCount - 1)) === 0, 'a mask selects the shard');
 const homeOf = (word: number, slots: Int32Array): number => (word >>> 2) % slots.length;
 const after = (at: number, slots: Int32Array): number => (at + 1 === slots.length ? 0 : at + 1);
 
-/** Shards fill at the same rate, so each has its own series of sizes. Otherwise a few packs would make them all grow. */
+/**
+ * The number of slots for a shard with `count` names. Shards fill at the same rate, so each has its own series of
+ * sizes. Otherwise they would all have to grow at once.
+ */
 function slotsFor(shard: number, count: number): number {
   let slots = 1 + ((growth - 1) * shard) / shardCount;
   while (slots * loadMax < count) slots *= growth;

@@ -38,7 +38,7 @@ class Walk {
 
   private *advance(countMax: number): Job<Checksum[]> {
     const { files, branches, leaves } = this;
-    /** Each with the stack that it returns to. */
+    /** The segments that were not found, each with the stack that it goes back onto. */
     const missing = new Map<Checksum, Checksum[]>();
     yield* pause(files.disk);
     while (missing.size < countMax && branches.length + leaves.length > 0) {

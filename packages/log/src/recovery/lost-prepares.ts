@@ -57,7 +57,9 @@ export class LostPrepares {
     return [...this.places].filter(([at]) => at >= op && this.has(at)).map(([, place]) => place);
   }
 
-  /** A trim to `op` must keep this log file: a prepare that could not be read may be intact. */
+  /**
+   * The lowest log file that a trim to `op` must keep, because it holds an unreadable prepare that may still be intact.
+   */
   lowestLogFile(op: number): number {
     return this.remains(op).reduce((lowest, place) => Math.min(lowest, place?.segment ?? lowest), Infinity);
   }

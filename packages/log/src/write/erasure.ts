@@ -52,7 +52,7 @@ export class Erasure {
     return trimming.lowest > op && commit.lowestPending() > op + pipelineMax;
   }
 
-  /** The remains of a lost prepare must stay until it is appended again. */
+  /** Whether a lost prepare may lie in the log files up to `last`. Its remains must stay until it is appended again. */
   private awaitsRepair(last: number): boolean {
     return this.options.lost.remains().some((place) => place === null || place.segment <= last);
   }

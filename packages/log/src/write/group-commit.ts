@@ -295,7 +295,10 @@ export class GroupCommit {
     else write();
   }
 
-  /** Far from the previous record, only an intact frame lets `verifyLog` tell a torn write from damage. */
+  /**
+   * Writes the first frame on its own after a skip to another log file. Far from the previous record, only an intact
+   * frame lets `verifyLog` tell a torn write from damage.
+   */
   private writeFirstFrame(file: string, records: Uint8Array, done: () => void): void {
     this.hasSkipped = false;
     const block = new Uint8Array(blockBytes);

@@ -22,7 +22,9 @@ export class LogFileAges {
     known.view = Math.min(known.view, view);
   }
 
-  /** Damaged bytes may be the remains of any prepare. */
+  /**
+   * Treats a damaged file as holding the oldest possible op, because damaged bytes may be the remains of any prepare.
+   */
   noteDamage(logFile: number): void {
     this.note(logFile, { op: 0, view: 0 });
   }

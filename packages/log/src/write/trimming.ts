@@ -55,7 +55,8 @@ export class Trimming {
     this.asked = Math.max(this.asked, op);
     this.doom(op, keep);
     this.isAsked = true;
-    // Otherwise the trim would wait for appends that need the space which it is to free.
+    // On a full disk, drop the waiting appends. Otherwise the trim would wait for them, while they wait for the space
+    // that it frees.
     if (this.options.files.isFull) this.options.commit.dropWaiting(op);
     this.pump();
   }

@@ -64,5 +64,5 @@ export const numberKeyLength = 16;
 /** Sorts like the natural number. */
 export const numberKey = (value: number): string => String(value).padStart(numberKeyLength, '0');
 
-/** ASCII without a slash. The text must be well-formed. */
+/** Encodes text as ASCII without a slash. The text must be well-formed. */
 export const textKey = (text: string): string => encodeURIComponent(text);

@@ -85,7 +85,10 @@ function withEntries(before: Entries, bytes: Uint8Array): Entries {
   return entries;
 }
 
-/** A checkpoint's checksums have been verified, so a codec that does not restore the bytes is not the one that wrote them. */
+/**
+ * Decodes the state of a checkpoint, and checks that it encodes to the same bytes. The checksums have been verified, so
+ * a difference means that another codec wrote them.
+ */
 function heldFrom({ guard }: Program, machine: AnyMachine, bytes: Uint8Array): HeldState {
   if (machine.codec === undefined) return decodeHeld(machine, bytes);
   let problem = 'it encodes the decoded state differently';

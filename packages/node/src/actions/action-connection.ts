@@ -51,7 +51,7 @@ function resultOf(answer: Answer): CallResult {
 export interface ActionConnectionOptions {
   readonly callers: ActionCallers;
   readonly address: string;
-  /** With which the connection has logged in. */
+  /** The credentials with which the connection has logged in. */
   readonly credentials: () => Credentials | undefined;
   readonly send: (frame: Uint8Array) => void;
   readonly badFrame: (what: string) => void;
@@ -130,7 +130,10 @@ export class ActionConnection {
     return refused;
   }
 
-  /** Inside the head, escapes could double the size of a result. */
+  /**
+   * Sends a head, and the JSON result on the line after it. Embedding the result in the head would need escapes, which
+   * could double its size.
+   */
   private send(head: object, json = ''): void {
     this.options.send(Buffer.from(`${JSON.stringify(head, (name, value) => (name === 'json' ? '' : value))}\n${json}`));
   }

@@ -47,7 +47,10 @@ export function runInThisProcess(functions: Functions, events: ProcessEvents, sp
   return { isReady: true, send, kill: () => {} };
 }
 
-/** The tarball has only the bundle. The packages are siblings there and in a checkout. */
+/**
+ * The script of the child process. The CLI's bundle is preferred, because the tarball has nothing else. Its relative
+ * path is the same there and in a checkout.
+ */
 function mainPath(): string {
   const bundled = new URL('../../../cli/dist/bundle/action-process.js', import.meta.url);
   return fileURLToPath(existsSync(bundled) ? bundled : new URL('./child/main.js', import.meta.url));
@@ -99,7 +102,10 @@ export class ActionChild implements ActionProcess {
     return this.phase === 'running' && this.silentMs < busyMs;
   }
 
-  /** A failure to send is followed by the exit, or by silence. */
+  /**
+   * Sends a message to the child. A failure needs no handling here, because the child's exit or silence will be
+   * noticed.
+   */
   send(message: SentToExecutor | Load): void {
     if (this.phase !== 'ended') this.channel?.send(message);
   }

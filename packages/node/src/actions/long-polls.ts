@@ -16,7 +16,10 @@ interface Run {
   readonly job: Job;
 }
 
-/** A framework serves many endpoints behind one `*`, so that part of the path counts too, except for segments that look like ids. */
+/**
+ * The kind of a request: its method, and the part of its path that `*` matches, since a framework serves many endpoints
+ * behind one `*`. Segments that look like ids are ignored.
+ */
 function kindOf({ job: { input } }: Run): string {
   if (typeof input === 'string') return '';
   const segments = (input.params?.['*'] ?? '').slice(0, remembered.lengthMax).split('/');

@@ -10,7 +10,10 @@ interface Attempt {
 
 const isUnattributed = (end: RunEnd): boolean => end.type === 'failed' && end.isShared === true;
 
-/** Each part is smaller than a group of several. Names come first, because the fault is usually in one action. */
+/**
+ * Splits a group of attempts in two, to narrow down which one is at fault. It splits by action name if there are
+ * several, because the fault is usually in one action.
+ */
 function split(group: readonly Attempt[]): Attempt[][] {
   const names = [...new Set(group.map(({ request }) => request.job.name))];
   const sideOf = ({ request }: Attempt, place: number): number =>

@@ -48,7 +48,7 @@ export class TokenSigner {
       role: given.role ?? 'call',
       key,
       tenantId,
-      // Not the cluster's id: users must stay signed in when their tenant moves.
+      // Do not default to the cluster's id as the audience, because users must stay signed in when their tenant moves.
       ...(config.authAudience !== undefined && { audience: config.authAudience }),
     });
     const problem = await problemOf(token);

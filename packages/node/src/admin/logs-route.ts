@@ -6,7 +6,7 @@ import type { AdminGuard } from './admin-access.ts';
 import { type AdminRoute, replyJson } from './admin-route.ts';
 
 const periodMs = 1000;
-/** Each reader may search the whole output once per period. */
+/** Readers are limited because each may search the whole output once per period. */
 const readersAtMost = 16;
 
 function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {

@@ -14,7 +14,10 @@ export const logsPath = '/admin/logs';
 
 export type LogsAnswer = ({ readonly ok: true } & OutputBatch) | AccessRefusal;
 
-/** More than one batch. Under TLS, a write can still count as unsent when the reader's next question arrives. */
+/**
+ * The unsent bytes that a reader may have. That is more than one batch, because under TLS a write can still count as
+ * unsent when the reader's next question arrives.
+ */
 const unsentBytesMax = 1_048_576;
 
 const question = z.union([z.int().min(0), z.object({ run: z.string(), next: z.int().min(0) })]);

@@ -81,13 +81,19 @@ function replicaProblem({ status, divergence, operatorProblem, health, stateSync
     : 'cannot confirm that it is up to date and has all of its data';
 }
 
-/** An open connection proves nothing: a firewall may drop its packets in one direction or both. */
+/**
+ * Why the replica lacks contact with a quorum, or null. This goes by answers rather than open connections, whose
+ * packets a firewall may be dropping.
+ */
 function contactProblem({ health }: NodeCondition): string | null {
   if (health === undefined || health.hasQuorum) return null;
   return `has no contact with a quorum and its primary (replicas that answer: ${health.contacts.join(', ') || 'none'})`;
 }
 
-/** No op can commit without a connected majority. */
+/**
+ * Describes the missing connections if too few voters are connected, or returns null. No op can commit without a
+ * connected majority.
+ */
 function peersProblem({ peers, replica, voters }: NodeCondition): string | null {
   const others = voters.filter((voter) => voter !== replica);
   const apart = others.flatMap((voter): [number, string][] => {
@@ -100,5 +106,5 @@ function peersProblem({ peers, replica, voters }: NodeCondition): string | null 
   return `reaches ${together} of ${voters.length} replicas, less than a majority (${reasons})`;
 }
 
-/** Each check is a line of its own. */
+/** Removes line breaks, because the output has one line for each check. */
 const oneLine = (text: string): string => text.replace(/\s*[\r\n]+\s*/g, ' ');

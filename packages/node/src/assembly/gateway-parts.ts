@@ -11,7 +11,10 @@ import type { NodeAssembly } from './node-assembly.ts';
 
 export const versionInForce = (node: NodeAssembly): number => node.host.inspect()?.versions.inForce ?? 0;
 
-/** Each id is random in the part that a visitor's keeps, and the UUID's pool of random bytes makes it cheap. */
+/**
+ * Makes a client id from a UUID, which is cheap because Node pools its random bytes. The part that is kept in a
+ * visitor's id is random too.
+ */
 const newClient = (): ClientId => randomUUID().replaceAll('-', '') as ClientId;
 
 export function createGateway(node: NodeAssembly): { readonly gateway: Gateway; readonly callLinks: CallLinks } {

@@ -9,9 +9,9 @@ export const moduleOutlinePath = '/module';
 /** What a tool needs to give a new tenant the running application, without having its code. It holds no secret's value. */
 export interface ModuleOutline {
   readonly ok: true;
-  /** As in `status`. */
+  /** The module's hash, as `status` shows it. */
   readonly hash: string;
-  /** For `decodeSchemaExports`. */
+  /** The module's schema, in the form that `decodeSchemaExports` reads. */
   readonly schema: string;
   readonly actions: readonly string[];
   readonly routes: readonly { readonly name: string; readonly pattern: string }[];

@@ -7,7 +7,9 @@ import { readOps, trustedSource } from './source.ts';
 const silenceMsMax = 50_000;
 /** The further time that a standby gets to take over and report. */
 const takeoverMsMax = 40_000;
-/** A standby's host may take this long to restart. */
+/**
+ * How long an archiver may be without its standby before a warning. The standby's host may take this long to restart.
+ */
 const aloneMsMax = 300_000;
 /** How often the node tries to read the op that a stopped archiver needs next. */
 const probeEveryMs = 2000;
@@ -19,7 +21,7 @@ const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(
 export class ArchiveWarnings {
   private readonly records: BackupRecords;
   private readonly host: () => Host<unknown>;
-  /** No archiver could report while the node was down. */
+  /** When this node started. No archiver could report to it before then. */
   private readonly startedAtMs = Date.now();
   private probedAtMs = Number.NEGATIVE_INFINITY;
   private lostOp: number | null = null;
@@ -91,7 +93,10 @@ export class ArchiveWarnings {
     return `${mebibytes(sizeBytes)} of at most ${mebibytes(bytesMax)} MiB of log`;
   }
 
-  /** Only a read covers every way to lose an op: the bound, an erasure, state sync and damage. */
+  /**
+   * Checks whether an op is still available by reading it. Only a read covers every way to lose one: the limit on held
+   * log, an erasure, state sync and damage.
+   */
   private async probe(op: number): Promise<void> {
     if (performance.now() - this.probedAtMs < probeEveryMs) return;
     this.probedAtMs = performance.now();

@@ -21,7 +21,10 @@ export const reportNumbers = [
 ] as const;
 type Numbers = Pick<Report, (typeof reportNumbers)[number]>;
 
-/** Only a successor that still reports counts, because a bucket that is rolled back repeats its generations. */
+/**
+ * Whether a newer archiver has taken over this store. It counts only while it still reports, because a bucket that is
+ * rolled back repeats its generations.
+ */
 const isDisplaced = (term: KnownArchive['term'], known: KnownArchive | undefined, nowMs: number): boolean =>
   term !== undefined &&
   known?.term?.store === term.store &&

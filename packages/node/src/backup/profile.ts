@@ -53,5 +53,5 @@ export async function profileOf(parts: NodeParts, state: KernelState, tenantId: 
   };
 }
 
-/** A mapping of tenants can be far larger than an answer. */
+/** Hashes a setting, because one such as a mapping of tenants can be too large to send. */
 const hashOf = (value: unknown): string => nodeHasher(Buffer.from(JSON.stringify(value ?? null)));

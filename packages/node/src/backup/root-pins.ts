@@ -2,7 +2,10 @@ import type { Checksum } from '@kimberlite/base';
 
 /** Outlasts a stream, so that the next request renews it. */
 const pinMs = 60_000;
-/** Each root can keep a whole state on disk. This allows a backup beside an archiver. */
+/**
+ * The most roots that can be pinned, since each can keep a whole state on disk. Two allow a single backup beside an
+ * archiver.
+ */
 const pinsMax = 2;
 
 /** Returns a function that keeps a checkpoint's segments for a while, because newer checkpoints can come faster than a download. */

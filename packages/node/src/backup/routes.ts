@@ -88,7 +88,7 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
   const streamed = async (response: ServerResponse, run: (stream: FrameStream) => Promise<Refusal | null>) => {
     const source = currentSource(host);
     if (!source.ok) return source.error;
-    // It closed while its token was checked, so no event would remove it from the set.
+    // The response closed while its token was being checked, so no `close` event would remove it from the set.
     if (response.destroyed) return null;
     if (responses.size >= streamsMax) return refuse('Unavailable', `it already sends ${streamsMax} backup streams`);
     responses.add(response);

@@ -21,7 +21,7 @@ export interface Answer {
   readonly error?: ErrorReport;
 }
 
-/** Any other code is a rejection of a well-formed command or query: 422. */
+/** The HTTP status for each error code. Any other code rejects a well-formed command or query, and gets 422. */
 const statuses: Readonly<Partial<Record<string, number>>> = {
   InvalidCommand: 400,
   InvalidTenantId: 400,

@@ -10,12 +10,18 @@ import { foreignCaller, vouchedCaller } from '../fleet/relay.ts';
 const signaturesMax = 16;
 /** After this long, a check is taken to wait for the identity provider, and the next ones start. */
 const signaturesMs = 20;
-/** The connection's other calls wait meanwhile. It exceeds the wait for a token's issue time. */
+/**
+ * The longest wait for a token's check, during which the connection's other calls wait too. It exceeds the verifier's
+ * wait for a token's issue time.
+ */
 const waitMsMax = 1_000;
 
 const refuse = (message: string): TokenVerdict => err({ code: 'Unauthenticated', message });
 
-/** A relay resends calls through a failover, so one can arrive long after its node has checked the token. */
+/**
+ * Checks the expiry again. A relay resends calls through a failover, so one can arrive long after its node has checked
+ * the token.
+ */
 const unexpired = (caller: Caller): TokenVerdict =>
   Date.now() < caller.expiresAtMs ? ok(caller) : refuse('the token has expired; get a new one');
 

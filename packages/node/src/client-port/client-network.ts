@@ -88,7 +88,7 @@ export interface ClientNetworkOptions {
   /** Returns the steps that handle a frame. */
   readonly receive: (connection: ConnectionId, frame: Uint8Array) => Iterable<number | TokenCheck>;
   readonly inputs: InputScheduler;
-  /** Called while sockets are being read, which alone can delay timers. */
+  /** Called while sockets are being read, because the reading itself can delay timers. */
   readonly congested?: () => void;
   /** Called for each TCP connection. */
   readonly accepted?: () => void;
@@ -315,7 +315,8 @@ export class ClientNetwork implements Clients {
     // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first connection.
     // Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that cannot write.
     const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
-    // Only its target knows whether a forwarded client has logged in, and applies both limits to it.
+    // Only the node that a client is forwarded to knows whether it has logged in, so that node applies both limits to
+    // it.
     if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
       return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
     }

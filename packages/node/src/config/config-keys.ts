@@ -16,9 +16,12 @@ const queueBytes = type.integer('bytes', frameBytesMax, gibibyte);
 const loopback = (port: number): Address => ({ host: '127.0.0.1', port });
 
 const asIs = (value: unknown): unknown => value;
-/** Also used for the paths of key files, because a key is easily pasted in place of its path. */
+/**
+ * Shows only that a secret is set. It is also used for the paths of key files, because a key is easily pasted in place
+ * of its path.
+ */
 const presence = (): string => '(set)';
-/** A URL's user, path and query may all hold credentials. */
+/** Shows only a URL's origin, because its user, path and query may all hold credentials. */
 const originOnly = (url: string): string => (URL.canParse(url) ? new URL(url).origin : presence());
 
 /**

@@ -13,7 +13,10 @@ const lengthOf = (value: unknown): number => {
   return typeof length === 'number' ? length : 0;
 };
 
-/** A machine's commands are exempt, because they must have the same outcome in every process and release. */
+/**
+ * Whether the running code has limits on its allocations. A machine's commands have none, because they must have the
+ * same outcome in every process and release.
+ */
 function isLimited(): boolean {
   const owner = currentTask()?.owner;
   return owner !== undefined && (owner.module !== 'the machine' || owner.name !== undefined);

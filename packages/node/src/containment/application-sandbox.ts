@@ -12,5 +12,8 @@ export function applicationSandbox(sandbox: Sandbox = vmSandbox()): Sandbox {
   };
 }
 
-/** The same for mutations and queries. It is much cheaper to enter, but must not be entered from another sandbox. */
+/**
+ * The sandbox for mutations and queries. It is much cheaper to enter than the general one, but must not be entered from
+ * another sandbox.
+ */
 export const handlerSandbox = (): Sandbox => applicationSandbox(vmSandbox(enterWatched));

@@ -38,7 +38,10 @@ const waitingForTermination: (() => void)[] = [];
 /** Resolves after the next termination, which may have discarded the microtasks of whatever had just called the application. */
 export const nextTermination = (): Promise<void> => new Promise((resolve) => waitingForTermination.push(resolve));
 
-/** Node runs a few callbacks outside any resource, such as those of a `FinalizationRegistry`. */
+/**
+ * Judges by the stack whether the application threw an error. That is needed for the few callbacks that Node runs
+ * outside any async resource, such as those of a `FinalizationRegistry`.
+ */
 function wasThrownByApplication(stack: string | undefined): boolean {
   const [innermost] = placesOf(stack);
   return innermost !== undefined && isApplicationPlace(innermost);

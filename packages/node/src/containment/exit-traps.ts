@@ -4,7 +4,10 @@ import { currentTask } from './application-code.ts';
 /** Replaces a member of a global object. */
 export type Replace = (owner: object, name: string, value: unknown) => void;
 
-/** Process 0 is the caller's group, and -1 is every process. A node stops when its parent exits. */
+/**
+ * Whether a call of `process.kill` would reach the node. Process 0 is the caller's group, and -1 is every process. The
+ * parent counts too, because a node stops when its parent exits.
+ */
 const signalsNode = ([pid, signal]: readonly unknown[]): boolean =>
   signal !== 0 && [0, 1, process.pid, process.ppid].includes(Math.abs(Number(pid)));
 

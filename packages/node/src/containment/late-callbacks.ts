@@ -28,7 +28,7 @@ const loadingFrame = /node:internal\/(bootstrap\/realm|modules\/)/;
 /** Innermost frames that block without using the CPU. */
 const blockingFrame = /^.*\n.*(Atomics\.wait|Sync )/;
 const framesMax = 100;
-/** As arguments, these take 128 KiB of the stack. V8 needs 40 KiB to compile a function. */
+/** Passing these as arguments tests whether 128 KiB of stack are left. V8 needs 40 KiB to compile a function. */
 const stackProbe: readonly unknown[] = Array.from({ length: 16_384 });
 
 const terminations = new WeakSet<object>();
@@ -93,7 +93,7 @@ export class LateCallbacks {
     if (this.usages.size > 0) this.usages.clear();
   };
 
-  /** The watchdog calls it on top of whatever is running. */
+  /** The watchdog interrupts whatever code is running to call this. */
   readonly interrupted = (): void => {
     const task = currentTask();
     if (task === undefined || isInsideCall() || !hasStackLeft()) return;
@@ -117,7 +117,7 @@ export class LateCallbacks {
     this.terminate(task, error);
   };
 
-  /** The first line is the watchdog's expression. */
+  /** The stack of the interrupted code. Its first line is the expression that the watchdog evaluated. */
   private interruptedFrames(): string {
     const { stackTraceLimit, prepareStackTrace } = Error;
     const holder = { stack: '' };
@@ -151,7 +151,10 @@ function hasStackLeft(): boolean {
   }
 }
 
-/** Only an owner's first termination waits for `firstMs`, so a recurring fault stalls the node once until the next reload. */
+/**
+ * How long a callback may run before it is terminated. An owner gets the longer `firstMs` only until its first
+ * termination, so a recurring fault stalls the node only once for each reload.
+ */
 export function limitOf({ terminatedAtMs }: Owner, firstMs: number): number {
   if (terminatedAtMs === Number.NEGATIVE_INFINITY) return firstMs;
   return performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : suspectMsMax;

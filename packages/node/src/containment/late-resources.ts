@@ -75,7 +75,10 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
   restore();
 }
 
-/** A termination inside Node's loop over the immediates would lose the node's own, so it belongs to the node and only starts a tick. */
+/**
+ * Moves the callback of a `setImmediate` into a tick. Terminating it inside Node's loop over the immediates would lose
+ * the node's own immediates too.
+ */
 function adoptImmediate(immediate: Scheduled, task: Task, options: LateResourceOptions): void {
   const { _onImmediate: callback } = immediate;
   const { terminations } = task;
@@ -87,7 +90,10 @@ function adoptImmediate(immediate: Scheduled, task: Task, options: LateResourceO
   };
 }
 
-/** A chain of ticks that forks would outlive the termination of one. */
+/**
+ * Drops a `nextTick` callback if its task has been terminated since. Otherwise ticks that each schedule several more
+ * would survive the termination of one.
+ */
 function adoptTick(tick: Scheduled, task: Task): void {
   const { callback } = tick;
   const { terminations } = task;

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import type { Logger } from '@kimberlite/host';
 import type { CrashNotice } from './notice-thread.ts';
 
-/** Each line has a replica's id and a function. A node that restarts before that replica does must still refuse the function. */
+/**
+ * The file that records which function a peer died in, as one line for each. If this node restarts before that peer
+ * does, it must still refuse the function.
+ */
 const peerCrashFile = 'crashed-peers';
 
 /**

@@ -11,7 +11,9 @@ interface Holder extends Partial<Pick<EventEmitter, 'emit' | 'prependListener'>>
   readonly _handle?: Resource | null;
 }
 
-/** For each type of handle, the method of its holder that ends it, and its arguments. */
+/**
+ * For each type of native handle, the method that closes the object which owns it, followed by that method's arguments.
+ */
 const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
   ['TCPWRAP', ['destroy']],
   ['PIPEWRAP', ['destroy']],
@@ -23,7 +25,9 @@ const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
   ['WORKER', ['stopThread']],
 ]);
 
-/** Kimberlite's packages are siblings. The stack names an application's files by path, and these by URL. */
+/**
+ * The URL prefix of all of Kimberlite's packages. A stack trace names their files by URL, and an application's by path.
+ */
 const ownCode = new URL('../../../', import.meta.url).href;
 /** The wrapper that `adoptTick` puts around a tick of the application, in which Node may open a server. */
 const tickFrame = /^tick\d*\.callback$/;
@@ -65,13 +69,19 @@ export function isShared(type: string, hook: Hook): boolean {
   }
 }
 
-/** A worker's handle has no holder, and ends the thread itself. */
+/**
+ * The object, such as a socket, that owns a native handle. A worker's handle has no owner, and can end the thread
+ * itself.
+ */
 function holderOf(handle: object): Holder {
   const key = Object.getOwnPropertySymbols(handle).find(({ description }) => description === 'owner_symbol');
   return (key && Reflect.get(handle, key)) ?? handle;
 }
 
-/** A new handle gets its holder after the async hook. As a late callback, closing it may also run the application's listeners. */
+/**
+ * Runs code in the next tick, as the application's. A new handle gets its owner only after the async hook, and closing
+ * it may run the application's listeners.
+ */
 const soon = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
 
 function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetime): void {

@@ -22,7 +22,7 @@ export function threadCpuMs(): number {
     const ns = Number.parseInt(readSchedstat(), 10);
     if (ns > 0) return ns / 1e6;
   } catch {
-    // Not Linux.
+    // Only Linux reports a thread's time here. Elsewhere, use that of the process.
   }
   return msOf(process.cpuUsage());
 }

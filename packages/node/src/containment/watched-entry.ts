@@ -15,7 +15,10 @@ import { runAs } from './application-code.ts';
 const entryKey = 'kimberlite.entry';
 const evaluation = { expression: `this['${entryKey}']()`, allowUnsafeEvalBlockedByCSP: false };
 const entryIdMax = 2 ** 30;
-/** A termination that has been sent arrives at V8's next check for interrupts, and each wait makes one. */
+/**
+ * How to wait for a termination that has been sent. It arrives at V8's next check for interrupts, and each short wait
+ * causes such a check.
+ */
 const arrival = { waits: 20, eachMs: 1 } as const;
 
 // The application can replace globals.
@@ -84,7 +87,10 @@ function connect({ Session }: NonNullable<typeof inspector>): Session | null {
   }
 }
 
-/** A debugger's own evaluations could take a termination, and it would be notified of every entry. */
+/**
+ * The inspector session, unless it cannot be used now. An attached debugger rules it out: a termination could hit the
+ * debugger's own evaluations, and it would be notified of every entry.
+ */
 function usableSession(): Session | null {
   if (inspector === null || current !== null || load(activity, words.isTiming) === 0) return null;
   if (hasLostTermination || inspector.url() !== undefined) return null;

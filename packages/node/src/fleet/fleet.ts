@@ -40,7 +40,7 @@ export class Fleet {
     this.options = options;
   }
 
-  /** As far as this replica knows. */
+  /** The record of the tenant's move, as far as this replica knows. */
   recordOf(tenantId: number | undefined): MoveRecord | undefined {
     const state = this.options.state();
     return state === null || tenantId === undefined ? undefined : findMove(state, tenantId);

@@ -2,7 +2,10 @@ import { z } from 'zod';
 import type { Fleet } from './fleet.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';
 
-/** In a request, it describes the original one. In a response, it means that the request was neither run nor passed on. */
+/**
+ * In a forwarded request, this header describes the original request. In a response, it means that the request was
+ * neither run nor passed on.
+ */
 export const forwardedHeader = 'kimberlite-forwarded';
 
 const schema = z.object({
@@ -15,7 +18,7 @@ const schema = z.object({
     .string()
     .regex(/^[!-~]{1,128}$/)
     .optional(),
-  /** Of a route, as its caller wrote it. */
+  /** The URL of a request to a route, as its caller wrote it. */
   url: z.url().optional(),
   /** The origin of `url`, if it is a forwarding cluster's own. The new cluster does not know the old one's names. */
   siteOrigin: z.url().optional(),

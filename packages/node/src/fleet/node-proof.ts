@@ -54,7 +54,7 @@ const signedBytes = (claims: Buffer): Buffer => Buffer.concat([Buffer.from('kimb
 const hashFor = ({ asymmetricKeyType }: KeyObject): string | null =>
   asymmetricKeyType?.startsWith('ed') ? null : 'sha256';
 
-/** A node without TLS can only state its claims. */
+/** Signs the node's claims with its TLS key. A node without TLS sends them unsigned. */
 export function createProof(claims: NodeClaims, identity: Identity | undefined): string {
   const json = Buffer.from(JSON.stringify(claims));
   const signed = identity ? [identity.chain[0].raw, sign(hashFor(identity.key), signedBytes(json), identity.key)] : [];

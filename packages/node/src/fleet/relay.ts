@@ -26,7 +26,7 @@ export function vouchFor(caller: Caller, tenantId: number): string {
   const named = coversAllTenants ? { ...caller, tenantId, coversAllTenants } : caller;
   const token = ownRelayKey + JSON.stringify(named);
   if (token.length <= tokenLengthMax || caller.signIn === undefined) return token;
-  // Only a handler that reads the claims then fails.
+  // Leave out the claims. Only a handler that reads them will then fail.
   return ownRelayKey + JSON.stringify({ ...named, signIn: { ...caller.signIn, claims: '' } });
 }
 
@@ -66,7 +66,7 @@ export function foreignCaller(json: string, mayActFor: (tenantId: number) => boo
   }
 }
 
-/** Null for any other token. */
+/** The caller that a relay vouches for in this token. Null if the token is not a relay's. */
 export function vouchedCaller(token: string, relayKey: string | undefined): Caller | null {
   if (relayKey === undefined || !token.startsWith(relayKey)) return null;
   const named = JSON.parse(token.slice(relayKey.length)) as Caller & { readonly coversAllTenants?: true };

@@ -43,7 +43,7 @@ interface Failure {
 
 /** Ends a loop of records that point at each other. */
 const hopsMax = 8;
-/** For a connection with its TLS handshake. */
+/** The time allowed for connecting, including the TLS handshake. */
 const connectTimeoutMs = 2_000;
 /** How long a request waits for the other cluster to activate the tenant, and the pauses between its attempts. */
 const switchWait = { totalMs: 10_000, firstMs: 20, longestMs: 250 } as const;

@@ -15,7 +15,7 @@ interface Window {
 
 /** Logs the failures of an application's code. Its own text stays out of `msg` and `stack`, of which `sysdump` copies parts. */
 export class FailureLog {
-  /** By function. Its late errors have a window of their own. */
+  /** The current window of each function. A function's late errors have a separate one. */
   private readonly windows = new Map<string, Window>();
   private readonly logger: Logger;
   private readonly output: HandlerOutput;

@@ -31,7 +31,7 @@ export type FunctionSource =
   | (LoadedFunctions & { readonly path: string; readonly lifetime?: Lifetime })
   | { readonly functions: Functions | undefined };
 
-/** Without `texts`, the files on disk. */
+/** A module to load on trial. If it has no `texts`, its files are read from disk. */
 export type ModuleToTry = Pick<Module, 'path'> & Partial<Pick<Module, 'texts'>>;
 
 type Module = Extract<FunctionSource, { readonly path: string }>;
@@ -75,7 +75,9 @@ export class NodeFunctions {
   readonly metrics: FunctionMetrics;
   readonly failures: FailureLog;
   readonly output = new HandlerOutput();
-  /** For the errors of a module that does not load, which reach the log, `status` and the webhook. */
+  /**
+   * Hides secrets in the error of a module that does not load, because it reaches the log, `status` and the webhook.
+   */
   readonly maskSecrets: (problem: string) => string;
   private readonly logger: Logger;
   private readonly refusals: Refusals;
@@ -84,7 +86,7 @@ export class NodeFunctions {
   private readonly builtIn = new Owner('the functions module');
   private readonly mayBlock: ((ms: number) => void) | undefined;
   private source: FunctionSource;
-  /** That of the module that was staged last, until it is adopted. */
+  /** The lifetime of the module that was staged last, until that module is adopted. */
   private staged: Lifetime | undefined;
   /** Whether the secrets have changed since that module loaded. */
   private isStagedStale = false;
@@ -146,7 +148,7 @@ export class NodeFunctions {
   /** Counts a run, and logs its failure. */
   observe(run: FunctionRun): void {
     this.metrics.add(run);
-    // Their time is that of another process.
+    // Count actions and routes without their time, which they spend in another process.
     if (run.kind === 'action' || run.kind === 'route')
       this.runner.meter?.count(run.tenantId, 1, run.outcome === 'ok' ? 0 : 1);
     if (run.error !== undefined) this.failures.failed(run, run.error);

@@ -5,7 +5,7 @@ import { noteRandomDraw } from '@kimberlite/functions/runtime';
 // The viewers of a live query must not share a run that has drawn a random value. These wrappers report each draw, and change no
 // result. They are permanent, because a library may keep the function that it finds when it loads, as lodash does.
 
-/** A query's handler is synchronous, so it cannot use the result of the other generators. */
+/** The synchronous sources of randomness in `crypto`. A query's handler cannot wait for the asynchronous ones. */
 const cryptoSources = [
   ...Object.keys(crypto).filter((name) => name.startsWith('random')),
   'generateKeySync',
@@ -23,7 +23,7 @@ function watch(owner: object, names: readonly string[]): void {
   for (const name of names) Reflect.set(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
 }
 
-/** Also reaches the imports of a module that has already loaded. */
+/** Wraps the random functions of `crypto` to notice their use, even by a module that has already imported them. */
 export function watchCrypto(): void {
   if (isWatched.crypto) return;
   isWatched.crypto = true;

@@ -10,7 +10,7 @@ import type { Logger } from '@kimberlite/host';
 const busy = { checkMs: 1000, commandsMin: 100 } as const;
 /** Enough for V8's quick compilers. More would start its slow one, most of whose code does not fit the real application. */
 const steps = 120;
-/** A step takes a few milliseconds. */
+/** The pause between two steps, each of which takes a few milliseconds. */
 const pauseMs = 10;
 
 export interface WarmUpScheduleOptions {

@@ -48,7 +48,7 @@ function verdictOf(login: LoginResult, { address, isOfRun }: Sender): Verdict {
 /** Hands deliveries to this node's host, with the same scheduling and admission as the frames of an SDK. */
 export class CallServer {
   private readonly options: CallServerOptions;
-  /** The ids of WebSocket connections are positive. */
+  /** These ids are negative, so that they cannot collide with those of WebSocket connections. */
   private lastConnection = 0;
 
   constructor(options: CallServerOptions) {
@@ -96,7 +96,10 @@ export class CallServer {
     }
   }
 
-  /** A call is sent again through a failover, so it can arrive long after its own node has checked the token. */
+  /**
+   * Authenticates the sender of a delivery. A call is sent again through a failover, so it can arrive long after its
+   * own node has checked the token.
+   */
   private login({ sender, message }: Delivery): Verdict | Promise<Verdict> {
     const { authenticator } = this.options;
     const { token, caller, address } = sender;

@@ -16,7 +16,7 @@ import { SdkClients, type SdkClientsOptions } from './sdk-clients.ts';
 
 export interface GatewayOptions extends SdkClientsOptions {
   readonly flights: Flights;
-  /** In this node's module. */
+  /** Whether this node's module defines the name as a mutation. */
   readonly isMutation: (name: string) => boolean;
 }
 
@@ -75,7 +75,10 @@ export class Gateway {
     return isQuery ? this.ask(to, call, finish) : this.mutate(to, call, finish);
   }
 
-  /** During a deploy, the primary may have another module than this node. */
+  /**
+   * Retries a query as a mutation, or the reverse. During a deploy, the primary's module may define the function
+   * differently from this node's.
+   */
   private async callOtherKind(
     to: Addressed,
     call: FunctionCall,

@@ -18,11 +18,14 @@ export interface SdkClientsOptions {
   readonly fleet: Fleet;
   /** Why the node cannot take another connection, or null. */
   readonly capacityProblem: () => string | null;
-  /** As far as this replica knows. */
+  /** The protocol version in force, as far as this replica knows. */
   readonly versionInForce: () => number;
 }
 
-/** Each client is a connection, and those that write have a session. From `own`, the calls of further tokens share relays. */
+/**
+ * Clients are limited because each is a connection, and those that write have a session. Once there are `own` of them,
+ * the calls of further tokens share relaying clients.
+ */
 const clientsMax = { all: 1024, own: 256 } as const;
 /** Runs are spread over relays by tenant. Users are spread by tenant and caller, and so are visitors. */
 const relaysMax = { runs: 256, tenants: 8, callers: 4 } as const;
@@ -95,7 +98,7 @@ export class SdkClients {
     await Promise.all([...this.pooled.keys()].map((name) => this.remove(name)));
   }
 
-  /** Null if the sender logs in with its own token. */
+  /** The name of the shared client that relays this sender's calls. Null if the sender logs in with its own token. */
   private relayOf(sender: Sender, tenantId: number): string | null {
     const { token, caller, address, isEncrypted, isOfRun } = sender;
     if (isOfRun === true) return `run ${tenantId % relaysMax.runs}`;

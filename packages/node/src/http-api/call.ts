@@ -76,7 +76,7 @@ export function callTargetOf(
   return level.ok ? ok({ name, tenantId, level: level.value, retryRejected: retry === 'true' }) : level;
 }
 
-/** A call goes on without its caller, as a command does. */
+/** Runs a function call. Like a command, it continues even if its caller disconnects. */
 export function* call(body: Buffer, header: string | undefined, options: CallOptions): Steps<Answer | Promise<Answer>> {
   const { invoke, budget } = options;
   const input = yield* parseInput(body);
@@ -113,7 +113,10 @@ function successBytes(ended: CallResult): Buffer {
   return Buffer.concat([successStart, json, Buffer.from(`,"position":${position},"timestamp":${timestamp}}\n`)]);
 }
 
-/** A mutation or an action has had its effects, so only the result of a query can be dropped. */
+/**
+ * Builds the response to a call. If memory is short, only a query's result is dropped, because a mutation or an action
+ * has already had its effects.
+ */
 function answerOf(ended: CallResult, { budget, resize }: CallOptions): Answer {
   try {
     const body = successBytes(ended);

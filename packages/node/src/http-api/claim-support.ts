@@ -5,7 +5,7 @@ import type { ClusterStatus } from '@kimberlite/client';
 /** How long a survey's answer is used. */
 const surveyKeptMs = 250;
 
-/** Null if the survey cannot tell. */
+/** Whether the cluster supports claimed keys. Null if its status does not show that. */
 function verdictOf({ replicas, primary }: ClusterStatus): boolean | null {
   const rows = replicas.filter((row) => row.reachable);
   if (rows.some(({ versionInForce }) => isInForce('claimed-keys', versionInForce))) return true;

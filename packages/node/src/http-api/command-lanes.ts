@@ -13,7 +13,7 @@ export interface CommandLanesOptions {
   readonly versionInForce: () => number;
 }
 
-/** Undefined for a command that no move affects. */
+/** The name of the queue for a command that a tenant's move affects. Undefined for any other command. */
 function moveOf(fleet: Fleet, { tenantId, isRevocation }: EncodedCommand): string | undefined {
   if (isRevocation === true && fleet.hasLeavingTenant) return 'revocations';
   const record = fleet.recordOf(tenantId);

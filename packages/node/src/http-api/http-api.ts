@@ -106,7 +106,7 @@ const statusHeaders: Readonly<Partial<Record<number, Readonly<Record<string, str
   405: { allow: 'OPTIONS, POST' },
 };
 
-/** `rule` starts the error. */
+/** Parses a timeout. `rule` is the beginning of the message for an invalid one. */
 function timeoutMsOf(text: string | null, rule: string): Result<number, Answer> {
   if (text === null) return ok(defaultTiming.callTimeoutMs);
   const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
@@ -133,7 +133,7 @@ export class HttpApi {
   private readonly options: HttpApiOptions;
   private readonly lanes: CommandLanes;
   private readonly responses: ResponseBudget;
-  /** Apart from the others, so that the responses that visitors leave unread cannot block those. */
+  /** Visitors have their own budget, so that the responses which they leave unread cannot block other callers. */
   private readonly visitorResponses: ResponseBudget;
   private readonly claims: ClaimSupport;
   private readonly forwarder: RequestForwarder;
@@ -198,7 +198,7 @@ export class HttpApi {
     return null;
   }
 
-  /** Running requests go on. */
+  /** Refuses further requests, but lets running ones finish. */
   refuseNew(): void {
     this.isStopping = true;
   }
@@ -227,7 +227,10 @@ export class HttpApi {
     return exchange;
   }
 
-  /** A pipelined response that is waiting for its turn gets no event of its own when the connection closes. */
+  /**
+   * Ends a socket's exchanges when it closes. A pipelined response that is waiting for its turn gets no event of its
+   * own.
+   */
   private watch(socket: Socket): Exchange[] {
     const open: Exchange[] = [];
     this.exchanges.set(socket, open);

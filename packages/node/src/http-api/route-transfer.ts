@@ -99,7 +99,10 @@ export class RouteTransfer implements RouteCaller {
       this.unread ??= setTimeout(() => this.cut(socket), transferTimeoutMs).unref();
   }
 
-  /** HTTP/1.0 has no chunks, so an orderly close would pass for the end of the body. */
+  /**
+   * Aborts a response. An HTTP/1.0 connection is reset, because without chunks an orderly close would look like the end
+   * of the body.
+   */
   private cut(target: { destroy(): unknown } = this.exchange.response): void {
     const { httpVersion, socket } = this.exchange.request;
     if (httpVersion === '1.0') resetConnection(socket);
@@ -127,14 +130,20 @@ export class RouteTransfer implements RouteCaller {
     response.writeHead(status);
   }
 
-  /** The handler may keep what it reads. `RouteMemory` has charged for a body above the usual limit. */
+  /**
+   * Counts received bytes, since the handler may keep what it reads. Bytes above the usual limit are not reserved here,
+   * because `RouteMemory` has charged for them.
+   */
   private count(bytes: number): Answer | null {
     this.receivedBytes += bytes;
     if (this.receivedBytes > this.input.streamedBytes) return tooLarge(this.input.streamedBytes);
     return this.call.reserve(this.receivedBytes > bodyBytesMax ? 0 : bytes);
   }
 
-  /** Closing at once could lose the response while the caller is still sending. */
+  /**
+   * Discards the rest of the request's body. Closing the connection at once could lose the response while the caller is
+   * still sending.
+   */
   private dropUpload(): void {
     const { request } = this.exchange;
     discardBody(request);

@@ -91,7 +91,7 @@ export class SiteTransfer {
     response.end();
   }
 
-  /** Also resolves at the end of the exchange. */
+  /** Waits until `begin` calls back or the exchange ends. */
   private until(begin: (done: () => void) => void): Promise<void> {
     return new Promise((resolve) => (this.isOpen() ? begin((this.wake = resolve)) : resolve()));
   }

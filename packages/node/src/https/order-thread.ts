@@ -19,7 +19,10 @@ export type OrderStep =
 
 export type RunOrder = (input: OrderInput, signal: AbortSignal) => AsyncIterable<OrderStep>;
 
-/** The tarball has only the bundle. The packages are siblings there and in a checkout. */
+/**
+ * The script of the worker. The CLI's bundle is preferred, because the tarball has nothing else. Its relative path is
+ * the same there and in a checkout.
+ */
 function workerUrl(): URL {
   const bundled = new URL('../../../cli/dist/bundle/acme-worker.js', import.meta.url);
   return existsSync(bundled) ? bundled : new URL('./acme-worker.js', import.meta.url);

@@ -182,7 +182,7 @@ export class StateRecorder<State> {
     return this.syncing;
   }
 
-  /** The marks are a safeguard, so a node serves without them. */
+  /** Warns once that the marks cannot be written. They are only a safeguard, so the node keeps serving. */
   private warn(error: unknown): void {
     if (this.hasWarned) return;
     this.hasWarned = true;

@@ -7,7 +7,10 @@ export type Namespace = Record<string, unknown>;
 
 interface Binding {
   readonly read: () => unknown;
-  /** The same for two routes to one variable. A package's variables cannot be seen, so their values stand for them. */
+  /**
+   * Equal for two imports that lead to the same variable. A package's variables cannot be seen, so their values are
+   * used instead.
+   */
   readonly identity: unknown;
 }
 

@@ -6,7 +6,7 @@ import { Lifetime } from '../containment/lifetime.ts';
 
 type Loaders = Readonly<Record<string, () => unknown>>;
 
-/** That of the last module that has loaded. */
+/** The bundle of the module that loaded last. */
 let offered: PackageBundle | undefined;
 const inUse = new Set<PackageBundle>();
 
@@ -66,7 +66,7 @@ export class PackageBundle {
 
   private leave(user: Lifetime, wasCutShort: boolean): void {
     this.users.delete(user);
-    // The packages run on if one of their releases does.
+    // The packages keep running if any release that uses them does.
     if (user.isAbandoned) this.lifetime.putInForce(false);
     this.isSpent ||= wasCutShort;
     if (this.users.size > 0) return;

@@ -101,7 +101,10 @@ function heldMessage({ count, tenantId }: Sum): string | null {
   );
 }
 
-/** They follow from replicated state, so every node reports them, also after a failover or a restart. */
+/**
+ * Warnings about failed, retrying and held work. They follow from replicated state, so every node reports them, also
+ * after a failover or a restart.
+ */
 export function timerWarnings(parts: Parts): readonly StatusWarning[] {
   const { failed, retrying, held } = sumsOf(parts);
   return [

@@ -12,7 +12,7 @@ import type { PortKey } from '../config/address.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import { downloadsMax, idleAnonymousMax, idleKnownMax, loginBurstMax, openingBytesMin } from './socket-limits.ts';
 
-/** Longer than a login takes over an ordinary link. */
+/** A handshake younger than this is not considered stale. A login over an ordinary link takes less. */
 const handshakeProtectedMs = 1000;
 
 const oldestOf = (sockets: { keys(): Iterator<Duplex, undefined> }): Duplex | undefined => sockets.keys().next().value;

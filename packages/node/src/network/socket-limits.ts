@@ -11,7 +11,7 @@ export const unauthenticatedBytesMax = 32_768;
 export const unauthenticatedMax = 512;
 /** Further ones that may wait, unless they have stalled in their first bytes. A pool opens all its connections at once. */
 export const loginBurstMax = 3584;
-/** Less than any TLS hello or HTTP request with a token. */
+/** The fewest bytes that can be a whole first message. Any TLS hello or HTTP request with a token has more. */
 export const openingBytesMin = 32;
 /**
  * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. A busy process takes
@@ -23,7 +23,7 @@ export const firstByteTimeoutMs = 5000;
 
 /** HTTP connections that a port keeps between requests. Beyond it the longest idle one is closed, to bound their memory. */
 export const idleKnownMax = 16_384;
-/** The same for connections whose last request had no valid token or needed none, such as a CORS preflight. */
+/** The most idle connections whose last request had no valid token or needed none, such as a CORS preflight. */
 export const idleAnonymousMax = 1024;
 /** Connections that are being sent a file of the site. Beyond it the longest stalled one is closed, to bound their memory. */
 export const downloadsMax = 2048;

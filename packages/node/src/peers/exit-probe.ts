@@ -75,7 +75,10 @@ export class ExitProbe {
 /** Errors for an address family that this machine lacks, such as `localhost` over IPv6 in a container. */
 const unusableCodes: readonly unknown[] = ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'ENETUNREACH'];
 
-/** A name with several addresses fails with an error for each. */
+/**
+ * Whether the connection was refused at every usable address. A name with several addresses fails with an error for
+ * each.
+ */
 function isRefusal(error: Error): boolean {
   const errors: readonly NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
   const tried = errors.filter(({ code }) => !unusableCodes.includes(code));

@@ -139,7 +139,10 @@ export class PeerHandshake {
       .digest();
   }
 
-  /** Each side's proof names that side, so it cannot be sent back as the other's. */
+  /**
+   * Computes one side's proof that it knows the secret. The proof names that side, so it cannot be sent back as the
+   * other side's.
+   */
   private proof(side: HandshakeSide, nonceOfSide: Uint8Array, otherNonce: Uint8Array, hello: Uint8Array): Uint8Array {
     const { secret } = this.options;
     if (secret === null) return new Uint8Array(proofBytes);

@@ -217,7 +217,10 @@ export class PeerNetwork implements Network {
 
   readonly expectPause = (): void => this.options.mayFallSilent?.();
 
-  /** A TLS socket transmits only one write per event-loop iteration, so heartbeats cannot leave during a long one. */
+  /**
+   * Sends what is buffered, and announces a pause if a link uses TLS. A TLS socket transmits only one write per
+   * event-loop iteration, so heartbeats cannot leave during a long iteration.
+   */
   readonly flush = (): void => {
     if (this.hasEncryptedLink()) this.expectPause();
     flushCorked();

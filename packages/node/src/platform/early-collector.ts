@@ -30,7 +30,7 @@ export function startCollection(grownBytes = 0): void {
     if (error instanceof RangeError) return;
     throw error;
   }
-  // As long as it is allocated, V8 is past its limit and hurries.
+  // Free the trigger. While it is allocated, V8 is over its limit and collects in a hurry.
   free(trigger);
 }
 

@@ -72,7 +72,8 @@ export class ReleaseFiles {
     await mkdir(this.root, { recursive: true });
     // The loader names files by their real paths.
     const directory = join(await realpath(this.root), shortId(id));
-    // An earlier process has linked equal files, so only removing all of its releases frees their space.
+    // The releases of an earlier process share equal files through links, so their space is freed only by removing all
+    // of them.
     await this.removeOthers([...this.unpacked.keys()]);
     const names = new Set(
       manifest.files.flatMap(({ path }) => (path.startsWith('site/') ? path.slice('site/'.length) : [])),

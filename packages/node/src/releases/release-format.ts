@@ -23,7 +23,7 @@ export const withdrawals = ['unhashed', 'all'] as const;
 export type Withdrawal = (typeof withdrawals)[number];
 
 const headSchema = z.object({
-  /** The release in force, then the others by when they last were. */
+  /** The release in force, and then the others, starting with the one that was in force most recently. */
   kept: hashes,
   /** Where successive rollbacks lead. */
   earlier: hashes,
@@ -68,7 +68,7 @@ export type ReleaseAnswer =
   | { readonly ok: true; readonly schema?: string; readonly edition?: string | null; readonly change?: ReleaseChange }
   | { readonly ok: false; readonly reason: string; readonly again: boolean };
 
-/** As `status` and the logs show it. */
+/** The short form of a release's id, which `status` and the logs show. */
 export const shortId = (id: string): string => id.slice(0, 12);
 
 export const encodeJson = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));

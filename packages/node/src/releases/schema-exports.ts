@@ -15,13 +15,19 @@ function mapValues(value: unknown, replace: (value: unknown, path: Path) => unkn
   return Array.isArray(value) ? entries.map(([, each]) => each) : Object.fromEntries(entries);
 }
 
-/** A set stands for a function, because no schema holds one. */
+/**
+ * Serializes a module's schema. Functions cannot be serialized, so an empty `Set`, which no schema contains, marks the
+ * place of each.
+ */
 export function encodeSchemaExports({ tables, migration, crons }: Exports): string {
   const data = mapValues({ tables, migration, crons }, (value) => (typeof value === 'function' ? new Set() : value));
   return serialize(data).toString('base64');
 }
 
-/** Each function becomes an async one that calls its original in the exports from `load`. */
+/**
+ * Reverses `encodeSchemaExports`. Each function is restored as an async one, which calls its original in the exports
+ * from `load`.
+ */
 export function decodeSchemaExports(text: string, load: () => Promise<Exports>): Exports {
   const call = async (path: Path, row: unknown): Promise<unknown> => {
     const original = path.reduce<unknown>((parent, name) => (parent as Exports)[name], await load());

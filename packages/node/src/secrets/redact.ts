@@ -1,4 +1,7 @@
-/** An error may quote only a part of a value: `JSON.parse` shows ten characters. */
+/**
+ * Parts of a secret are redacted from this length, because an error may quote only a part: `JSON.parse` shows ten
+ * characters.
+ */
 const partLength = 8;
 /** Shorter values, such as "1" or "on", would mask ordinary text. */
 const valueLengthMin = 4;

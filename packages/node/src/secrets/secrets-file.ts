@@ -40,7 +40,10 @@ const quoted = /[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)")/sy;
 const unquoted = /[ \t]*((?:[^\\\r\n]|\\.?)*)/sy;
 const lineStart = /[ \t\r\n]*(?:[#;][^\r\n]*|([^=\r\n]*)(=?))/y;
 
-/** Like systemd, it skips what is no assignment. `badLine` is the number of the first such line, or null. */
+/**
+ * Parses a secrets file. Like systemd, it skips lines that are not assignments. `badLine` is the number of the first
+ * such line, or null.
+ */
 export function parseSecrets(text: string): Secrets & { readonly badLine: number | null } {
   const values = new Map<string, string>();
   let [at, salt] = [0, ''];

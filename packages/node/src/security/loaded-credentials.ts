@@ -11,7 +11,7 @@ export interface LoadedCertificate {
   readonly role: 'node' | 'peer';
   readonly path: string;
   readonly keyPath: string;
-  /** Without intermediates. */
+  /** The certificate, without its intermediates. */
   readonly pem: string;
   /** The fingerprint of its root in `tlsCa`. Null if it has none there, as with a public certificate. */
   readonly root: string | null;
@@ -40,7 +40,7 @@ export interface PublicCertificateStatus {
   readonly expiresAtMs: number | null;
   /** Whether a renewal that an operator has requested is outstanding. */
   readonly isRequested: boolean;
-  /** Only the primary orders. */
+  /** Whether this node orders certificates from the CA. Only the primary does. */
   readonly isOrdering: boolean;
   /** Why the last attempt failed, with the CA's reason and the fix. */
   readonly problem: string | null;

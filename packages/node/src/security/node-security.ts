@@ -56,7 +56,7 @@ const expiryWarningMs = 30 * 86_400_000;
 /** Every client must learn of a new CA, so its warning comes this early, or for the last tenth of a shorter life. */
 const authorityWarningMs = 180 * 86_400_000;
 
-/** By status warning code. */
+/** The problems of the node's certificates, by the code of their status warning. */
 function certificateWarnings({
   validity,
   authorityValidity: authority,

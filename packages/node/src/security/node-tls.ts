@@ -30,7 +30,10 @@ const handshakeRecord = 0x16;
 /** From accepting a connection to the end of its TLS handshake, or to a client's hello. Allows for a retransmission on a slow link. */
 const tlsHandshakeTimeoutMs = 5000;
 
-/** Each takes a few milliseconds. Node accepts one connection per iteration, so only a burst on open connections has to wait. */
+/**
+ * TLS handshakes per event-loop iteration, each of which takes a few milliseconds. Node accepts one connection per
+ * iteration, so only a burst on open connections has to wait.
+ */
 export const handshakesPerIteration = 4;
 
 const plainTextAdvice: Readonly<Record<PortKey, string>> = {
@@ -39,7 +42,7 @@ const plainTextAdvice: Readonly<Record<PortKey, string>> = {
   peer: 'give the connecting node a certificate, and tlsMode prefer or require',
 };
 
-/** The same for a TCP socket and the TLS socket around it, which Node does not publicly link. */
+/** A key that is equal for a TCP socket and the TLS socket around it. Node has no public link between the two. */
 const connectionKey = (socket: Socket): string =>
   `${socket.localAddress} ${socket.localPort} ${socket.remoteAddress} ${socket.remotePort}`;
 

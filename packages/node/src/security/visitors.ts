@@ -22,11 +22,14 @@ export interface VisitorsOptions {
 
 /** Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity. */
 export const pressureShare = 3 / 4;
-/** A page has two connections. */
+/** The connections allowed for the visitors of one address. Each open page uses two. */
 export const visitorConnectionsDefault = 128;
-/** Visitors have this many connections for each of `clientsMax`, in addition to those. */
+/** Visitors may have this share of `clientsMax` as connections, in addition to those of other clients. */
 export const connectionShare = 1 / 2;
-/** Another node that forwards as many needs two descriptors for each, so visitors take about half at most. */
+/**
+ * The share of the file descriptors for visitors' connections. Forwarding as many takes two more for each, so visitors
+ * use about half at most.
+ */
 const descriptorShare = 1 / 6;
 /** Bytes of the unfinished frames of all visitors, beyond which a connection may hold only a small one. */
 export const partialBytesMax = { total: 67_108_864, small: 16_384 } as const;

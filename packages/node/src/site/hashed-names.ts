@@ -35,7 +35,7 @@ const readsAsNumber = (text: string): boolean =>
 
 /** Where webpack and Parcel put their hash. */
 const hexadecimalIn = (stem: string): string | undefined => /(?:^|[/.-])([\da-f]{8,})$/.exec(stem)?.[1];
-/** Where Vite, Rollup, Nuxt and esbuild put theirs. */
+/** Finds the hash in a file name, in the places where Vite, Rollup, Nuxt and esbuild put it. */
 const base64In = (stem: string): string | undefined => /(?:[^/][.-]|^_nuxt\/)([\w-]{8})$/.exec(stem)?.[1];
 const isInAssets = (name: string): boolean => /(^|\/)(assets|_nuxt)\//.test(name);
 

@@ -9,15 +9,18 @@ const holdBytesDefault = 8 * 2 ** 30;
 const archivesMax = 64;
 /** How long before its expiry a token is due for renewal. */
 const renewalMs = 14 * 86_400_000;
-/** A token that has lasted for months is easily forgotten, so it gets the 30 days of a certificate. */
+/**
+ * How early to warn that a long-lived token expires. Such a token is easily forgotten, so it gets the same 30 days as a
+ * certificate.
+ */
 const longRenewalMs = 30 * 86_400_000;
-/** An archiver reports every 30 seconds, and may miss one report. */
+/** An archiver counts as present for this long after a report. It reports every 30 seconds, and may miss one. */
 const presenceMs = 75_000;
 
 const count = z.number().int().nonnegative();
 const knownArchive = z.object({
   id: z.string(),
-  /** As its archiver names it. */
+  /** Where the archive is stored, in the words of its archiver. */
   location: z.string(),
   /** The last op that the archive durably has. */
   op: count,

@@ -122,7 +122,7 @@ async function lockOnLinux(directory: string, stats: fs.BigIntStats): Promise<Lo
     locked.release();
     return socket.value.release();
   };
-  // Only once: the descriptor's number may belong to another file afterwards.
+  // Release only once, because the descriptor's number may belong to another file afterwards.
   let released: Promise<void> | undefined;
   return ok({ release: () => (released ??= release()) });
 }

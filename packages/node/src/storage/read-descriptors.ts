@@ -39,7 +39,7 @@ export class ReadDescriptors {
     if (fd !== undefined) fs.close(fd, () => {});
   }
 
-  /** The caller must close them. */
+  /** Removes and returns all descriptors. The caller must close them. */
   takeAll(): number[] {
     const fds = [...this.open.values()];
     this.open.clear();

@@ -5,11 +5,17 @@ import { err } from '@kimberlite/base';
 import type { Completion, Disk } from '@kimberlite/log';
 
 export interface StorageListener {
-  /** A restart would not find what this node writes. Called once; the disk refuses all changes from then on. */
+  /**
+   * Called once if files are lost, so that a restart would not find what this node writes. The disk refuses all changes
+   * from then on.
+   */
   readonly lost: (error: Error) => void;
   /** Another process wrote into the file, or removed it if it is a pack. The scrub can find and repair the effects. */
   readonly modified: (file: string) => void;
-  /** Such a file is no longer checked. A restart does not need it, and a node may hold thousands for an archiver. */
+  /**
+   * Whether a file has been trimmed from the log, and need not be checked. A restart does not need it, and a node may
+   * hold thousands for an archiver.
+   */
   readonly isTrimmed?: (file: string) => boolean;
 }
 
@@ -35,7 +41,10 @@ interface WatchedFile {
 const watched = (stats: BigIntStats): WatchedFile => ({ stats, writesStarted: 0, writesEnded: 0, writesSeen: 0 });
 const isSameInode = (a: BigIntStats, b: BigIntStats): boolean => a.dev === b.dev && a.ino === b.ino;
 
-/** Other errors say nothing about the file's identity; a failing device shows in reads and writes. */
+/**
+ * Returns `gone` only for errors that prove it. Other errors give `unknown`, since a failing device shows in reads and
+ * writes anyway.
+ */
 const statFile = (path: string): Promise<BigIntStats | 'gone' | 'unknown'> =>
   stat(path, { bigint: true }).catch(({ code = '' }: NodeJS.ErrnoException) =>
     goneCodes.has(code) ? 'gone' : 'unknown',

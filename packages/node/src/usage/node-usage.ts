@@ -43,7 +43,7 @@ export class NodeUsage {
     this.meter.slowMs = slowCallMs;
   }
 
-  /** Null until the replica has loaded it, and after a failure. */
+  /** The kernel's state. Null until the replica has loaded it, and after a failure. */
   get state(): KernelState | null {
     // The host is missing if the node's assembly has thrown.
     const host = this.host() as Host<unknown> | undefined;
@@ -55,7 +55,10 @@ export class NodeUsage {
   readonly timeWatches = (topic: string, slice: () => number): number =>
     this.meter.during(new Work('live', Number(topic.slice(topic.indexOf('/') + 1)) || 0), slice);
 
-  /** Also drops the accounts of made-up ids. They cannot be checked when they are opened, in the middle of a command. */
+  /**
+   * Logs the slow calls, and drops the accounts of tenants that do not exist. Accounts are opened in the middle of a
+   * command, where their ids cannot be checked.
+   */
   private flush(): void {
     const { state } = this;
     if (state === null) return;

@@ -59,7 +59,7 @@ export class SlowCalls {
     this.logger = logger;
   }
 
-  /** It only takes note, because the caller may be inside the sandbox or in the middle of a command. */
+  /** Queues a slow call to be logged later, because this may run inside the sandbox or in the middle of a command. */
   add(work: Work): void {
     const calls = [...(this.waiting.get(work.tenantId) ?? []), work].sort((a, b) => b.tookMs - a.tookMs);
     this.omit(work.tenantId, calls.splice(slowLog.tenantLinesMax).length);

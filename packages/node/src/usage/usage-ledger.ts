@@ -5,7 +5,7 @@ export const periodMs = 30_000;
 
 const unused: Readonly<Usage> = noUsage();
 
-/** It names each counter, because a scrape calls it for every tenant. */
+/** Adds up the counters. They are spelled out for speed, because a scrape calls this for every tenant. */
 export function addUsage(to: Usage, added: Readonly<Usage>, factor = 1): void {
   to.calls += factor * added.calls;
   to.errors += factor * added.errors;
@@ -71,7 +71,7 @@ export class UsageLedger {
     }
   }
 
-  /** It includes closed accounts, and so never decreases. */
+  /** The usage of all tenants. It includes closed accounts, and so never decreases. */
   total(): Usage {
     const total = { ...this.unowned };
     for (const { usage } of this.accounts.values()) addUsage(total, usage);

@@ -48,7 +48,10 @@ export interface Survey {
 const named = (replicas: readonly number[]): string =>
   `${replicas.length === 1 ? 'Replica' : 'Replicas'} ${replicas.join(', ')}`;
 
-/** The nodes' own warnings count once per code, because most concern what they share. */
+/**
+ * The key by which warnings are merged. Those that the nodes report count once per code, because most concern state
+ * that all nodes share.
+ */
 const keyOf = ({ kind, code, replica }: ClusterWarning): string =>
   kind === 'reported' || replica === null ? code : `${code}.${replica}`;
 
@@ -64,7 +67,9 @@ function findingsOf(warnings: readonly ClusterWarning[]): Finding[] {
   });
 }
 
-/** A minority cannot tell whether the others are down or only cut off from it, so it reports nothing else. */
+/**
+ * The only finding of a node without a quorum. It cannot tell whether the other nodes are down or only cut off from it.
+ */
 function lostMajority(own: number, lost: readonly number[]): Finding {
   const message =
     `Replica ${own} has no quorum: it cannot reach ${named(lost).toLowerCase()}. ` +

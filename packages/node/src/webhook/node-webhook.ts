@@ -130,7 +130,10 @@ export class NodeWebhook {
   private readonly logFault = (error: unknown): void =>
     this.options.logger.write('error', 'cannot check the warnings for the webhook', { error: String(error) });
 
-  /** Counts as `roundMs` however late it is, so that a process that was stalled draws no conclusion from one look. */
+  /**
+   * Checks the warnings once. A round counts as `roundMs` however late it runs, so that a process that was stalled
+   * draws no conclusion from a single check.
+   */
   private async round(): Promise<void> {
     const { settings, readUrl, peerProblems } = this.options;
     const { webhookFile, replica } = settings();

@@ -8,7 +8,7 @@ import type { WebhookMessage } from './message.ts';
 
 // The URL is a secret. Errors' messages and the receiver's response may quote it, so a problem names only their codes.
 
-/** It is below the timeout of an operator's action, which sends the test message. */
+/** The timeout of a post. It is shorter than that of the operator's action that sends a test message. */
 export const postMsMax = 10_000;
 const fileBytesMax = 65_536;
 

@@ -72,7 +72,10 @@ export class ZoneKeeper {
     this.placement.disconnected(peer, performance.now());
   }
 
-  /** An operator's transfer. It holds the role wherever it lands. */
+  /**
+   * Hands over the primary's role at an operator's request. The role then stays where it lands, whichever zone is
+   * preferred.
+   */
   async transfer(to?: number): Promise<TransferAnswer> {
     const { host, peers } = this.options;
     const { view, role, replica } = host.statusRow();

@@ -97,7 +97,10 @@ function linkFindings({ from, to, listener: { key, port }, code }: BrokenLink): 
   return about(from.host.name, [[key === 'peer' && from.state !== 'troubled', problem, remedy]]);
 }
 
-/** Only warnings: records may still be spreading, and the nodes keep trying to get their certificate. */
+/**
+ * Checks a domain's DNS records. Problems are only warnings: records may still be spreading, and the nodes keep trying
+ * to get their certificate.
+ */
 function domainFindings({ name, records }: Domain, hosts: readonly Measured[]): Finding[] {
   const point = "Give the domain an A or AAAA record for each host's public address, and no other.";
   if (records.length === 0) return about(name, [[false, 'the name has no address', point]]);

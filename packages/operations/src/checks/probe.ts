@@ -95,7 +95,7 @@ export class Probe {
     void this.session.ended.then(() => clearTimeout(timer));
   }
 
-  /** One call at a time. Undefined if the program has ended. */
+  /** Calls a function of the probe on the host. Calls must not overlap. Returns undefined if the probe has ended. */
   async call<Name extends keyof Calls>(
     name: Name,
     ...args: Parameters<Calls[Name]>

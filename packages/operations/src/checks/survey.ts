@@ -10,7 +10,7 @@ export interface Listener extends Address {
   readonly isTaken: boolean;
 }
 
-/** A reachable host that runs a node, or is to. */
+/** A reachable host that runs a node, or is going to. */
 export interface Candidate {
   readonly host: Host;
   readonly address: string;
@@ -41,7 +41,7 @@ export interface BrokenLink {
 }
 
 interface Dialled extends Address {
-  /** That of an error, or null. */
+  /** The code of the error, or null if there was none. */
   readonly code: string | null;
   /** The name of the host whose probe has answered. */
   readonly greeting: string;
@@ -49,7 +49,7 @@ interface Dialled extends Address {
 
 export interface Domain {
   readonly name: string;
-  /** Each of its addresses with each web port. */
+  /** The result of dialling each web port at each of the domain's addresses. */
   readonly records: readonly Dialled[];
 }
 
@@ -90,7 +90,10 @@ async function measure(candidate: Candidate, probe: Probe): Promise<Measured> {
 
 export const isWeb = ({ key }: Listener): boolean => key === 'http' || key === 'https';
 
-/** `status` reports the links between existing nodes, so only those of a fresh host are tried. */
+/**
+ * Finds the hosts that this one cannot reach. Only links to or from a fresh host are tried, because `status` reports
+ * those between existing nodes.
+ */
 async function linksFrom(from: Measured, probe: Probe, hosts: readonly Measured[]): Promise<readonly BrokenLink[]> {
   const links = hosts
     .filter((to) => to !== from && [from.state, to.state].includes('fresh'))

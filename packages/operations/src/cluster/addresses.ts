@@ -5,7 +5,7 @@ import type { Ports } from './ports.ts';
 import type { SpecFile, SpecProblem } from './spec-file.ts';
 import type { HostSpec } from './spec.ts';
 
-/** Without an `address`, it is the name in the destination for ssh. */
+/** A host's address. It defaults to the host name in its ssh destination. */
 export function addressOf({ ssh, address }: HostSpec): string {
   const name = ssh.startsWith('ssh://') && URL.canParse(ssh) ? new URL(ssh).hostname : ssh.replace(/^.*@/, '');
   return address ?? canonicalHost(name) ?? name;

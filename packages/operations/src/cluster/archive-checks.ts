@@ -50,7 +50,7 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
     const found = (await readStoreState(location, access)).cluster ?? clusterId;
     if (found !== clusterId)
       throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
-    // Not below the cluster's id: some stores keep an emptied prefix, which would look like an archive.
+    // Probe outside the cluster's own prefix. Some stores keep an emptied prefix, which would look like an archive.
     if (!usesRole && requests.dryRun !== true) await probeStore(backup.to, access);
     // With a new key, they are not this directory's earlier clusters.
     const clusters =

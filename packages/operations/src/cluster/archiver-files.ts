@@ -12,7 +12,7 @@ export type BackupSpec = NonNullable<ClusterSpec['backup']>;
 const { unit, user, configDirectory, environment, stateDirectory } = layout.archiver;
 
 const retainDefault = '7d';
-/** A verification downloads every base, and stores charge for that. */
+/** Verify only weekly by default, because that downloads every base, and stores charge for downloads. */
 const verifyEveryDefault = '7d';
 
 export const archiverPaths = {
@@ -74,7 +74,10 @@ function environmentOf(cluster: Cluster, member: Member, backup: BackupSpec): Re
   };
 }
 
-/** Only the archiver's user can read these, so the application's code, which runs as the node's, cannot. */
+/**
+ * The files with the archiver's settings. Only the archiver's user can read them, which keeps them from the
+ * application's code in the node.
+ */
 export function archiverSettings(cluster: Cluster, member: Member, backup: BackupSpec): readonly DesiredFile[] {
   const { directory } = cluster;
   const file = (path: string, content: string | null, effect: Effect = 'restart'): DesiredFile => ({

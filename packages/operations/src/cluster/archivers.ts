@@ -57,7 +57,8 @@ async function removalSteps({ reached }: Observation): Promise<readonly Step[]> 
     }));
 }
 
-// It runs on a host, because a firewall may keep the workstation from the admin ports. A later run covers a node that is down.
+// The script that retires an archive. It runs on a host, because a firewall may keep the workstation from the admin
+// ports. A later run covers a node that is down.
 const retire = `
 read -r KIMBERLITE_TOKEN; KIMBERLITE_CA=$(mktemp); export KIMBERLITE_TOKEN KIMBERLITE_CA
 trap 'rm -f -- "$KIMBERLITE_CA"' EXIT

@@ -17,14 +17,16 @@ const spareMsMax = 30_000;
 const answerMsMax = 180_000;
 /** How long a node that answers may be without a primary. */
 const contactMsMax = 45_000;
-/** A node may have to fetch the whole state. */
+/** How long a node may take to catch up. It may have to fetch the whole state. */
 const catchUpMsMax = 6 * 3_600_000;
 const reloadMsMax = 10_000;
 const reportEveryMs = 15_000;
 /** Long enough for a service to fail on its files. */
 const serviceTrialMs = 2000;
 
-/** The strongest of what the files and an unfinished change need. Null if there is nothing to do. */
+/**
+ * The most disruptive action that the changed files or an unfinished change require. Null if there is nothing to do.
+ */
 export function neededEffect({ changed, pending }: Pick<ServiceState, 'changed' | 'pending'>): Effect | null {
   const effects = [pending, ...changed.map(({ effect }) => effect)];
   return (['restart', 'reload', 'none'] as const).find((effect) => effects.includes(effect)) ?? null;
@@ -53,7 +55,7 @@ export class MemberChanges {
     this.software = { node: member.facts.nodePath, build: cluster.build.id };
   }
 
-  /** For a node that is not running, and has no earlier files worth keeping. */
+  /** Installs the files of a node that is not running, and has no earlier files worth keeping. */
   async install(): Promise<void> {
     const { changed } = this.member.node;
     await this.stage(changed);

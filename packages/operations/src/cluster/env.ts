@@ -73,7 +73,10 @@ function withHosts<T>(
   });
 }
 
-/** A node can judge the values only if it runs the functions, so those go first, and among them the primary last. */
+/**
+ * The order in which nodes get new secrets. Nodes that run the functions go first, because only they can judge the
+ * values. Among those, the primary goes last.
+ */
 function nodesInOrder({ observation: { reached, status } }: Session): readonly MemberState[] {
   const rank = ({ replica }: MemberState): number =>
     (rowOf(status, replica) === undefined ? 4 : rowOf(status, replica)?.functionsHash === undefined ? 2 : 0) +
@@ -107,7 +110,10 @@ async function giveTo(session: Session, member: MemberState, wanted: Secrets): P
   return true;
 }
 
-/** The directory gets the values once the first node has accepted them, so that `up` never spreads one that breaks the module. */
+/**
+ * Gives the nodes new secrets. The cluster's directory gets them only once the first node has accepted them, so that
+ * `up` never spreads a value that breaks the module.
+ */
 async function rollOut(session: Session, values: SecretValues): Promise<EnvResult> {
   const { directory } = session.observation;
   const before = readSecrets(directory);
@@ -163,7 +169,10 @@ export async function editSecrets(options: EnvOptions, edits: ReadonlyMap<string
   return { changed, updated: [], missed: [] };
 }
 
-/** A node that misses a step would refuse the cookies of the others. */
+/**
+ * Throws unless every node is running and can reload its secrets. A node that missed a step of the rotation would
+ * refuse the other nodes' cookies.
+ */
 function requireAllNodes(session: Session): void {
   const missed = missedHosts(session);
   const old = nodesInOrder(session)

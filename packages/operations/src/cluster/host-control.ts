@@ -10,7 +10,10 @@ import type { HostControl } from './ports.ts';
 const { asUser, kimberlite, layout, readFile, runChecked, script, writeFile } = remote;
 const { user, configDirectory, stateDirectory } = layout.node;
 
-/** Not on the data's volume, so that it still shows a member when that is not mounted. */
+/**
+ * Where `cluster up` keeps its records on a host. That is outside the data volume, so they identify a member even when
+ * the volume is not mounted.
+ */
 const ownDirectory = `${configDirectory}/.up`;
 const recordPath = `${ownDirectory}/record.json`;
 

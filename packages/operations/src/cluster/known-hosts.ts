@@ -32,7 +32,7 @@ export function readKnownHosts(directory: DraftDirectory): readonly KnownHost[] 
 export const knownHostAt = (directory: DraftDirectory, address: string): KnownHost =>
   readKnownHosts(directory).find((host) => host.address === address) ?? { address, ssh: address };
 
-/** Null forgets the host. */
+/** Records a host, or forgets it if `host` is null. */
 export function setKnownHost(
   directory: DraftDirectory,
   address: string,

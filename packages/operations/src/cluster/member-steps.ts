@@ -134,7 +134,7 @@ function ofReplica<Node extends { readonly replica: number }>(nodes: readonly No
   return node;
 }
 
-/** After an interruption, it may still be copying the data. */
+/** Waits until a standby is healthy. After an interrupted command, it may still be copying the data. */
 async function awaitStandby(session: Session, node: NamedReplica): Promise<void> {
   const { status, reached } = session.observation;
   if (troubleOf(status, node.replica) !== null) await session.startNode(ofReplica(reached, node));

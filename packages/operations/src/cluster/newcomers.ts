@@ -11,7 +11,10 @@ import type { Cluster, Member, NodeEntry, Target } from './model.ts';
 import { specName } from './spec.ts';
 import { ownAddressIn } from './vacate.ts';
 
-/** Only a removed member of this cluster may bring data, which is then set aside. */
+/**
+ * Refuses a new host that is already in use. Only a removed member of this cluster may bring data, which is then set
+ * aside.
+ */
 function refuseOccupied({ name, facts }: Target, entries: readonly NodeEntry[]): void {
   const entry = entries.find(({ address }) => address === ownAddressIn(facts?.config));
   if (entry !== undefined) {

@@ -9,7 +9,10 @@ import { specName } from './spec.ts';
 
 const { unit, user, configDirectory } = layout.node;
 
-/** They say which node this is and where its data lies, so another value would make it look lost. */
+/**
+ * The keys that must never change. They say which node this is and where its data lies, so another value would make it
+ * look lost.
+ */
 const fixedKeys = ['clusterId', 'replica', 'replicas', 'dataDir'];
 
 export const dataDirOf = (config: ConfigValues): string => posix.resolve(configDirectory, String(config['dataDir']));

@@ -35,7 +35,10 @@ const install = installing(`
 )
 chown -hR root:root "$work"`);
 
-/** An add-on is built for one major version of Node.js. */
+/**
+ * Names the set of packages to install. The name includes the major version of Node.js, because a native add-on is
+ * built for one.
+ */
 async function setName({ spec }: Cluster, host: Host): Promise<string | undefined> {
   if (spec.packages.length === 0) return undefined;
   const [major] = (await nodeOf(host)).version.split('.');
@@ -66,7 +69,7 @@ const dropIn = dropInPath(unit, 'packages');
 
 const mountPointOf = ({ base }: Member): string => posix.resolve(dataDirOf(base), '../node_modules');
 
-/** A release may need packages that an operator has installed in the same place. */
+/** Refuses to replace packages that an operator has installed at this path, because a release may need them. */
 async function refuseHiding({ name, host }: Member, path: string): Promise<void> {
   if ((await installedIn(host, path)).length === 0) return;
   // Node.js also searches the parent.

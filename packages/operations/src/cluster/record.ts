@@ -11,7 +11,7 @@ import type { Cluster, HostRecord, Member } from './model.ts';
 
 export const recordName = 'revisions.json';
 
-/** A host may miss this many runs. */
+/** How many revisions are remembered, and so how many runs a host may miss. */
 const revisionsMax = 10_000;
 
 const recordSchema = z.object({

@@ -22,7 +22,7 @@ function refuseForeign({ clusterId, directory }: Cluster, { name, facts }: Targe
   );
 }
 
-/** A host under a new name would look like a dead member and its replacement. */
+/** Refuses a member's host that is listed under a new name, which would look like a dead member and its replacement. */
 function refuseMistaken({ members, departed }: Cluster, { name, address, facts }: Target): void {
   const runs = (entry: { readonly replica: number }): boolean => String(entry.replica) === facts?.config?.['replica'];
   const isMember = members.some((member) => member.name === name);

@@ -29,7 +29,7 @@ export const filesOfReplica = (replica: number): readonly string[] => [
   ]),
 ];
 
-/** Null if the host runs commands. */
+/** Why the host cannot run commands, or null if it can. */
 async function problemOf(ports: Ports, { ssh }: KnownHost, options = {}): Promise<string | null> {
   try {
     await ports.host(ssh).run(['true'], options);
@@ -40,7 +40,10 @@ async function problemOf(ports: Ports, { ssh }: KnownHost, options = {}): Promis
   }
 }
 
-/** If most members are no longer listed, another command's list may share no host with this one's. So their hosts are locked too. */
+/**
+ * The hosts that must be locked although they are no longer listed. If most members have left the list, a concurrent
+ * command might otherwise share no locked host with this one.
+ */
 export async function formerHostsToLock(
   ports: Ports,
   directory: DraftDirectory,

@@ -43,7 +43,7 @@ export function requireSecrets(directory: DraftDirectory): void {
   );
 }
 
-/** Even `--set-aside` leaves the hosts of unrelated clusters alone. */
+/** Throws if a host belongs to an unrelated cluster. Not even `--set-aside` overrides that. */
 export function refuseForeignHosts(targets: readonly RestoreTarget[], clusterIds: readonly string[]): void {
   for (const { host, facts } of targets) {
     const id = facts.config?.['clusterId'] ?? (facts.record?.isFounded ? facts.record.clusterId : undefined);

@@ -26,7 +26,10 @@ const { user, stateDirectory, configDirectory } = layout.node;
 /** A host downloads and replays the whole state. */
 const replayMsMax = 24 * 3_600_000;
 
-/** Beside the data directory, so that a rename puts the result in place. No node ever runs on what it holds. */
+/**
+ * The directory in which a restore is built. It lies beside the data directory, so that a rename puts the result in
+ * place. No node ever runs on it.
+ */
 const workOf = (config: ConfigValues): string => posix.join(posix.dirname(dataDirOf(config)), 'unfinished-restore');
 const stagedOf = (config: ConfigValues): string => `${workOf(config)}/${config['clusterId']}`;
 

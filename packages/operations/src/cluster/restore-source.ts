@@ -47,7 +47,10 @@ export async function archivesOfLine(
 
 export const endOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): string => ranges.at(-1)?.to ?? '';
 
-/** A restored cluster takes its positions from the clock. Unlike times, they stay ahead of an old cluster that runs again. */
+/**
+ * An archive's last position, for finding the newest archive. A restored cluster takes its positions from the clock, so
+ * they stay ahead even if the old cluster runs again, which times would not.
+ */
 const lastPositionOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): number => ranges.at(-1)?.lastPosition ?? 0;
 
 /** The archive of the cluster that ran at the target. If none holds it, the nearest, which can explain why. */

@@ -29,7 +29,7 @@ import { forgetNode, setDataAside, stopUnits } from './vacate.ts';
 
 export interface ClusterRestoreOptions extends Pick<UpOptions, 'env' | 'messages' | 'confirm'> {
   readonly directory: string;
-  /** Replaces those of cluster.yaml. */
+  /** Replaces the hosts that cluster.yaml lists. */
   readonly hosts?: readonly string[] | undefined;
   /** The archive's location. @default that of the cluster that ran at the target */
   readonly from?: string | undefined;
@@ -326,7 +326,10 @@ class Restore {
     );
   }
 
-  /** The staged directory goes last, so a repeated run never sets restored data aside. */
+  /**
+   * Puts the restored data in place on a host. The staged directory goes last, so a repeated run never sets restored
+   * data aside.
+   */
   private async place({ host, config, occupied }: checks.RestoreTarget): Promise<void> {
     const { directory, ports } = this.setting;
     if (!(await isStaged(host, config))) return;

@@ -4,12 +4,12 @@ import { fail } from '@kimberlite/tooling';
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
 import type { NewFile } from '../directory/new-files.ts';
 
-/** In the cluster's directory, and beside each host's node.yaml. */
+/** The file of secrets. It lies in the cluster's directory, and beside each host's node.yaml. */
 export const secretsName = 'secrets.env';
 
 export const generateSecret = (): string => randomBytes(32).toString('base64url');
 
-/** Each change has its own salt, so a digest does not even show that a former value is back. */
+/** Gives each change a new salt, so that a digest does not even reveal that a former value is back. */
 export const withNewSalt = (values: SecretValues): Secrets => ({ values, salt: randomBytes(16).toString('hex') });
 
 export const secretsFileOf = (secrets: Secrets): NewFile => ({
@@ -30,7 +30,7 @@ export function readSecrets(directory: Pick<ClusterDirectory, 'file' | 'has' | '
 export const changedNames = (before: SecretValues, after: SecretValues): readonly string[] =>
   [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name)).sort();
 
-/** Null removes a name. */
+/** Applies edits to the secrets. A null value removes that name. */
 export function edited(values: SecretValues, edits: Iterable<readonly [string, string | null]>): SecretValues {
   const result = new Map(values);
   for (const [name, value] of edits) {

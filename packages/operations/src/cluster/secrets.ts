@@ -13,7 +13,7 @@ const { secrets: path, user, unit } = layout.node;
 
 export const secretsOn = async ({ host }: Member): Promise<Secrets> => parseSecrets((await readFile(host, path)) ?? '');
 
-/** A node of release 0.5.0 gets its secrets only from systemd, when it starts. */
+/** Whether the node can reload its secrets. One of release 0.5.0 gets them only from systemd, when it starts. */
 export const reloadsSecrets = ({ facts }: Member): boolean => facts?.config?.['secretsFile'] !== undefined;
 
 /** The file for a host that now has `current`. */
@@ -42,7 +42,7 @@ export function keepUnknownSecrets(cluster: Cluster, { name }: Member, current: 
   );
 }
 
-/** For a cluster that was set up by hand, or a directory that has lost its file. */
+/** Reads the secrets from the hosts, for a cluster that was set up by hand or a directory that has lost its file. */
 async function fetchSecrets({ members, directory, isNew }: Cluster): Promise<Secrets> {
   const holders = members.filter(({ facts }) => facts?.config != null);
   const [first, ...rest] = await Promise.all(holders.map(secretsOn));

@@ -33,7 +33,7 @@ export async function allEnded(tasks: readonly Promise<unknown>[]): Promise<void
   await Promise.all(tasks);
 }
 
-/** Each observation finds the same things to warn about. */
+/** Suppresses repeated warnings, because each observation of the cluster finds the same ones. */
 export function warningOnce({ info, warn }: Messages): Messages {
   const given = new Set<string>();
   return {

@@ -7,7 +7,7 @@ export const signInNames = {
   /** `VERSION:SECRET,…`. The first signs and encrypts, and the others still decrypt. */
   list: 'BETTER_AUTH_SECRETS',
   single: 'BETTER_AUTH_SECRET',
-  /** Its signatures count too. */
+  /** A further secret whose signatures are accepted. */
   accepted: 'BETTER_AUTH_ACCEPTED_SECRET',
   until: 'BETTER_AUTH_ACCEPTED_UNTIL',
 } as const;
@@ -15,7 +15,7 @@ const { list, single, accepted, until } = signInNames;
 
 /** better-auth's default lifetime of a session. */
 const acceptedMs = 7 * 86_400_000;
-/** As `kimberlite/better-auth` requires. */
+/** The shortest secret that `kimberlite/better-auth` accepts. */
 const acceptedLengthMin = 16;
 
 function entriesOf(values: SecretValues): readonly { readonly version: number; readonly secret: string }[] {
@@ -25,7 +25,7 @@ function entriesOf(values: SecretValues): readonly { readonly version: number; r
   });
 }
 
-/** Those that may have encrypted a second factor, the current one first. */
+/** The secrets that may have encrypted a user's second factor, the current one first. */
 const secretsIn = (values: SecretValues): readonly string[] =>
   [...entriesOf(values).map(({ secret }) => secret), values.get(single) ?? ''].filter((secret) => secret !== '');
 
@@ -37,7 +37,10 @@ function withCurrent(values: SecretValues, secret: string): SecretValues {
 export const withSignInSecret = (values: SecretValues): SecretValues =>
   secretsIn(values).length > 0 ? values : withCurrent(values, generateSecret());
 
-/** The module loads with any of these mistakes, so no node would refuse them. */
+/**
+ * Checks a change to the secrets of sign-in. No node would refuse these mistakes, because the module still loads with
+ * them.
+ */
 export function checkSignInChange(before: SecretValues, after: SecretValues, mayForget: boolean): void {
   const rotate = 'To replace the secret, run `kimberlite env rotate-sign-in`.';
   const given = (name: string): string => (before.get(name) === after.get(name) ? '' : (after.get(name) ?? ''));

@@ -44,7 +44,7 @@ async function recoverPins(cluster: Unpinned): Promise<Pins | undefined> {
   );
 }
 
-/** The way back stays open until every node has shown that it works with the build. */
+/** Throws unless every node is running the new build. Rolling back must stay possible until then. */
 async function requireRolledOut({ members, status }: Unpinned, { current }: Pins): Promise<void> {
   for (const { name, host, facts, replica } of members) {
     const isUp = facts !== null && status?.replicas.some((row) => row.replica === replica && row.reachable);
@@ -57,7 +57,7 @@ async function requireRolledOut({ members, status }: Unpinned, { current }: Pins
   }
 }
 
-/** An archiver of an earlier release cannot verify what the new protocol writes. */
+/** Throws if an archiver still runs an earlier release, which cannot verify what the new protocol writes. */
 async function requireNewArchivers(cluster: Unpinned, { current }: Pins): Promise<void> {
   for (const { name, host } of reachableTargets(cluster)) {
     const archiver = await runningInstallation(host, layout.archiver.unit);
@@ -89,7 +89,7 @@ const directivesDigest = (text: string): string =>
 
 const unitOfRelease050 = '74cbce67bd96dc06fb9b7e0a3730b87ad68cb9e323cae1494a34281aa96b2c96';
 
-/** A unit that an operator wrote or edited before the takeover stays theirs. */
+/** Whether an operator wrote or edited the systemd unit before the takeover. Such a unit is left alone. */
 export const isOperatorsUnit = (installed: string | undefined, shipped: string): boolean =>
   installed !== undefined &&
   !installed.startsWith(generatedNote) &&

@@ -29,7 +29,7 @@ const shortForms: Readonly<Record<string, string>> = { hosts: 'ssh', backup: 'to
 const nameOf = (path: SpecPath): string =>
   path.map((part, i) => (typeof part === 'number' ? `[${part}]` : i === 0 ? part : `.${part}`)).join('') || 'the file';
 
-/** As in a node's file, these mean "not set". */
+/** Removes blank values, which mean "not set" here as in a node's configuration. */
 const withoutBlanks = (value: unknown): unknown => {
   if (Array.isArray(value)) return value.map(withoutBlanks);
   if (typeof value !== 'object' || value === null) return value;

@@ -54,7 +54,10 @@ class NodeAccess {
     return DirectoryLogin.open(this.context, directory, endpoints === '' ? {} : { endpoints }, 'admin');
   }
 
-  /** If no listed host has data, as when all are replaced at once, only the former ones can answer. */
+  /**
+   * The hosts through which to reach the cluster. Former hosts are included if no listed one has data, as when all are
+   * replaced at once.
+   */
   private gatewaysOf(members: readonly Member[]): readonly Gateway[] {
     const reached = members.filter(({ facts }) => facts !== null);
     if (reached.some(({ facts }) => facts?.hasData)) return reached;

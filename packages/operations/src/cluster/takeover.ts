@@ -74,7 +74,10 @@ async function pinRunningBuild({ directory }: Draft, nodes: readonly ManualNode[
   return version;
 }
 
-/** Either side may have the newer certificate or key, and the wrong one could lock the node out. */
+/**
+ * Compares a host's certificates and keys with the directory's. Either side may have the newer one, and choosing
+ * wrongly could lock the node out.
+ */
 async function compareFiles({ directory, messages }: Draft, { target, config }: ManualNode): Promise<void> {
   const paths = configKeys
     .filter(({ key }) => keyDefinitions[key].isPath && key !== 'dataDir')
@@ -151,7 +154,7 @@ export async function takeOver(
   const bases = importSettings(file, nodes);
   for (const [i, { target, index, entry }] of nodes.entries()) {
     if (target.address !== entry.address) file.set(['hosts', index, 'address'], entry.address);
-    // It may hold comments, which the generated file will lack.
+    // Save the old configuration, because it may hold comments that the generated file will lack.
     const text = (await readFile(target.host, layout.node.config)) ?? '';
     directory.write({ name: `before-takeover-${entry.replica}.yaml`, text, isSecret: true });
     const base = bases[i] ?? entry.base;

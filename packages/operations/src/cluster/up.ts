@@ -73,7 +73,7 @@ async function apply(session: Session, { steps }: Plan, done: string[]): Promise
   }
 }
 
-/** Matching files do not prove a working node. */
+/** Lists the nodes that are still unhealthy after a while. Having the right files does not prove that a node works. */
 async function troubles(session: Session): Promise<readonly string[]> {
   const { ports } = session.observer;
   for (const untilMs = ports.nowMs() + settleMsMax; ; await ports.pause(pollMs)) {

@@ -18,7 +18,7 @@ const pinnedBuild = z.object({
 const pinsSchema = z
   .object({
     current: buildId,
-    /** The confirmed build, and then each that has been tried since. The cluster can switch between them. */
+    /** The confirmed build, followed by each build that has been tried since. The cluster can switch between them. */
     builds: z.array(pinnedBuild),
     /** Runs the archivers while the nodes run a build from before the takeover, whose archiver may be unable to stand by. */
     archiver: buildId.optional(),

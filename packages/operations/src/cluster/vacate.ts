@@ -24,7 +24,7 @@ for unit; do
   [ "$(systemctl show --property=LoadState -- "$unit")" = LoadState=not-found ] || systemctl disable --now -- "$unit"
 done`;
 
-/** Also keeps the units from starting with the host. */
+/** Stops systemd units, and keeps them from starting at the next boot. */
 export async function stopUnits(host: Host, ...units: readonly string[]): Promise<void> {
   await runChecked(host, `stop ${units.join(' and ')}`, script(disable, ...units), { timeoutMs: stopTimeoutMs });
 }

@@ -32,7 +32,7 @@ export function rotationFiles(
 export const adminSubject = 'admin';
 export const adminTokenDays = 30;
 
-/** In every node certificate, so that a node can be reached on its own host or through a tunnel. */
+/** Names that every node certificate includes, so that a node can be reached on its own host or through a tunnel. */
 export const loopbackHosts = ['localhost', '127.0.0.1', '::1'] as const;
 
 /** Unique, because a trust store holds two CAs during a rotation and finds them by name. */

@@ -20,7 +20,7 @@ export function readCredential(path: string): string {
   }
 }
 
-/** Text pasted from YAML or a web page is often indented or double-spaced. OpenSSL refuses both. */
+/** Reads a PEM file, and removes indentation and blank lines. Pasted text often has them, and OpenSSL refuses both. */
 const readPem = (path: string, read: typeof readCredential): string =>
   read(path)
     .replace(/\s*[\r\n]\s*/g, '\n')

@@ -3,7 +3,10 @@ import { basename, dirname, join } from 'node:path';
 import { syncPath } from '@kimberlite/tooling';
 import { type NewFile, writeNewFiles } from './new-files.ts';
 
-/** Beside its target, so that it can be renamed. The next attempt removes what an interrupted one left. */
+/**
+ * A temporary path beside the target, so that it can be renamed into place. Anything that an interrupted attempt left
+ * there is removed.
+ */
 function unfinishedPath(path: string): string {
   const unfinished = join(dirname(path), `.${basename(path)}.unfinished`);
   rmSync(unfinished, { recursive: true, force: true });
@@ -15,7 +18,10 @@ function publish(unfinished: string, path: string): void {
   syncPath(dirname(path));
 }
 
-/** A node may read the file as another user. Only root can give a file away. */
+/**
+ * Copies the mode and owner, because a node may read the file as another user. Only root can change the owner, so that
+ * may fail.
+ */
 function copyPermissions(from: string, to: string): void {
   const { mode, uid, gid } = statSync(from);
   chmodSync(to, mode);

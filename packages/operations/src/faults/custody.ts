@@ -17,7 +17,7 @@ const tickSeconds = 15;
 const quietTicks = 2;
 const abandonedTicks = 5;
 const renewMs = 10_000;
-/** The token has expired by then. */
+/** The longest life of the unit. Its token has expired by then. */
 const unitSecondsMax = 2 * 3600;
 
 const sweep = `

@@ -19,7 +19,10 @@ export interface FaultScripts {
   readonly undo: string;
 }
 
-/** The drill's restarts must not use up the unit's start limit. A watchdog may have killed a paused node. */
+/**
+ * Brings a node back, even if a watchdog has killed it while it was paused. `reset-failed` keeps the drill's restarts
+ * from using up the unit's start limit.
+ */
 const revive = `systemctl kill --signal=CONT ${node}; systemctl reset-failed ${node}; systemctl start --no-block ${node}`;
 
 const strikes: Readonly<Record<ProcessFault, string>> = {
@@ -67,7 +70,7 @@ cat <&3 > in &
 timeout ${2 * faultSecondsMax} cat out || true
 kill $! 2> /dev/null || true`;
 
-/** A drill that was suspended may find another's fault. */
+/** Ends the fault only if it has this drill's id. A drill that was suspended may find another drill's fault there. */
 const awaitUndo = `
 grep -qsx "$1" ${directory}/id || exit 0
 systemctl stop ${unit} 2> /dev/null || [ ! -e ${directory}/struck ]`;
@@ -82,7 +85,9 @@ export class FaultUnit {
   private readonly lines: string[] = [];
   private readonly waiters = new Map<string, (line: string) => void>();
 
-  /** Only `guarded`, which needs the cluster's lock, causes the fault. Ending one needs no lock. */
+  /**
+   * The fault is caused through `guarded`, which needs the cluster's lock. It is ended through `host`, which does not.
+   */
   constructor(host: Host, guarded: Host, { strike, count, undo }: FaultScripts) {
     this.host = host;
     const afterwards = `if [ -e ${directory}/struck ]; then ${undo}; fi\nrm -rf ${directory}`;

@@ -14,7 +14,7 @@ export interface HostFile extends Ownership {
 }
 
 export interface FileState extends Ownership {
-  /** As from `digestOf`. */
+  /** The digest of the content, as `digestOf` computes it. */
   readonly digest: string;
 }
 

@@ -4,7 +4,7 @@ import { layout } from './layout.ts';
 
 export interface NodeCandidate {
   readonly path: string;
-  /** Without symbolic links. */
+  /** The path with all symbolic links resolved. */
   readonly realPath: string;
   /** Such as `v24.1.0`, or empty if a user without privileges cannot run it. */
   readonly version: string;

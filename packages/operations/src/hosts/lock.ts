@@ -17,7 +17,10 @@ export interface LockOptions {
 }
 
 export interface ClusterLock {
-  /** The same host, whose commands reject with `LockLost` once the lock is. The next holder waits for those that still run. */
+  /**
+   * Wraps a host so that its commands reject with `LockLost` once the lock is lost. The next holder waits for commands
+   * that are still running.
+   */
   readonly guard: (host: Host) => Host;
   /** Throws `LockLost`. Call it before a change that goes through no guarded host. */
   readonly assertHeld: () => void;

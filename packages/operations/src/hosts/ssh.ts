@@ -66,7 +66,10 @@ export class Ssh {
     this.sockets = undefined;
   }
 
-  /** An idle connection ends by itself, in case this process is killed. Windows' ssh cannot share one. */
+  /**
+   * The options that let commands share one ssh connection, which Windows' ssh cannot do. An idle connection ends by
+   * itself, in case this process is killed.
+   */
   private sharing(): readonly string[] {
     if (process.platform === 'win32') return [];
     // TMPDIR may be too long for a socket's path.

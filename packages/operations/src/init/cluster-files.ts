@@ -34,7 +34,7 @@ export interface ClusterPlan {
   readonly nodes?: readonly ConfigValues[];
   /** By replica: keys that take precedence over all others. */
   readonly ownSettings?: readonly ConfigValues[];
-  /** The operator's files that those name. */
+  /** The operator's files to which those settings refer. */
   readonly copies?: readonly NewFile[];
 }
 

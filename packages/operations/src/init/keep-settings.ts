@@ -23,7 +23,10 @@ function predecessors(hosts: readonly string[], old: readonly OldNode[]): readon
   return same.map((node) => node ?? left.shift() ?? old[0]);
 }
 
-/** Only the certificate for peers names the cluster, so a separate one for clients stays. */
+/**
+ * The security settings to keep from an old node. A separate certificate for clients can stay, because only the one for
+ * peers names the cluster.
+ */
 function securityValues(node: OldNode, host: string, replica: number, warn: Warn): Values {
   const { tlsCert = '', tlsKey = '', tlsPeerCert, tlsPeerName, authSigningKey } = node.values;
   const isSameHost = peerOf(node).host === host;

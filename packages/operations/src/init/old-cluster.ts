@@ -15,7 +15,7 @@ export const isNodeKey = (key: string): boolean =>
 
 export interface OldNode {
   readonly config: NodeConfig;
-  /** As written. */
+  /** The configuration's values as they are written in its file. */
   readonly values: ConfigValues;
 }
 

@@ -24,7 +24,10 @@ export interface StoppingPod {
   readonly unclearRoundsMax: number;
 }
 
-/** Resolves once the node can stop without stopping writes. A rollout stops one pod at a time, so two that wait are meant to go. */
+/**
+ * Resolves once the node can stop without stopping writes, or another pod is waiting too. A rollout stops one pod at a
+ * time, so two waiting pods mean a deliberate shutdown.
+ */
 export async function awaitSpare(pod: StoppingPod): Promise<void> {
   for (let unclear = 0; unclear < pod.unclearRoundsMax; await pod.pause()) {
     const need = await pod.need();

@@ -80,7 +80,10 @@ export class VolumeRecord {
     return this.setOnce({ [this.keys.node]: 'prepared' });
   }
 
-  /** Each set of values has its own field manager, so the API server refuses to change or drop an earlier one. */
+  /**
+   * Records values that must never change. Each set of values has its own field manager, so the API server refuses to
+   * change or drop an earlier one.
+   */
   private setOnce(data: Readonly<Record<string, string>>): Promise<void> {
     const manager = `kimberlite-${createHash('sha256').update(JSON.stringify(data)).digest('hex').slice(0, 16)}`;
     return this.api.apply(this.path, manager, {

@@ -18,7 +18,7 @@ export interface Membership {
   readonly primary: number;
   /** The replicas that give their status, or are in contact with the primary. */
   readonly running: readonly number[];
-  /** Those that could stand in for a failed voter now. */
+  /** The replicas that could stand in for a failed voter now. */
   readonly healthy: readonly number[];
   readonly listed: readonly ListedReplica[];
   /** Listed hosts that wait for a departed one's replica number. */

@@ -19,7 +19,7 @@ export interface MemberConfig {
   readonly warnings: readonly string[];
 }
 
-/** Each node has its own value of these, or one that is worked out again. */
+/** The keys that are not copied from other members, because each node has its own value or derives it anew. */
 const ownKeys = [
   'replica',
   'replicas',
@@ -31,7 +31,7 @@ const ownKeys = [
   'advertisedAdmin',
   'allowedOrigins',
 ];
-/** These may differ only by a file name such as node-2.pem. */
+/** Keys whose values may differ between members, but only by a numbered file name such as node-2.pem. */
 const numberedKeys = ['dataDir', 'tlsCert', 'tlsKey', 'tlsPeerCert', 'tlsPeerKey'];
 
 /** The file's own text values: paths stay relative, and defaults stay unset. */

@@ -34,7 +34,10 @@ export class Roster {
     this.asked = asked;
   }
 
-  /** Without an answer from the cluster, every replica that a configuration lists counts as one. */
+  /**
+   * Whether the replica is a member. If the cluster has not answered, every replica that a configuration lists counts
+   * as one.
+   */
   isMember(replica: number): boolean {
     return this.rows?.some((row) => row.replica === replica) ?? this.lists().some((list) => replica < list.length);
   }
@@ -79,7 +82,7 @@ export class Roster {
     );
   }
 
-  /** A node's own entry is the newest, because the others' files do not change when it moves. */
+  /** A replica's address, preferably from its own configuration. The other nodes' files do not change when it moves. */
   private addressOf(replica: number, wantedFor: number): string {
     const address = [this.listOf(replica) ?? [], ...this.lists().toReversed()].find((list) => replica < list.length)?.[
       replica

@@ -35,7 +35,7 @@ function isReissued({ directory, names }: Rotation, pair: string): boolean {
   );
 }
 
-/** By pair, the certificates whose names its replacement must have. */
+/** For each key pair that must be reissued, the old certificates whose names the new one must carry. */
 function toReissue(rotation: Rotation, members: readonly Member[]): ReadonlyMap<string, readonly X509Certificate[]> {
   const { directory } = rotation;
   const pairs = new Map<string, readonly X509Certificate[]>();

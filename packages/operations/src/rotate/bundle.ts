@@ -5,7 +5,7 @@ import { fail } from '@kimberlite/tooling';
 /** A certificate or a public key in a file. */
 export interface Entry {
   readonly pem: string;
-  /** As a node reports it. */
+  /** The fingerprint, in the form in which a node reports it. */
   readonly fingerprint: string;
 }
 

@@ -13,7 +13,7 @@ const answerBytesMax = 16 * 1_048_576;
 interface Section {
   readonly name: string;
   readonly needsToken: boolean;
-  /** A failed health check is an answer too. */
+  /** The HTTP statuses that count as an answer. That can include the status of a failed health check. */
   readonly statuses: readonly number[];
   readonly read: (body: string) => unknown;
 }

@@ -45,7 +45,10 @@ function framesOf(stack: string, message: string): string[] {
     });
 }
 
-/** Also finds the line behind the prefix of `journalctl`, `docker compose logs` or `kubectl logs --timestamps`. */
+/**
+ * Parses the JSON object in a log line, skipping any prefix from `journalctl`, `docker compose logs` or
+ * `kubectl logs --timestamps`.
+ */
 function parseObject(text: string): LogEvent | null {
   try {
     return JSON.parse(text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1)) as LogEvent;

@@ -44,11 +44,14 @@ const checkPart = /^\[\+\]\w+ ok$|^\[-\](log|state|peers|serving) .*|^\[-\]repli
 export const shareableChecks = (text: string): string[] =>
   text.split('\n').flatMap((line) => checkPart.exec(line)?.[0] ?? []);
 
-/** Samples only. Their labels come from fixed lists, except the names of the application's functions and the ids of its tenants. */
+/**
+ * The metric samples that are safe to share. Labels come from fixed lists, except function names and tenant ids, so
+ * samples with those are left out.
+ */
 export const shareableMetrics = (text: string): string[] =>
   text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line) && !/(function|tenant)="/.test(line));
 
-/** A warning's event quotes its message after a colon. */
+/** The events in a form that is safe to share. A warning is cut at its colon, after which it quotes its message. */
 export const shareableEvents = ({ events }: NodeEvents): object[] =>
   events.map(({ timeMs, kind, level, message }) => ({
     time: new Date(timeMs).toISOString(),

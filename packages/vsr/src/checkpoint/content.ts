@@ -115,7 +115,7 @@ export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateM
   yield* machine.encode(content.state);
 }
 
-/** The same for a checkpoint whose state is in the segments below `root`. */
+/** Encodes the content of a checkpoint whose state is in the segments below `root`. */
 export const encodeSegmentedContent = <S>(
   content: Omit<CheckpointContent<S>, 'state'>,
   root: Checksum,

@@ -39,7 +39,10 @@ export function considerErasure<S>(r: Replica<S>): void {
   trimTo(r, Math.max(c.trimmed, requested.op));
 }
 
-/** One of them must be stable. A sole voter needs two, because no peer may be able to replace a damaged one. */
+/**
+ * Whether these checkpoints are enough to recover from. One of them must be stable. A sole voter needs two, because it
+ * may have no peer to replace a damaged one.
+ */
 function canRecoverFrom<S>(r: Replica<S>, refs: readonly CheckpointRef[]): boolean {
   const intact = refs.filter(({ checksum }) => !r.checkpointing.damaged.has(checksum));
   if (isSoleVoter(r) && intact.length < checkpointsKept) return false;

@@ -7,7 +7,7 @@ import { type ErasureMarks, type ErasurePoint, noErasure } from '../protocol/era
 /** A checkpoint waiting to be written: the immutable state and a copy of the sessions. */
 export interface Capture<S> extends CheckpointContent<S> {
   readonly header: PrepareHeader;
-  /** These fields of `SegmentState` when it was captured. */
+  /** The values that these fields had in `SegmentState` when the checkpoint was captured. */
   readonly generation: number;
   readonly appliedBytes: number;
 }

@@ -5,7 +5,10 @@ import { hasPeers } from './role.ts';
 
 // Describes this replica's log to its peers. recovery/old-copies.ts acts on what they send.
 
-/** A copy from before the upgrade takes part as soon as a peer has sent it marks. */
+/**
+ * Whether the replica keeps a history of its log, by which old copies are recognised. A copy from before the upgrade
+ * does so as soon as a peer has sent it marks.
+ */
 export const keepsHistory = <S>(r: Replica<S>): boolean =>
   hasPeers(r) && (isInForce('log-summaries', r.durable.versionInForce) || r.recovery.history.marks.length > 0);
 

@@ -50,7 +50,7 @@ import type { OpProgress } from './state.ts';
 const appliedAtOnceMax = pipelineMax;
 /** Body bytes applied per slice when no client is waiting: a few milliseconds of work. */
 const appliedBytesMax = 65_536;
-/** The same for the time that reads of segments take. */
+/** The time that one slice of applying may spend reading segments. */
 const readUsMax = 5_000;
 
 const isDeferral = (error: unknown): boolean =>

@@ -13,7 +13,7 @@ export function notePeerDown<S>(r: Replica<S>, peer: number): void {
   voteIfPrimaryDown(r);
 }
 
-/** Any message from a peer outweighs an earlier report. */
+/** Clears a report that the peer is down, because a message from it shows that it is running. */
 export function notePeerUp<S>(r: Replica<S>, peer: number): void {
   r.detector.down = withoutReplica(r.detector.down, peer);
 }

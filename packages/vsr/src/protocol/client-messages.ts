@@ -25,7 +25,7 @@ export interface ClientRequest {
   readonly body: Uint8Array;
   /** The holder of the connection's token, for `StateMachine.expand`. It is neither sent nor logged. */
   readonly caller?: Caller | undefined;
-  /** In its place, by index, the callers of the commands that have a token of their own. */
+  /** Replaces `caller` for the commands that have a token of their own, by the command's index. */
   readonly callers?: ReadonlyMap<number, Caller> | undefined;
   /** The result of `StateMachine.describeSender`. The primary adds it, and the log keeps it. */
   readonly sender?: Uint8Array | undefined;

@@ -51,7 +51,10 @@ function isUnderWay<S>(r: Replica<S>, { client, query }: ClientQuery): boolean {
 
 /** Answers that start in order. While it starts one, the state machine may start some of those that follow. */
 interface Batch<S> {
-  /** Each is replaced by null at its turn, so that a long query does not keep the others' states alive. */
+  /**
+   * The answers that are due. Each is replaced by null when its turn comes, so that a long query does not keep the
+   * other queries' states in memory.
+   */
   readonly dues: (DueAnswer<S> | null)[];
   /** The indexes of those that were started ahead. Their time is spent, so they need no budget. */
   readonly started: Set<number>;

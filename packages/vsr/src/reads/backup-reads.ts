@@ -14,7 +14,7 @@ import { captureState } from './waiting-queries.ts';
 
 /** Later reads wait this long for the reply to a request before they get their own. The primary may be far, or the request lost. */
 const askAgainUs = 10_000;
-/** A backup that has more replies to catch up with is lagging. */
+/** The most replies that a backup may have yet to catch up with. With more, it counts as lagging. */
 const indexesMax = 1_024;
 
 /** How long a read may wait at a backup. */

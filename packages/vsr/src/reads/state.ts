@@ -164,8 +164,8 @@ export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
 });
 
 /**
- * The discarded tables of a long-lived Map keep answered queries alive until a full collection. This copies it when that costs no
- * more than the answers did.
+ * Replaces the map of queries with a copy, when that costs no more than the answers did. The discarded hash tables of a
+ * long-lived Map would keep answered queries in memory until a full collection.
  */
 export function renewQueries<S>(reading: ReadState<S>, sizeBefore: number): void {
   if (sizeBefore > 0 && 2 * reading.queries.size <= sizeBefore) reading.queries = new Map(reading.queries);
@@ -217,7 +217,7 @@ export function addDeferred<S>(answering: Answering<S>, due: DueAnswer<S>): void
   answering.count += 1;
 }
 
-/** Also ends the turn of its client and its caller. */
+/** Removes a deferred answer, and ends the turn of its client and its caller. */
 export function removeDeferred<S>(answering: Answering<S>, due: DueAnswer<S>): void {
   const { waiting, turns } = answering;
   const { client, query } = due.query;

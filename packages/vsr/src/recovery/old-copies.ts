@@ -62,7 +62,10 @@ function isBelowOwnMark<S>(r: Replica<S>): boolean {
   return mark?.incarnation === r.members.incarnation && isBelowMark(r, mark);
 }
 
-/** A damaged log may also end below the mark, but that replica is already waiting for a primary's log (Table E). */
+/**
+ * Marks this replica as an old copy if its log ends below its own mark. A damaged log may do so too, but that replica
+ * is already waiting for a primary's log (replica restart, Table E).
+ */
 function checkOwnMark<S>(r: Replica<S>): void {
   const { recovery } = r;
   if (recovery.history.isOldCopy || r.status === 'recovering-head' || !isBelowOwnMark(r)) return;
@@ -81,7 +84,7 @@ export function advanceOwnMark<S>(r: Replica<S>): void {
 /** How far below the head a durable op is sought. A replica with more unwritten ops is not helping to commit. */
 const unwrittenOpsMax = 32 * pipelineMax;
 
-/** An op that the log will reach after any crash. */
+/** The highest op that is known to be durable, so that the log will reach it after any crash. */
 function durableHead<S>(r: Replica<S>): number {
   const low = Math.max(r.head - unwrittenOpsMax, r.wal.low, r.checkpointing.trimmed);
   for (let op = r.head; op > low; op--) if (isDurableAt(r, op)) return op;
@@ -89,8 +92,8 @@ function durableHead<S>(r: Replica<S>): number {
 }
 
 /**
- * Reaching the mark is not enough, because the replica may have acknowledged ops after its last ping. The head that the primary
- * reports to this boot covers those too.
+ * Ends an old copy's recovery once it has the head that the primary has reported since this boot. Reaching its own mark
+ * is not enough, because it may have acknowledged ops after its last ping.
  */
 function continueRecovery<S>(r: Replica<S>): void {
   const { recovery } = r;

@@ -15,7 +15,10 @@ export interface RecoveryState {
   readonly conflicts: Map<number, number>;
 }
 
-/** The history is saved apart from the log, so it may name committed ops that the log on disk does not have. */
+/**
+ * Cuts the history down to the log. The history is saved apart from the log, so it may name committed ops that the log
+ * on disk does not have.
+ */
 function within(history: LogHistory, logView: number, head: number): LogHistory {
   const spans = history.spans.filter(({ view, first }) => view <= logView && first <= head);
   return { ...history, spans: spans.map((span) => ({ ...span, last: Math.min(span.last, head) })) };

@@ -44,7 +44,9 @@ export function startPrepares<S>(r: Replica<S>): void {
   if (checkpointsLag(r) && hasWork(r) && isNormalPrimary(r)) wantRound(r);
 }
 
-/** An expansion that cannot read a segment leaves its requests queued. */
+/**
+ * Takes the requests for the next op. If running their mutations needs a segment that cannot be read, they stay queued.
+ */
 function takeOpIfReadable<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   const { queue } = r.members;
   try {
@@ -66,7 +68,7 @@ function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   if ((next === undefined || next.type === 'command') && r.head > r.applied && !hasAmpleSpace(r)) return [];
   if (next === undefined && r.space.wantedBytes !== null) return [];
   if (command !== null && schedulerRests(r)) return takeBatch(r, timestamp);
-  // It can involve any tenant, so it waits for every op.
+  // A system command can involve any tenant, so it waits until every earlier op is applied.
   if (command !== null && r.head > r.applied) return [];
   const system = takeSystemOp(r, r.head + 1);
   if (system === null || command !== null) return takeBatch(r, timestamp, command);
@@ -79,7 +81,10 @@ function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
 const mayPrepare = <S>(r: Replica<S>): boolean =>
   isNormalPrimary(r) && r.intake.serving && r.head - r.commit < pipelineMax && !checkpointsLag(r) && !epochEnds(r);
 
-/** The gap after a full op counts too, but only waiting requests cause one. */
+/**
+ * Whether a bulk op is in flight. The gap that follows a full one counts too, but there is a gap only if requests are
+ * waiting.
+ */
 const isBulkInFlight = <S>(r: Replica<S>): boolean =>
   r.intake.prepared.some(({ op, bulk }) =>
     op > r.applied ? bulk !== 'none' : bulk === 'full' && r.intake.queue.length > 0,

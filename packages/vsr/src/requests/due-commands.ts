@@ -62,7 +62,10 @@ export function proposeSystemOp<S>(r: Replica<S>, op: SystemOp): void {
   r.members.queue = [...r.members.queue, op];
 }
 
-/** Without clock agreement no client request is admitted either, so none can overtake the command. */
+/**
+ * Builds a command from the agreed time, or returns null if the clocks do not agree. No client request is admitted then
+ * either, so none can overtake the command.
+ */
 function withClock<S>(r: Replica<S>, command: (clockUs: number) => Uint8Array): Uint8Array | null {
   const clockUs = agreedClockUs(r);
   return clockUs === null ? null : command(clockUs);

@@ -48,7 +48,10 @@ export function schedulerRests<S>(r: Replica<S>): boolean {
 /** A query of this age holds back its client's later mutations. An older one is waiting for something else. */
 const overdueUs = { min: 50_000, max: 2_000_000 } as const;
 
-/** Every write makes a captured state costlier to read, so queries that have fallen behind would never catch up. */
+/**
+ * Whether the request follows a query of its client that is overdue. Every write makes a captured state costlier to
+ * read, so such a query might otherwise never catch up.
+ */
 function followsOverdueQuery<S>(r: Replica<S>, { client, number }: ClientRequest): boolean {
   const { waiting, running } = r.reading.answering;
   const isOverdue = ({ query, takenUs }: DueAnswer<S>): boolean =>

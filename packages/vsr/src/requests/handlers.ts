@@ -43,7 +43,10 @@ function weighIfReadable<S>(r: Replica<S>, request: ClientRequest): WeighedReque
   }
 }
 
-/** Held requests do not drain, so their tenant gets only a session's share. The rest of the queue must admit the end of the fence. */
+/**
+ * Whether a tenant that is fenced for a move has queued too much. Its requests cannot leave the queue, so it gets only
+ * one session's share, which leaves space for the command that ends the fence.
+ */
 function exceedsHeldShare<S>(r: Replica<S>, request: WeighedRequest): boolean {
   const queued = request.load && r.intake.queuedByGroup.get(request.load.group);
   return queued !== undefined && isQueueFull(r.intake, request, queued) && isHeld(r, request, r.clock.timestamp);

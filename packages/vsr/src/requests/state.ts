@@ -62,7 +62,7 @@ export interface IntakeState {
   /** Requests in the queue and waiting for predecessors, and their bytes. */
   queuedCount: number;
   queuedBytes: number;
-  /** The same for each tenant that has any. */
+  /** What is queued for each tenant that has requests in the queue. */
   queuedByGroup: Map<number, Readonly<Queued>>;
   /** The tenant of the latest request, and until when the cluster counts as shared because that tenant has changed. */
   lastGroup: number;

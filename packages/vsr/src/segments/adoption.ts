@@ -9,10 +9,16 @@ import type { Adoptable } from './state.ts';
 // A state holds its changes in memory until it adopts a checkpoint that covers them. Adopting and writing take turns, so that each
 // checkpoint adds only what has changed since the one before.
 
-/** One interval more than a primary allows without a checkpoint quorum, so only a replica that is slower than its peers reaches it. */
+/**
+ * The most bytes of changes that may await a checkpoint. That is one interval more than a primary allows without a
+ * checkpoint quorum, so only a replica that is slower than its peers reaches it.
+ */
 const backlogBytesMax = (dueMax + 1) * checkpointIntervalBytes;
 
-/** Starts to adopt the latest written checkpoint once it is kept. */
+/**
+ * Starts to adopt the latest written checkpoint, which makes its segments the base of the state. That waits until it is
+ * one of the kept checkpoints.
+ */
 export function considerAdoption<S>(r: Replica<S>): void {
   const { segments: s, checkpointing: c } = r;
   const next = s.adoptable;

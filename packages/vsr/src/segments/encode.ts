@@ -24,7 +24,10 @@ export function writeSegmented<S>(r: Replica<S>, capture: Capture<S>): void {
   });
 }
 
-/** A state that was replaced has released its base, so its checkpoint may lack the segments that it shares with that. */
+/**
+ * Whether the checkpoint that is being written must be dropped. If its state has been replaced, the segments that it
+ * shares with that state's base may have been released.
+ */
 export const isDiscarded = <S>(r: Replica<S>, writing: Capture<S>): boolean =>
   r.checkpointing.isDiscarded || writing.generation < r.segments.firstGeneration;
 

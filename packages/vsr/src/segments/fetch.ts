@@ -142,7 +142,7 @@ function requestFrom<S>(r: Replica<S>, peer: number): boolean {
   return true;
 }
 
-/** Queues those of the names again that are in that phase. */
+/** Queues again each of the named segments that is in the given phase. */
 export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Wanted['phase']): void {
   for (const name of names) {
     const wanted = f.wanted.get(name);
@@ -150,7 +150,10 @@ export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Want
   }
 }
 
-/** An answer that is much slower than its peer's fastest shows that requests queue, so more of them would only add delay. */
+/**
+ * Ends a request that has been answered. An answer that is much slower than its peer's fastest shows that requests
+ * queue, so more of them would only add delay.
+ */
 export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const f = r.segments.fetch;
   const tookUs = r.now - request.sentUs;

@@ -18,7 +18,10 @@ const waitingMax = 16;
 const attemptsMax = 128;
 /** A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its view. */
 const waitUsMax = 3_000_000;
-/** All tenants' timers wait for the prefetch of due work, whose slices are far apart on a busy node. Only a slow disk is worth more. */
+/**
+ * How long due work may be prefetched, unless the disk is slow. All tenants' timers wait meanwhile, and on a busy node
+ * its slices are far apart.
+ */
 const dueUsMax = 20_000;
 /** Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom hide. */
 const skippedRows = 30;

@@ -100,7 +100,7 @@ export interface SegmentFetch {
 export type PrefetchOwner = WeighedRequest | Due | number;
 
 export interface Prefetch<S> {
-  /** The next step is last. */
+  /** The remaining steps as a stack, with the next one last. */
   readonly steps: PrefetchStep<S>[];
   readonly waiting: {
     readonly step: PrefetchStep<S>;

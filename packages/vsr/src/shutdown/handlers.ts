@@ -52,7 +52,10 @@ export function onTransfer<S>(r: Replica<S>): void {
   handOverIfDrained(r);
 }
 
-/** Neither phase outlasts the timer: a primary that cannot commit votes anyway, and one whose vote was lost serves again. */
+/**
+ * Moves a handover to its next phase. Neither phase outlasts the timer: a primary that cannot commit votes anyway, and
+ * one whose vote was lost serves again.
+ */
 function advanceTransfer<S>(r: Replica<S>): void {
   r.shutdown.transfer = r.shutdown.transfer === 'draining' ? 'voted' : null;
   if (r.shutdown.transfer === null) return;

@@ -53,8 +53,9 @@ export interface Fitted {
 }
 
 /**
- * A measured write is executed, undone and executed again, which the limits of work do not allow for. Without notice, the
- * backups would replace each primary that tries a large one. Any write may be large, because one delete can cascade.
+ * Measures an op, and announces a pause to the backups. The op is executed, undone and later executed again, which
+ * takes longer than the limits on work allow for. Without notice, the backups would replace each primary that tries a
+ * large write, and any write may be large, because one delete can cascade.
  */
 function dryRun<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[], rowsMax?: number): Fitted {
   const { port } = r.segments;

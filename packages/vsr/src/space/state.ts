@@ -38,7 +38,7 @@ export const createSpaceState = (): SpaceState => ({
   dueAfterUs: 0,
 });
 
-/** More than can be waiting, in progress and stored at once. */
+/** How many captured checkpoints are remembered. Fewer than this can be waiting, in progress and stored at once. */
 const capturesMax = 8;
 
 /** The most that one checkpoint of this state can write. */

@@ -43,7 +43,10 @@ function isOldCopy<S>({ recovery: { history } }: Replica<S>, d: DoViewChangeMess
   return d.summary?.isOldCopy === true || (mark !== undefined && isBelowMark(d, mark));
 }
 
-/** Two logs can conflict with each other and not with the primary's, if that is shorter. The later one continues. */
+/**
+ * Drops each do_view_change whose log conflicts with a later one. Two logs can conflict with each other even if both
+ * agree with the primary's shorter log.
+ */
 const withoutConflicts = (dvcs: readonly DoViewChangeMessage[]): DoViewChangeMessage[] =>
   dvcs.filter(
     ({ summary }) => !dvcs.some(({ summary: other }) => summary && other && droppedOp(summary, other) !== null),

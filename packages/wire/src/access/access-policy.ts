@@ -63,7 +63,7 @@ export interface AccessPolicy<State> {
   readonly signOuts?: {
     /** May throw `SegmentUnavailable`. */
     readonly cover: (state: State, signIn: SignIn) => boolean;
-    /** Another object whenever `cover` may have become true for a token. */
+    /** Returns a different object whenever `cover` may have become true for a token. */
     readonly mark: (state: State) => object;
     /** The subjects and sessions that may have been revoked since a mark. Null stands for any. */
     readonly since: (state: State, mark: object) => ReadonlySet<string | null> | null;
@@ -78,7 +78,10 @@ const auditedFields =
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
-/** A move has thousands of the steps that only copy, and a deploy of those that only upload. */
+/**
+ * Whether a command goes into the audit log. The steps that only copy data for a move or upload it for a deploy do not,
+ * because there are thousands.
+ */
 const isAudited = (command: ClientCommand): boolean =>
   command.type === 'MoveTenant'
     ? command.step !== 'store' && command.step !== 'confirm'

@@ -2,7 +2,7 @@ import type { Grant } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/kernel';
 import { decodeOutcomes, encodeOutcomes, rewriteReply } from '../client/outcomes.ts';
 
-/** A client needs a quota's `scope` to decide on a retry. */
+/** Strips the data from a rejection. A quota's `scope` stays, because the client needs it to decide on a retry. */
 function withoutData(error: KernelError): KernelError {
   const { code, retryable } = error;
   const what = error.at === undefined ? 'a write to another table' : 'a read or write of the function';
@@ -15,7 +15,10 @@ function withoutData(error: KernelError): KernelError {
 /** A token reads the definitions of its own tables from these. */
 const definitionTables: readonly string[] = ['$tables', '$indexes', '$projections'];
 
-/** Only the rejection of one of a transaction's reads or writes has `at`, and one that quotes a row names its table. */
+/**
+ * Whether a rejection may show rows that this token cannot read. Only the rejection of one of a transaction's reads or
+ * writes has `at`, and one that quotes a row names its table.
+ */
 function mayQuoteHiddenRows({ role, tables }: Grant, error: KernelError): boolean {
   if (role === 'call') return error.at !== undefined;
   const table = 'table' in error ? error.table : null;
@@ -31,7 +34,7 @@ export function visibleOutcomes(grant: Grant, body: Uint8Array): Uint8Array {
 
 type GrantAt = (index: number) => Grant | undefined;
 
-/** The same with a grant for each command. One that has none sees everything. */
+/** Hides the rows that each command's own grant does not cover. A command without a grant sees everything. */
 export const outcomesVisibleTo = (grantAt: GrantAt, body: Uint8Array): Uint8Array =>
   rewriteReply(body, (outcomes) => withoutRows(grantAt, outcomes));
 

@@ -15,7 +15,7 @@ import { type WireError, wireError } from '../wire-error.ts';
 /** An answer with the types of its columns, as far as they are known. */
 export interface TypedAnswer extends QueryAnswer {
   readonly types: Readonly<Record<string, ColumnType>>;
-  /** The same for the relations of its `with`. */
+  /** The column types for the relations in the query's `with`. */
   readonly related?: RelatedTypes | undefined;
 }
 

@@ -118,7 +118,7 @@ export interface LiveCall<State> {
   readonly isShared?: boolean;
   /** Whether it should not advance yet, because an equal call is in the middle of a run on this state. */
   readonly awaitsOther?: (state: State, nowMs: number) => boolean;
-  /** Equal calls no longer wait for its unfinished run. */
+  /** Stops equal calls from waiting for this call's unfinished run. */
   readonly releaseOthers?: () => void;
   /** Frees what it shares with equal calls. Call it once, also for a call that was refused. */
   readonly close?: () => void;

@@ -50,7 +50,7 @@ export function clusterHealth(rows: readonly Row[]): ClusterHealth {
   return { hasQuorum: following.length >= quorums.replication, problem, canLose: problem === null ? spare : 0 };
 }
 
-/** For a version 1 primary, which does not report its health. */
+/** Works out why writes cannot commit under a primary of protocol version 1, which does not report its health. */
 function inferProblem(primary: Row, following: number, storing: number): string | null {
   const { length } = primary.voters;
   const needed = quorumsOf(length).replication;

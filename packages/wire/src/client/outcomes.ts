@@ -100,7 +100,10 @@ export { isKernelError };
 export const decodeOutcomes = (body: Uint8Array): Result<readonly Outcome[], WireError> =>
   decodeWith(body, outcomesOfRun);
 
-/** The same without the replies of machines, which a browser bundle then leaves out. */
+/**
+ * Like `decodeOutcomes`, but without support for the replies of machines, so that a browser bundle can leave that code
+ * out.
+ */
 export const decodeKernelOutcomes: typeof decodeOutcomes = (body) => decodeWith(body, outcomesOfCodes);
 
 function decodeWith(body: Uint8Array, readRun: typeof outcomesOfRun): Result<readonly Outcome[], WireError> {

@@ -52,7 +52,7 @@ export function writeCell(writer: SlabWriter, value: Cell): void {
   }
 }
 
-/** Byte strings are copies. */
+/** Reads one cell. Byte strings are copied out of the buffer. */
 export function readCell(reader: ByteReader): Cell {
   switch (reader.u8()) {
     case nullTag:

@@ -67,7 +67,7 @@ export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | 
   }));
 }
 
-/** The same for a reply that is not a machine's. */
+/** Decodes a run of outcomes in a reply that is not a machine's. */
 export function outcomesOfCodes(fields: readonly unknown[]): readonly Outcome[] | null {
   const [first, op, timestamp, results] = fields;
   if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;

@@ -52,11 +52,11 @@ export const encodeShapedCommand = (
   version?: number,
 ): Uint8Array | null => encodeShaped(command, 'command', version, idempotencyId, takesWhere);
 
-/** The same for the body of a query. */
+/** Encodes the body of a query in the shaped form, or returns null if it has none. */
 export const encodeShapedQuery = (query: unknown, version?: number): Uint8Array | null =>
   encodeShaped(query, 'query', version);
 
-/** The same for the query that `keyQuery` builds from these arguments. It needs protocol version 4. */
+/** Encodes, in the shaped form, the query that `keyQuery` builds from these arguments. It needs protocol version 4. */
 export const encodeShapedGet = (
   tenantId: number,
   table: string,
@@ -103,7 +103,10 @@ function encodeShaped(
   }
 }
 
-/** A call with `types` needs their version in any form. */
+/**
+ * The lowest protocol version that can carry a shaped call. A call with `types` needs the version that introduced
+ * those.
+ */
 const leastVersion = ({ types }: Expecting): number =>
   types === undefined ? features['shaped-calls'] : features.definitions;
 

@@ -1,7 +1,7 @@
 // Tokens of MessagePack.
 export const nil = 0xc0;
 export const float64 = 0xcb;
-/** Each is followed by the tokens for 16 and 32 bits. */
+/** MessagePack's tokens for 8 bits. The next two values after each are its tokens for 16 and 32 bits. */
 export const uint8 = 0xcc;
 export const text8 = 0xd9;
 

@@ -36,7 +36,7 @@ export interface HeapModel<State> {
   readonly budget: (state: State) => { readonly usedBytes: number; readonly budgetBytes: number };
   /** Heap that the state will take without any further write. Takes milliseconds. */
   readonly pendingBytes: (state: State) => number;
-  /** The same for the budget. */
+  /** An estimate of the budget that unfinished builds will still take. */
   readonly pendingBudgetBytes: (state: State) => number;
   /** Changes when the state starts a build, which raises the pending bytes. */
   readonly newestBuild: (state: State) => string | undefined;

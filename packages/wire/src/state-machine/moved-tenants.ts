@@ -15,7 +15,10 @@ function tenantOfQuery(body: Uint8Array): unknown {
   return query.ok && isRecord(query.value) ? query.value['tenantId'] : undefined;
 }
 
-/** An arriving tenant's reader may have a position from a replica that has already activated it, and should wait. */
+/**
+ * Whether another cluster serves the query's tenant. An arriving tenant does not count: its reader may have a position
+ * from a replica that has already activated it, and should wait.
+ */
 export function isServedElsewhere(state: KernelState, body: Uint8Array): boolean {
   const tenantId = state.moves.size === 0 ? undefined : tenantOfQuery(body);
   if (!isNatural(tenantId)) return false;

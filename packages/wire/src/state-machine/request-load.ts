@@ -13,7 +13,10 @@ import type { RequestContent } from './admitted-commands.ts';
 const opWork = bulkWorkMax / 4;
 /** Work for each byte of a request, which every replica decodes and stores. */
 const byteWork = 1 / 32;
-/** The same for each byte of the decoded commands. It makes a body of very many tiny values a bulk request. */
+/**
+ * The work for each byte that the decoded commands take on the heap. It makes a body of very many tiny values a bulk
+ * request.
+ */
 const heapByteWork = 1 / 128;
 
 export const tenantOf = (command: ClientCommand | undefined): number => {

@@ -21,10 +21,10 @@ import { tenantOf } from './request-load.ts';
 /** Requests that are read ahead after a miss. That decodes them once more, which is wasted while all data is cached. */
 const requestsPerMiss = 16;
 
-/** The state's counts leave out the branches. */
+/** Stored bytes for each byte that the state counts. Its counts leave out the branch segments. */
 const storedPerCountedByte = 1.125;
 
-/** Any but the system's, whose commands name no rows. */
+/** An arbitrary client id. It must not be the system's, whose commands name no rows. */
 const client = '1'.repeat(32) as ClientId;
 
 type States = Required<Omit<SegmentedStates<KernelState>, 'searchAhead'>>;

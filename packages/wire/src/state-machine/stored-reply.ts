@@ -48,7 +48,10 @@ function store(outcomes: readonly Outcome[], owners: Owners): Uint8Array {
 const reduced = (outcome: Outcome): Outcome =>
   outcome.ok ? cutOutcome(outcome) : { ok: false, position: outcome.position, error: withoutKey(outcome.error) };
 
-/** Both forms of a reply, each within `replyBytesMax`. `isTooLarge`: the caller knows that the results do not fit. */
+/**
+ * Encodes a reply for sending and for storing, each within `replyBytesMax`. `isTooLarge` means that the results are
+ * already known not to fit.
+ */
 export function encodeReply(
   outcomes: readonly Outcome[],
   isTooLarge: boolean,
@@ -92,7 +95,10 @@ export function eraseReply(state: KernelState, stored: Uint8Array): Uint8Array {
     : encodeReply(after, false, owners, isHalted).storedReply;
 }
 
-/** Damaged bytes pass unchanged: the client refuses them, and the audit finds them. */
+/**
+ * Turns a stored reply into the form that is sent. Damaged bytes pass unchanged: the client refuses them, and the audit
+ * finds them.
+ */
 function rebuildReply(stored: Uint8Array): Uint8Array {
   const reply = readReply(stored);
   return reply === null ? stored : encodeOutcomes(reply.outcomes);

@@ -12,7 +12,10 @@ import { queryOfGet } from '../compact/key-query.ts';
 
 /** One read by key in this many is timed, and stands for the others. It is prime, so that callers who take turns are all timed. */
 const getsPerSample = 31;
-/** A longer sample has met a pause of the process, which must not be multiplied. */
+/**
+ * The longest sample that is believed. A longer one includes a pause of the process, which scaling the sample up would
+ * multiply.
+ */
 const sampleMsMax = 0.25;
 /** Finished searches that wait for their writes: as many as a primary runs at once. */
 const searchesMax = 16;

@@ -26,7 +26,7 @@ export interface Delivery {
 
 export type DeliveryEnd =
   | { readonly type: 'replied'; readonly messages: readonly ServerMessage[] }
-  /** Only a lost one may have reached the replica. */
+  /** The message got no answer. A `lost` message may have reached the replica, whereas an `unsent` one has not. */
   | { readonly type: 'unsent' | 'lost'; readonly why: string };
 
 /** Returns a function that gives the delivery up. `ended` is called at most once: never after that, and never before the return. */

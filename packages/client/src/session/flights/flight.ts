@@ -53,7 +53,7 @@ export class Flight {
   readonly sender: Sender;
   /** Null for commands. */
   readonly level: Level | null;
-  /** A query's is never registered. */
+  /** The session that it is sent in. A query's session is never registered with the cluster. */
   session: Session;
   calls: Call[] = [];
   /** The current transmission. */
@@ -104,7 +104,7 @@ export class Flight {
     });
   }
 
-  /** The transmission may have been admitted, and gets no reply. */
+  /** Records that a transmission will get no reply, although the cluster may have admitted it. */
   lost(): void {
     if (this.request !== null) this.request.wasLost = true;
   }

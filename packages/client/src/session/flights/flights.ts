@@ -22,7 +22,7 @@ type View = Pick<Refusal, 'view' | 'primary'>;
 export interface FlightsOptions {
   readonly self: ReplicaId;
   readonly members: () => readonly ReplicaId[];
-  /** As far as this node's replica knows. */
+  /** The current view, as far as this node's replica knows. */
   readonly view: () => View;
   /** Whether this node's replica serves as the primary. */
   readonly isServing: () => boolean;
@@ -50,7 +50,10 @@ const askMs = 500;
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
 
-/** A backup admits a read before it has caught up, so even its denial is not final. Its limits are, or a caller would get two nodes' shares. */
+/**
+ * Whether a read that a backup has refused should go to the primary. Even a denial should, because the backup may not
+ * have caught up. A refusal for overload is final, or a caller would get the shares of two nodes.
+ */
 function isLeftToPrimary(message: ServerMessage): boolean {
   if (message.type !== 'reply' || message.reply.type !== 'query-refused') return false;
   const { reason, code } = message.reply.refusal;
@@ -86,7 +89,7 @@ export class Flights {
   /** The latest op that a caller has seen. A weak read includes it if the primary can be reached. */
   private seenOp = 0;
   private diskFull = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY };
-  /** No flight or call is due earlier. */
+  /** A lower bound on the time at which any flight or call is due. */
   private nextDueMs = Number.POSITIVE_INFINITY;
   private wasServing = false;
   private isTicking = false;
@@ -186,7 +189,10 @@ export class Flights {
     if (flight.level !== null) flight.session = this.newSession();
   }
 
-  /** Every second attempt goes to another member, whose refusal names the primary if this node's view is outdated. */
+  /**
+   * Chooses the replica for the next attempt. Every second attempt goes to another member, whose refusal names the
+   * primary if this node's view is outdated.
+   */
   private targetOf({ level, misses, obstacle, readsHere }: Flight): ReplicaId {
     const { self, members, hasApplied } = this.options;
     const { primary } = this.known as View;
@@ -264,7 +270,10 @@ export class Flights {
     }
   }
 
-  /** A write waits while another replica may still take over, and fails at once after that. */
+  /**
+   * Whether a refusal for a full disk ends the call. Writes first wait for `diskFullMs`, in case another replica takes
+   * over, and after that they fail at once.
+   */
   private endsOnFullDisk(flight: Flight, { reason }: Refusal): boolean {
     if (reason !== 'disk-full') return false;
     const { diskFullMs } = defaultTiming;

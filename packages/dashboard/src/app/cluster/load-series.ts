@@ -22,7 +22,7 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 const mean = (values: readonly number[]): number => sum(values) / values.length;
 const highest = (values: readonly number[]): number => Math.max(...values);
 
-/** Each node serves reads of its own. */
+/** The cluster's reads per second. Each node serves reads of its own, so their averages are added. */
 function totalReads(samples: readonly NodeSample[]): number | null {
   const replicas = [...new Set(samples.map(({ replica }) => replica))];
   const rates = (replica: number): number[] =>

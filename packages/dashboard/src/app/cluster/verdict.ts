@@ -13,7 +13,10 @@ export interface Verdict {
   readonly text: string;
 }
 
-/** An isolated or lagging replica stays in the protocol's normal status. */
+/**
+ * A replica's condition for display. Its status is not enough, because an isolated or lagging replica is still `normal`
+ * in the protocol.
+ */
 export function conditionOf({ status, health }: StatusRow): readonly [tone: Tone, text: string] {
   if (status !== 'normal') return [status === 'quarantined' ? 'bad' : 'wait', status];
   if (health?.hasQuorum === false) return ['bad', 'no quorum'];
@@ -27,7 +30,10 @@ const minority = 'less than a majority: writes wait, unless this browser cannot 
 const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 const latest = (rows: readonly StatusRow[]): StatusRow | undefined => rows.toSorted((a, b) => b.view - a.view)[0];
 
-/** An admin port is often closed to the browser while its node works, so a silent primary proves little. */
+/**
+ * The verdict when no primary has answered. An admin port is often closed to the browser while its node works, so a
+ * silent primary proves little.
+ */
 function withoutPrimary(rows: readonly StatusRow[], normal: readonly StatusRow[], voters: number): Verdict {
   const backup = latest(normal);
   if (backup === undefined || rows.some(({ replica }) => replica === backup.primary)) {

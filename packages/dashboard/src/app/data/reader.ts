@@ -53,7 +53,10 @@ export class Reader {
     return (await this.connected()).watch(filter, options) as HistoryWatch;
   }
 
-  /** It has the SDK's longer timeout, because its commands may wait for a tenant's quota. */
+  /**
+   * A separate client for retrying failed work. It has the SDK's longer timeout, because its commands may wait for a
+   * tenant's quota.
+   */
   forRetries(): Promise<Database> {
     return (this.retryClient ??= this.connect({}, () => (this.retryClient = null)));
   }

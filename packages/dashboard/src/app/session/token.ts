@@ -52,7 +52,7 @@ function claimedScope(token: string | null): Scope {
   }
 }
 
-/** It only decides what the page asks for; the nodes enforce the token. */
+/** What the token appears to allow. This only decides what the page asks for; the nodes enforce the token. */
 export const scopeOf = (token: string | null): Scope =>
   reported?.token === token ? reported.scope : claimedScope(token);
 

@@ -56,7 +56,7 @@ type Page = 'Cluster' | 'Tenants' | 'Data' | 'Work' | 'Releases' | 'Logs';
 
 const fragmentOf = (page: Page): string => `#${page.toLowerCase()}`;
 
-/** The first is the default. */
+/** The pages that this token may see. The first is the default. */
 function pagesFor(scope: Scope, hasTables: boolean): readonly [Page, ...Page[]] {
   if (!seesCluster(scope)) return hasTables && scope.tables === null ? ['Data', 'Work'] : ['Data'];
   return hasTables ? ['Cluster', 'Tenants', 'Data', 'Work', 'Releases', 'Logs'] : ['Cluster', 'Data'];

@@ -10,7 +10,7 @@ const requestMsMax = 30_000;
 /** A silent host refuses no connection, so the user tries the next node after this time. */
 const connectMsMax = 1000;
 const bodyBytesMax = 256 * 2 ** 20;
-/** As in browsers. */
+/** The most cookies that are kept, as in real browsers. */
 const cookiesMax = 180;
 
 /** A request got no answer, or not the one that it needed. */

@@ -14,7 +14,10 @@ import { lineOf, shapeProblem } from './shape.ts';
 const usersDefault = 8;
 /** The pause between two rounds of checks is at least this long. */
 const checkPauseMs = 250;
-/** It grows with the time that they take, up to this, so that they do not become the load. */
+/**
+ * The longest pause between checks. The pause grows with the time that the checks take, so that they do not become the
+ * load.
+ */
 const checkPauseMsMax = 2000;
 
 /** A module whose shape has been checked, and the phases of its drill. */
@@ -120,5 +123,8 @@ export class LoadedWorkload {
 
 const holdsAlways = ({ result }: InvariantCheck): boolean => !result.isFinal;
 
-/** Node reports an unhandled rejection only after the pending promises, which would include the answer to the drill. */
+/**
+ * Gives Node time to report unhandled rejections. It does so only after the pending promises, which would include the
+ * answer to the drill.
+ */
 const reportRejections = (): Promise<void> => sleep(1);

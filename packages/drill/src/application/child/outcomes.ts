@@ -6,7 +6,10 @@ import { shorten, show } from './context.ts';
 
 export type Ending = Pick<UserCall, 'outcome' | 'result' | 'code' | 'position'>;
 
-/** An application may leave its rules to its tables. */
+/**
+ * The errors that count as the application refusing a call. Violated constraints are among them, because an application
+ * may leave its rules to its tables.
+ */
 const refusals = [
   'FunctionRejected',
   'DuplicateKey',

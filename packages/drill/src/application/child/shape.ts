@@ -2,7 +2,7 @@
 import type { Workload } from '@kimberlite/client/workload';
 import { describe } from './context.ts';
 
-/** Each user has connections of its own. */
+/** The number of users is limited, because each has connections of its own. */
 export const usersMax = 1000;
 
 export interface ShapeProblem {
@@ -14,7 +14,7 @@ export interface ShapeProblem {
 export const isRecord = (value: unknown): value is Record<string, unknown> =>
   Object.prototype.toString.call(value) === '[object Object]';
 
-/** A generator function would return without running. */
+/** Excludes generator functions, which would return without running. */
 const isFunction = (value: unknown): boolean =>
   typeof value === 'function' && !/Generator/.test(value.constructor.name);
 

@@ -35,7 +35,10 @@ export const readsAllTables = (holder: Caller | undefined): boolean =>
 /** Whether an action or a route makes the call. */
 export const isInternal = (holder: Caller | undefined): boolean => holder?.internalRole !== undefined;
 
-/** A call may wait after its admission, and its token must not see a state that holds its revocation. */
+/**
+ * Whether this state has revoked a token that came with a single call. Admission has checked the token, but the call
+ * may have waited since.
+ */
 export const isRevokedIn = (state: KernelState, holder: Caller | undefined): boolean =>
   holder?.isPerCall === true && (isRevoked(state, holder) || isSignedOut(state, holder.signIn));
 

@@ -44,7 +44,10 @@ class Schedule {
     return this.cron.nextRun(new Date(afterLocalMs))?.getTime() ?? Infinity;
   }
 
-  /** Each step takes one due time, and then the others up to midnight or a clock change. */
+  /**
+   * Counts the due times in a period. Each iteration takes one due time, and then counts all further ones up to
+   * midnight or a clock change.
+   */
   count(afterMs: number, untilMs: number): number {
     const { zone } = this;
     let count = 0;

@@ -21,7 +21,9 @@ function weightOf(issue: Issue): number {
   return nested.reduce((sum, each) => sum + weightOf(each), 1);
 }
 
-/** An intersection may withdraw an issue about the collection's own keys. */
+/**
+ * Whether zod may still withdraw the issue. An intersection can do that with an issue about the collection's own keys.
+ */
 const isProvisional = ({ code, path = [] }: Issue): boolean =>
   (code === 'invalid_key' && path.length === 1) || (code === 'unrecognized_keys' && path.length === 0);
 

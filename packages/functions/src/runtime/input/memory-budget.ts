@@ -7,7 +7,10 @@ const growthBytesMax = 48 * 1_048_576;
 /** Values of a collection between two looks at the heap. */
 const valuesPerCheck = 256;
 
-/** An import would stop pages from bundling `kimberlite/functions`, which reaches this file. */
+/**
+ * Loaded at run time, because an import would stop web pages from bundling `kimberlite/functions`, which reaches this
+ * file.
+ */
 const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
 
 /** Leaves out the young generation, which is mostly garbage. */

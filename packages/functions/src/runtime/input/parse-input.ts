@@ -63,7 +63,10 @@ export interface InputProblem {
   readonly fields: readonly FieldError[];
 }
 
-/** An issue about unknown members belongs to their object, but a form needs their own paths. */
+/**
+ * Turns an issue into errors for a form's fields. zod reports unknown members at their object, so each gets its own
+ * path here.
+ */
 function fieldsOf(issue: Issue): FieldError[] {
   const { count, textLength } = inputFieldsMax;
   const paths =

@@ -9,7 +9,10 @@ import type { Definitions } from './live-definitions.ts';
 const keptBytesMax = 33_554_432;
 /** The results of one audience. Its viewers' rounds are at a few positions at a time. */
 const resultsMax = 4;
-/** Viewers wait for another's run for this long, and a multiple of its own time. The run may be short of time or memory. */
+/**
+ * A viewer waits for another viewer's run for `ms`, plus `factor` times what that run has taken. The wait is bounded
+ * because the run may be short of time or memory.
+ */
 const wait = { ms: 250, factor: 8 } as const;
 
 /**
@@ -141,7 +144,10 @@ export class Viewer {
   private readonly audiences: Audiences;
   private readonly byRights: Audience;
   private readonly byCaller: Audience | null;
-  /** It takes only the results of later runs. A handler that reads the clock then gives it no time before its start or its last result. */
+  /**
+   * The viewer accepts only the results of runs that are later than this ticket. A handler that reads the clock then
+   * never shows it a time before its start or its last result.
+   */
   private ticket: number;
   private leading: { readonly leads: Map<number, Lead>; readonly position: number; readonly lead: Lead } | null = null;
 
@@ -205,7 +211,7 @@ export class Viewer {
     this.audiences.keep({ audience, outcome, position, through: position, isOver: false, status, agreeing, ticket });
   }
 
-  /** Its run at `position` needs more slices, and has taken `runMs`. */
+  /** Lets equal calls wait for this viewer's unfinished run at `position`, which has taken `runMs` so far. */
   lead(position: number, runMs: number, nowMs: number): void {
     const { audience } = this;
     if (this.leading === null && audience !== null) {
@@ -218,7 +224,10 @@ export class Viewer {
     if (lead !== undefined) lead.untilMs = lead.sinceMs + wait.ms + wait.factor * runMs;
   }
 
-  /** It continues its run alone: it neither leads nor waits again until that run has ended. */
+  /**
+   * Stops other viewers from waiting for this viewer's run. It finishes the run alone, and neither leads nor waits
+   * until then.
+   */
   releaseOthers(): void {
     const { leading } = this;
     if (leading?.leads.get(leading.position)?.viewer === this) leading.leads.delete(leading.position);

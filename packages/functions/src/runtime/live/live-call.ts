@@ -9,10 +9,16 @@ import type { FunctionRunner } from '../runner/runner.ts';
 
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 
-/** A token's claims can take several KB, and a call's memory is counted without them. */
+/**
+ * Hashes the parts into a short key. A token's claims can take several KB, which a call's counted memory does not
+ * include.
+ */
 const keyOf = (hasher: Hasher, ...parts: readonly unknown[]): string => hasher(encodeUtf8(JSON.stringify(parts)));
 
-/** A query on a table is denied by the token's list alone. Admission has checked the tenant and the role. */
+/**
+ * The keys under which viewers share a query on a table. Only the token's list of tables matters, because admission has
+ * checked the tenant and the role.
+ */
 const queryKeys = (hasher: Hasher, query: Uint8Array, caller: Caller | undefined): ViewerKeys => ({
   rights: keyOf(hasher, hasher(query), caller?.tables),
   caller: null,

@@ -44,7 +44,7 @@ function keysCondition(keys: readonly Row[]): Where {
 
 const isEmpty = (where: Where): boolean => Object.keys(where).length === 0;
 
-/** Null stands for the whole table. */
+/** The conditions that cover what was read from a table. Null means that any change to the table matters. */
 function conditionsOf({ keys, conditions }: TableReads): readonly Where[] | null {
   if (conditions.some(isEmpty)) return null;
   const queried = conditions.length > filtersPerTableMax ? [{ or: conditions }] : conditions;

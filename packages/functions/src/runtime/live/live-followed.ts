@@ -31,7 +31,7 @@ export interface Ended {
   readonly ticket: number;
 }
 
-/** A rejection is the handler's own answer, after reads that all succeeded. */
+/** Whether the run ended in the handler's own answer. A rejection counts, because all the reads before it succeeded. */
 const isAnswer = (error: KernelError | null): boolean => error === null || error.code === 'FunctionRejected';
 
 /** A query or a query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows. */

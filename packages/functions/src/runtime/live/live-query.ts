@@ -67,7 +67,10 @@ export class FollowedQuery extends Followed {
     this.work = null;
   }
 
-  /** The client needs to know only whether there is a cursor, whose text could differ between equal results. */
+  /**
+   * Encodes an answer with an empty cursor. The client needs to know only whether there is one, and its text could
+   * differ between equal results.
+   */
   private encode(state: KernelState, { rows, cursor }: QueryAnswer): Uint8Array {
     const { types, related } = answerTypes(state, this.query);
     const answer = { rows, position: 0, timestamp: 0, ...(cursor !== undefined && { cursor: '' }) };

@@ -51,7 +51,10 @@ const isForeseen = (ran: Ran | undefined): boolean =>
 /** UTF-16 units of an op's results that are sure to fit its replies. Only the log rejects a run whose result does not. */
 const fittingResultsMax = 131_072;
 
-/** Running the call would let its key remember a rejection. */
+/**
+ * Refuses `retryRejected` under a protocol version that lacks it. Running the call would let its key remember a
+ * rejection.
+ */
 const prematureRetry: Ending = {
   result: needsVersion('retryRejected', features['retry-rejected']).message,
   failure: 'InvalidCommand',
@@ -222,7 +225,10 @@ export class Expansion {
     return this.runner.sandbox.nowMs() - this.beganMs < msMax && fork.writtenBytes + this.resultBytes < startBytesMax;
   }
 
-  /** The first has longer, or the expiries before it could keep it waiting for as long as their backlog lasts. */
+  /**
+   * Whether another timer may start in this op. The first timer gets more time, or a backlog of expiries before it
+   * could keep it waiting.
+   */
   private hasTimeForTimer(fork: Fork): boolean {
     return this.hasTime(fork, this.timerRuns.length === 0 ? startMsMax.call : startMsMax.timer);
   }

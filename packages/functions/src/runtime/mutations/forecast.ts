@@ -6,7 +6,10 @@ import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
 /** Whether the log will apply the request's commands. */
 export const willApply = ({ isSkipped, isHalted }: ProposedRequest): boolean => isSkipped !== true && isHalted !== true;
 
-/** The replica may have prepared only the first bodies, or none. */
+/**
+ * Whether the op in flight holds exactly the bodies that a kept fork has run. The replica may have prepared only some
+ * of them, or none.
+ */
 const isPreparedAs = ({ fork, bodies }: KeptFork, { op, requests }: OpInFlight): boolean =>
   fork.op === op &&
   bodies.length === requests.length &&
@@ -76,9 +79,9 @@ export class Forecast {
 
   private matters(command: Parsed): boolean {
     if (command.type === 'TimerFired') return [...this.tenants].some((tenantId) => this.fork.isDue(tenantId));
-    // It skips positions.
+    // Creating an imported tenant skips positions, which affects every tenant.
     if (command.type === 'CreateTenant' && command.imported === true) return true;
-    // Its steps depend on the history, which a fork lacks.
+    // The steps of a move depend on the history, which a fork lacks.
     if (command.type === 'MoveTenant') return false;
     // A call that was not run halts its client's commands for every tenant.
     if (command.type === 'Transaction' && command.failure === 'NotRun') return true;

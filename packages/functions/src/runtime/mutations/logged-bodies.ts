@@ -55,7 +55,9 @@ export const isRemembered = ({ failure }: Ending): boolean =>
 
 const loggedKey = ({ key, ending }: Ran): Ran['key'] => (isRemembered(ending) ? key : undefined);
 
-/** Empty lists are left out, which gives the transaction a shape. */
+/**
+ * Builds the Transaction that records a run. Empty lists are left out, so that it fits the compact, shaped encoding.
+ */
 function transactionOf(ran: Ran): CommandInput {
   const { call, ending, recording } = ran;
   const id = loggedKey(ran);
@@ -72,7 +74,10 @@ function transactionOf(ran: Ran): CommandInput {
   } as CommandInput;
 }
 
-/** MessagePack would write an undefined member as null, and validation removes it. */
+/**
+ * Encodes a command, in the shaped form if possible. Otherwise it is validated first to remove undefined members, which
+ * MessagePack would write as null.
+ */
 function encode(command: CommandInput): Uint8Array {
   const shaped = encodeShapedCommand(command);
   if (shaped !== null) return shaped;
@@ -85,7 +90,7 @@ const withoutRun = (ran: Ran, ending: Ending): CommandInput => transactionOf({ .
 const body = new ExpandedBodyWriter();
 const noCommands = new Uint8Array(joinCommands([]));
 
-/** With its chain, and its tag in an expanded body. */
+/** The most bytes that an item takes, including one for chaining it and one for its tag in an expanded body. */
 const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
 
 /** Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its bytes. */

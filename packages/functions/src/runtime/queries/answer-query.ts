@@ -11,7 +11,10 @@ const answerEntries = 10;
 const aheadBodyBytesMax = 4_096;
 /** The waiting queries that may share an entry: about as many small ones as fit in a step. */
 const aheadCountMax = 127;
-/** They may start for the rest of the step, but at least for this long, so that the entry is worth its cost. */
+/**
+ * Further queries may start for the rest of the step, but at least for this long, so that entering the sandbox is worth
+ * its cost.
+ */
 const aheadMsMin = 0.5;
 /** Once their earlier states have taken this long to catch up, no further query joins. */
 const catchUpMsMax = 0.5;
@@ -136,7 +139,10 @@ export function queryStarter(runner: FunctionRunner): Start {
   /** The runs that were started ahead, by their `WaitingQuery.id`. */
   const ahead = new WeakMap<object, { readonly asked: AskedQuery; readonly run: StartedRun }>();
 
-  /** Each caller pays for its own query, and those that ran pay equal parts of the rest. */
+  /**
+   * Runs a query together with other waiting ones. Each caller is charged for its own query, and the callers whose
+   * queries ran share the overhead equally.
+   */
   function runWithOthers(first: AskedQuery, present: Present<KernelState> | undefined): StartedRun {
     const startedMs = runner.sandbox.nowMs();
     const members = membersOf(runner, first, present);

@@ -89,7 +89,7 @@ export class UnfinishedRun {
   private misses = 0;
   private reruns = 0;
 
-  /** `left` is the query at which a first run was left. */
+  /** If a first run was abandoned at a costly query, `left` is that query. */
   constructor(runner: FunctionRunner, asked: AskedQuery, left: PresentQuery | null = null) {
     this.runner = runner;
     this.asked = asked;

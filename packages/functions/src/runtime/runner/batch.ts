@@ -13,7 +13,10 @@ export const batchCall = query(
   { public: true },
 );
 
-/** The results go to the caller's browser, so each query is authorized as a client's, also when a route asks. */
+/**
+ * Runs the queries of a batch. The results go to the caller's browser, so each query is authorized as a client's, also
+ * when a route asks.
+ */
 export function runBatch(
   batch: Call,
   parts: readonly (readonly [string, string])[],

@@ -161,7 +161,10 @@ export class ColdReads {
     }
   }
 
-  /** While a mutation keeps all that it reads, waiting for longer than it takes to repeat its work would save little. */
+  /**
+   * How long this attempt may wait for the disk. A mutation that can keep all it has read is stopped sooner, because
+   * waiting for longer than it takes to repeat its work would save little.
+   */
   private waitMsMax(): number {
     const { earlier } = this;
     if (earlier?.call?.kind !== 'mutation' || this.isFull) return allowedMs(earlier);
@@ -179,7 +182,10 @@ export class ColdReads {
     return this.reads === undefined ? this.nowMs() : this.reads().readUs / 1000;
   }
 
-  /** A first attempt keeps nothing, because nearly all calls need no second one. The work between calls only gets more time. */
+  /**
+   * Keeps a copy of a segment for the call's next attempt. A first attempt keeps nothing, because nearly all calls need
+   * no second one. Work between calls keeps nothing either; it only gets more time.
+   */
   private keep(name: Checksum, bytes: Uint8Array): Uint8Array {
     const { earlier } = this;
     if (earlier?.call == null || this.isFull) return bytes;

@@ -56,7 +56,7 @@ export interface Call {
   readonly name: string;
   readonly input: string;
   readonly caller: CallerOrVisitor;
-  /** For a mutation, which must not run after an earlier one in the log has revoked its token. */
+  /** The caller's sign-in. A mutation must not run if an earlier one in the log has revoked it. */
   readonly signIn?: SignIn | undefined;
   /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
   readonly seesReasons: boolean;
@@ -140,7 +140,7 @@ function checkSize(result: string, isOfQuery: boolean): void {
 
 export function encodeReturned(returned: unknown, kind: Call['kind'], answersAt?: AnswerMoment): Ending {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
-    // Its next use of `tx` throws, which must not end the process.
+    // The async handler will throw at its next use of `tx`. Catch that, so that it does not end the process.
     Promise.resolve(returned).catch(() => undefined);
     throw returnedPromise();
   }
@@ -280,7 +280,7 @@ export class FunctionRunner {
     return ending;
   }
 
-  /** A mutation counts as a call only when it is applied. */
+  /** Reports a slow mutation. It is not counted as a call here, because that happens when it is applied. */
   private reportMutation({ call, work, session }: Running, { failure }: Ending): void {
     if (call.kind !== 'mutation' || this.meter === undefined || work.tookMs < this.meter.slowMs) return;
     const { id: subject, issuer, role } = call.caller;
@@ -294,7 +294,10 @@ export class FunctionRunner {
     for (const run of this.finished.splice(0)) this.observe?.(run);
   }
 
-  /** Only the whole entry has a CPU time, so the handler gets the part that it has had of the wall clock. */
+  /**
+   * Decides how a terminated call ends. CPU time is known only for the whole stay in the sandbox, so the handler is
+   * charged in proportion to its share of the elapsed time.
+   */
   private terminated(running: Running, enteredMs: number, timeoutMs: number, cpuMs: number): Ending {
     const { call, site, session, startedMs } = running;
     const nowMs = this.sandbox.nowMs();
@@ -352,7 +355,10 @@ export class FunctionRunner {
     return ending;
   }
 
-  /** The caller rests as after a slow handler, so that its attempts do not keep the node busy. */
+  /**
+   * Ends this attempt, so that the call runs again later. The caller rests as after a slow handler, so that its
+   * attempts do not keep the node busy.
+   */
   private postpone(): Ending {
     this.lastRunMs = slowHandlerMs;
     return notRun;
@@ -467,7 +473,10 @@ export class FunctionRunner {
     return { result: '', failure: 'DiskFull' };
   }
 
-  /** Clients do not learn the kind of an internal function, and so call it as a mutation. */
+  /**
+   * The failure for a call that matches no function of its kind. An internal function is reported as denied instead,
+   * because clients do not learn its kind and always call it as a mutation.
+   */
   private missing(call: Call): Ending {
     const other = this.find(call.name);
     const denial =

@@ -9,7 +9,10 @@ export const handlerSlackMs = 5;
 export const inlineWorkMax = 49_152;
 /** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
-/** The same for the bytes that its mutations have written and returned, which the op must carry. */
+/**
+ * No further call starts in an op once its mutations have written and returned this many bytes, all of which the op
+ * must carry.
+ */
 export const startBytesMax = 1_048_576;
 /** UTF-16 units of a mutation's result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
 export const resultLengthMax = 524_288;
@@ -18,6 +21,6 @@ export const queryResultBytesMax = 2_000_000;
 /** UTF-16 units of an error's message that are logged and returned. */
 export const messageLengthMax = 1_000;
 
-/** The log takes only well-formed text. */
+/** Truncates text and replaces lone surrogates, because the log takes only well-formed text. */
 export const shortened = (text: string, lengthMax: number = messageLengthMax): string =>
   text.slice(0, lengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');

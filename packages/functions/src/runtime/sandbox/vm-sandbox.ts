@@ -11,7 +11,7 @@ const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage'
 /** A way to run work under a timeout. If it is `unavailable`, the work has not begun. */
 type Enter = (work: () => void, timeoutMs: number) => 'done' | 'terminated' | 'unavailable';
 
-/** Node's `vm` serves only for its timeout, for which it starts a thread each time. */
+/** Runs work through Node's `vm`, only to get its timeout. Node starts a thread for that on every entry. */
 function vmEntry(): Enter {
   const context = createContext({ work: null });
   const script = new Script('work()');

@@ -16,7 +16,7 @@ const cursorLengthMax = 4_096;
 const { hasOwnProperty } = Object.prototype;
 const marks = { list: -1, record: -2, end: -3, number: -4, text: -5, flag: -6 } as const;
 
-/** They take an operand of any length. */
+/** Whether the operator is a plain comparison. Those accept an operand of any length. */
 const isComparison = (name: string): boolean =>
   name === 'gte' || name === 'gt' || name === 'lte' || name === 'lt' || name === 'eq' || name === 'ne';
 
@@ -93,7 +93,10 @@ class SplitQuery {
     return copy;
   }
 
-  /** Its type is part of the form, because a timestamp refuses numbers, and null has its own rules. */
+  /**
+   * Adds an operand. Its type is part of the query's form, because a timestamp refuses numbers, and null has its own
+   * rules.
+   */
   private operand(value: unknown): boolean {
     if (typeof value === 'number' && Number.isFinite(value)) this.form.push(marks.number);
     else if (typeof value === 'string' && isWellFormed(value)) this.form.push(marks.text);

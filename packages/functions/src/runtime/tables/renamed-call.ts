@@ -77,7 +77,10 @@ export class RenamedCall {
     ]) as ExpectedTypes;
   }
 
-  /** A handler's cursors belong to its query as it wrote it, so that they outlast a rename between two pages. */
+  /**
+   * Translates a cursor between the query as the handler wrote it and as it is run. The handler sees cursors for its
+   * own form, so they stay valid if a column is renamed between two pages.
+   */
   cursor(cursor: string, written: Query, stored: Query, direction: 'in' | 'out'): string {
     const [from, to] = direction === 'in' ? [written, stored] : [stored, written];
     return carryCursor(this.state, this.table, stored.orderBy, { cursor, from, to });
@@ -142,7 +145,10 @@ export class RenamedCall {
     return stored;
   }
 
-  /** Names may contain dots. As in the kernel, a column comes first, then the longest JSON column, then a reference. */
+  /**
+   * Rewrites a path to the stored names. Names may contain dots. As in the kernel, a column comes first, then the
+   * longest JSON column, then a reference.
+   */
   private path(text: string): string {
     const { places, columns, references } = this.table;
     if (places.has(this.column(text))) return this.column(text);

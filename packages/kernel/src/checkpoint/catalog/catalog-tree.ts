@@ -26,7 +26,10 @@ const types = {
 export const pieceBytes = 32_768;
 /** The last entry of a sequence may be a table with its constraints. */
 const sequenceBytesMax = pieceBytes + 2 * recordBytesMax;
-/** A directory ends at one name in `odds`, so that a new segment changes few others. */
+/**
+ * How many names a directory holds. On average one name in `odds` ends it, so the boundaries depend on the content and
+ * a new segment changes few directories.
+ */
 const directoryNames = { min: 16, max: 256, odds: 32 } as const;
 /** Levels of directories. They hold over four billion segments. */
 const depthMax = 8;

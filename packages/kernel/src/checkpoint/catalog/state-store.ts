@@ -42,7 +42,7 @@ function* allMaps(state: KernelState): Generator<ByteMap<unknown>> {
   for (const section of sectionsOf(state)) for (const entry of section) for (const map of mapsOf(entry)) yield map;
 }
 
-/** Its root has no header, so that no replica can open it. */
+/** Stores a state that is damaged in memory as a root without a header, so that no replica can open it. */
 function* storeDamaged(hasher: Hasher, entry: Entry): SegmentSteps<StoredKernelState> {
   const root = yield* storeRoot(hasher, [], new Uint8Array(0));
   return { root, damage: `a record of ${describeEntry(entry)}`, *adopt() {} };
@@ -136,7 +136,10 @@ function checkOf({ kind, entity }: Entry): CheckRecord {
   return table === undefined ? matchesChecksum : (data, at) => isIntactRow(table.seed, data, at);
 }
 
-/** Reading a captured map first undoes all later writes, and a long checkpoint sees too many for one step. */
+/**
+ * Finds a table's earliest expiry, in steps. Reading a captured map first undoes all later writes, and during a long
+ * checkpoint there are too many for one step.
+ */
 function* findFirstExpiry(table: TableState, cache: PageCache): SegmentSteps<number | null> {
   const { expiries } = table;
   if (expiries.size === 0) return null;

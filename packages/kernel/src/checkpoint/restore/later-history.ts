@@ -29,13 +29,16 @@ export class LaterHistory {
   readonly signIns = new Map<string, Seen & { readonly keys: ReadonlySet<string> }>();
   readonly signOuts = new Map<string, CopiedSignOut>();
 
-  /** Note the states in the order of the log. May throw `SegmentUnavailable`. */
+  /**
+   * Records what a state shows about all tenants. Call it for states in the order of the log. May throw
+   * `SegmentUnavailable`.
+   */
   noteAll(state: KernelState, version: number): void {
     this.end = { position: state.position, revocations: state.revocations, version };
     this.note(state, '');
   }
 
-  /** For the state before a tenant or one of its tables is removed. */
+  /** Records what is about to be lost. Call it with the state just before a tenant or one of its tables is removed. */
   noteRemoval(state: KernelState, tenantId: number, table?: string): void {
     this.note(state, table === undefined ? tenantKey(tenantId) : namedKey(tenantId, table));
   }

@@ -13,7 +13,10 @@ function recordsOf({ moves }: KernelState): MoveRecord[] {
   return records;
 }
 
-/** For a restore. The target of a leaving tenant may serve it by now, so the operator must decide which copy takes writes. */
+/**
+ * Freezes the tenants that were moving away when the backup was taken. Their targets may serve them by now, so the
+ * operator must decide which copy takes writes.
+ */
 export function withLeavingFrozen(state: KernelState): KernelState {
   if (state.moves.size === 0) return state;
   const draft = new Draft(state);
@@ -21,7 +24,10 @@ export function withLeavingFrozen(state: KernelState): KernelState {
   return draft.finish();
 }
 
-/** For a scratch copy, which must not send its clients to a real cluster. It serves each tenant that it holds in full. */
+/**
+ * Removes all records of moves from a scratch copy, which must not send its clients to a real cluster. The copy then
+ * serves each tenant that it holds in full.
+ */
 export function withoutMoves(state: KernelState): KernelState {
   if (state.moves.size === 0) return state;
   const draft = new Draft(state);

@@ -30,7 +30,10 @@ function expiryByNames({ columns, places }: TableState, model: Readonly<Record<s
   return fits ? 'expiresAt' : undefined;
 }
 
-/** Types alone could match an application's own table, so this also needs the index that `defineAuth` names. */
+/**
+ * Recognises a table of sessions with renamed columns, and returns its expiry column. Types alone could match an
+ * application's own table, so this also needs the index that `defineAuth` names.
+ */
 function expiryOfRenamedSessions({ tenantId, name, columns, indexes }: TableState): string | undefined {
   const types = columns.slice(1).map(({ type, nullable }) => (nullable ? `${type}?` : type));
   const fits = Object.values(models.session).every((type, place) => types[place] === type);

@@ -15,10 +15,16 @@ type Entry = readonly [action: string, since: number, runId: string];
 const rowsOf = (state: KernelState, tenantId: number, table: string) =>
   state.tables.get(namedKey(tenantId, table))?.rows;
 
-/** A new table counts towards its tenant's bytes, and so replaces the tenant's record. */
+/**
+ * The tenants that are known to have no table of actions. An entry cannot go stale, because a new table changes its
+ * tenant's bytes and so replaces the tenant's record.
+ */
 const withoutActions = new WeakSet<TenantState>();
 
-/** It saves each scrape a search of the tables for every tenant. */
+/**
+ * Whether the tenant has no table of actions. The answer is cached, so that each scrape of the metrics need not search
+ * for every tenant's table.
+ */
 function lacksActions(state: KernelState, tenant: TenantState): boolean {
   if (withoutActions.has(tenant)) return true;
   const lacks = rowsOf(state, tenant.tenantId, actionsTable) === undefined;

@@ -79,7 +79,10 @@ export function listAction(draft: Draft, action: Listed): void {
   addInternalRow(draft, table, entry.key, entry.row);
 }
 
-/** Only damaged memory lacks the row, and the comparison with the peers finds that. */
+/**
+ * Removes a row if it exists. It can be missing only if memory is damaged, which the comparison with the peers will
+ * find.
+ */
 function remove(draft: Draft, tenantId: number, name: string, key: string): void {
   const table = draft.table(tenantId, name);
   const row = table?.rows.get(key);
@@ -96,7 +99,7 @@ export function removeAction(draft: Draft, action: StartedAction): void {
   remove(draft, action.tenantId, actionsTable, action.key);
 }
 
-/** No quota refuses it, so that a full tenant's actions still end. */
+/** Updates a started action's row whatever the quotas, so that a full tenant's actions can still end. */
 export function updateAction(
   draft: Draft,
   action: StartedAction,

@@ -37,8 +37,9 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 }
 
 /**
- * Setting a timer again with the same work and due time, as an application may at each start, does not make it new work. A backup
- * may hold the earlier one, so both need the same origin.
+ * The origin that a timer keeps when it is set again, if any. Setting a timer again with the same work and due time, as
+ * an application may at each start, does not make it new work. A backup may hold the earlier one, so both need the same
+ * origin.
  */
 function keptOrigin(draft: Draft, old: TimerRow | undefined, dueAt: number, work: Uint8Array): string | undefined {
   if (!draft.rules.hasStableRunIds || old?.dueAt !== dueAt || old.transaction === null) return undefined;

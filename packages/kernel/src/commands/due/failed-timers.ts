@@ -57,7 +57,10 @@ export function countFailure(
   });
 }
 
-/** No quota refuses it. Returns false if the timer is gone, as when its transaction has cancelled it. */
+/**
+ * Sets columns of a timer's row, whatever the quotas. Returns false if the timer is gone, as when its own transaction
+ * has cancelled it.
+ */
 export function updateTimer(draft: Draft, tenantId: number, key: string, set: Row, expiresAt: number): boolean {
   const table = draft.table(tenantId, timersTable);
   assert(table !== undefined, 'the table of timers lasts as long as its tenant');

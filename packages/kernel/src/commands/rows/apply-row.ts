@@ -137,7 +137,7 @@ class CheckedAssignments {
   }
 }
 
-/** A string is a decimal. */
+/** A value that can be added. A string holds a decimal. */
 type Term = number | bigint | string;
 
 /** Undefined on overflow. */

@@ -22,7 +22,7 @@ interface Target {
   readonly place: number;
 }
 
-/** No valid name has a space. */
+/** A temporary name for a column's new value. The space keeps it from colliding with any valid name. */
 const nameFor = (column: string): string => `new ${column}`;
 
 /** The computed columns that hold the new values. */

@@ -38,7 +38,10 @@ export class Cascade {
     return this.rows >= cascadeRowsMax || this.work >= bulkWorkMax;
   }
 
-  /** Each call has the whole limit, so whether a row can be deleted does not depend on the rows before it. */
+  /**
+   * Deletes a row, and follows the references to it. The limits start afresh for each call, so whether a row can be
+   * deleted does not depend on the rows before it.
+   */
   remove(table: TableState, key: string, old: RowView): Failure {
     const { rows, work } = this;
     this.rows = 0;
@@ -79,7 +82,10 @@ export class Cascade {
     return this.work > cascadeWorkMax ? tooLarge(queue) : undefined;
   }
 
-  /** The children may still be deleted, or their parent inserted again, before the savepoint ends. */
+  /**
+   * Enforces `restrict` for a deleted row. The check is deferred, because the children may still be deleted, or their
+   * parent inserted again, before the savepoint ends.
+   */
   private restrict({ table, parts, shown }: Removed, childKey: string, reference: StoredReference): void {
     const { draft } = this;
     const hasChild = (): boolean => firstChild(draft, linkedTable(draft, childKey), reference, parts) !== undefined;

@@ -69,7 +69,7 @@ export function digestedQuery(draft: Draft, query: Query, isDigested = true): Re
   return ok({ answer: answered.value, digest });
 }
 
-/** These say nothing about whether the result has changed. */
+/** Whether the query failed on a limit. Such a failure does not show whether its result has changed. */
 const isLimit = ({ code }: KernelError): boolean =>
   code === 'QueryTooExpensive' || code === 'QuotaExceeded' || code === 'StateTransitionFailed';
 

@@ -88,7 +88,10 @@ export const isConstrained = ({ rules, references, alteration }: TableState): bo
 export const hasCostlyChecks = ({ rules, alteration }: TableState): boolean =>
   (rules?.passes.size ?? 0) + (alteration?.target.rules?.passes.size ?? 0) > 0;
 
-/** Under a savepoint, a missing parent is looked for again at its end, so that rows can be written in any order. */
+/**
+ * Checks a written row against its table's constraints. Under a savepoint, a missing parent is looked for again at its
+ * end, so that rows can be written in any order.
+ */
 export function constraintProblem(
   draft: Draft,
   table: TableState,

@@ -22,7 +22,10 @@ export interface EntryMove {
 
 const noMoves: readonly EntryMove[] = [];
 
-/** Leaves out each complete index whose columns keep their values, so most updates build no index key. */
+/**
+ * The index entries that a write changes. It skips each complete index whose columns keep their values, so most updates
+ * build no index key.
+ */
 export function entryMoves(
   draft: Draft,
   table: TableState,

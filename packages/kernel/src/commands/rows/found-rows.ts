@@ -1,7 +1,10 @@
 import type { TableState } from '../../state/state.ts';
 import type { Existing } from './write-row.ts';
 
-/** A handler usually writes a row soon after it has read it. Each write compares its key with up to this many. */
+/**
+ * How many recently read rows are remembered, since a handler usually writes a row soon after reading it. Each write
+ * compares its key with all of them.
+ */
 const foundMax = 4;
 
 interface Found extends Existing {

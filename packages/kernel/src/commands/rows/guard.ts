@@ -22,7 +22,10 @@ type Leaf =
 /** A prepared guard keeps its latest operands, so it takes only short ones. */
 const operandBytesMax = 4_096;
 
-/** Undefined if `compileWhere` must convert or reject the operand. An int column's fraction, for one, changes its operator. */
+/**
+ * Reads an operand that can be compared with the column directly. Returns undefined if `compileWhere` must convert or
+ * reject it. For example, comparing an int column with a fraction changes the operator.
+ */
 function operandAt(column: Column, where: PackedWhere, at: number): Comparable | undefined {
   if (isStoredForm(column, where.data.getUint8(at))) return comparableAt(where.data, at);
   const value = columnRules[column.type].isVerbatim ? null : packedValue(where, at);
@@ -40,14 +43,17 @@ class PreparedGuard {
   constructor({ columns, defaults }: TableState, predicate: Predicate, version: number) {
     this.version = version;
     this.columns = columns;
-    // Not the table itself, which would keep its rows alive.
+    // Pass only the layout. A reference to the table itself would keep its rows in memory.
     this.matcher = new Matcher(predicate, { columns, defaults });
     this.leaves = leavesOf(predicate) as Leaf[];
     // Each call's operands come in any order.
     for (const leaf of this.leaves) if (leaf.kind === 'in') leaf.isSorted = false;
   }
 
-  /** Undefined if it cannot take one of the operands. */
+  /**
+   * Whether the row matches with this call's operands. Undefined if one of them needs the condition to be compiled
+   * anew.
+   */
   matches(where: PackedWhere, row: RowView): boolean | undefined {
     const { shape, data, from } = where;
     const { leaves, columns, matcher } = this;
@@ -70,7 +76,7 @@ class PreparedGuard {
   }
 }
 
-/** For each shape, the guard for the table that it last met. */
+/** For each shape of `where`, the guard that was prepared for the table with which it was last used. */
 const prepared = new WeakMap<WhereShape, PreparedGuard>();
 
 /** Whether the row matches, or why the conditions cannot be tested. */

@@ -180,7 +180,7 @@ export function releaseHistory(draft: Draft, tenantId: number, bytes: number): v
   trim(draft, log, () => draft.changeBytes > bytesMax);
 }
 
-/** Under version 1, takes effect when the next chunk starts. */
+/** Sets how much history a tenant keeps. Under protocol version 1, that takes effect when the next chunk starts. */
 export function setRetention(
   draft: Draft,
   tenantId: number,

@@ -233,7 +233,7 @@ export class RowCells {
     if (from < to) writer.range(data, from, to);
   }
 
-  /** Adjacent cells that stay are copied as one range. */
+  /** Writes the old row with the new cells in place. Adjacent unchanged cells are copied as one range. */
   private writeOver(writer: PackedWriter, { packings, defaults }: TableState, old: RowView): void {
     const { offsets, cells } = this;
     const { data } = old.memory;

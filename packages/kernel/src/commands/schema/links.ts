@@ -26,7 +26,7 @@ export function relinkParents(
   }
 }
 
-/** By name, the places of the indexes that a table's references need. */
+/** The indexes that a table's references need: for each index name, the places of its columns. */
 export const referenceIndexes = (table: TableState): ReadonlyMap<string, readonly number[]> =>
   new Map(
     allReferences(table).flatMap(({ places }) => {

@@ -50,7 +50,10 @@ export function alertOfWork(draft: Draft, tenantId: number, work: () => void): v
   compare(draft, draft.ownTenant(tenantId), 0);
 }
 
-/** `session` is the client to notify, or 0 for none. */
+/**
+ * Emits an alert for each quota whose warning level the tenant has just passed. `session` is the client to notify, or 0
+ * for none.
+ */
 function compare(draft: Draft, tenant: TenantState, session: number): void {
   const { tenantId, usedBytes, quotaBytes, rows, quotaRows, tables, quotaTables } = tenant;
   const alert = (use: string): void => emitQuotaAlert(draft, session, tenantId, `tenant ${tenantId} uses ${use}`);

@@ -18,7 +18,7 @@ interface Tables {
   readonly kindOf: Uint8Array;
   /** For each code point, its index in `forms`, or 0 if it stands for itself. */
   readonly formOf: Uint16Array;
-  /** The code points that replace one, without case and accents. */
+  /** For each code point, the ones that replace it when case and accents are removed. */
   readonly forms: readonly (readonly number[])[];
   readonly phraseWords: readonly string[];
 }
@@ -53,7 +53,7 @@ function buildTables(): Tables {
 let codes = new Int32Array(1_024);
 /** A larger buffer is not kept for the next text. */
 const keptCodesMax = 262_144;
-/** The most code points that replace one. */
+/** The most code points that can replace a single one. */
 const formLengthMax = 8;
 
 /** Appends a code point, and returns the new length. Korean letters join into syllables, as in Unicode's composed form. */

@@ -76,7 +76,7 @@ export class Matcher {
     return form;
   }
 
-  /** Depth and size were bounded by validation. */
+  /** Evaluates a predicate on a row. The recursion is safe, because validation has bounded its depth and size. */
   private holds(predicate: Predicate, row: StoredRow): boolean {
     switch (predicate.kind) {
       case 'test':

@@ -100,7 +100,7 @@ function isOfSingleRows(
   return !known.includes(false);
 }
 
-/** Higher is better; equal ones go to the first. */
+/** Rates an access path. The highest score wins, and the first path wins a tie. */
 function scoreOf(path: Path, found: ReadonlyMap<number, Narrowing>, columns: readonly Column[]): number {
   const { access, fixed, ordered } = path;
   if (isOfSingleRows(path, found, columns)) return fixed >= access.unique ? 2000 : 1000;
@@ -133,7 +133,7 @@ export function choosePath(
   return best;
 }
 
-/** A path as `explain` tells of it. */
+/** Describes an access path for `explain`. */
 export function planOf({ access, whole, ordered }: Path, examined: number): Plan {
   const { kind, name } = access;
   const shown = whole && kind === 'primary-key' ? 'scan' : kind;

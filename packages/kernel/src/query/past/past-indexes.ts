@@ -131,7 +131,9 @@ export class PastIndexes {
     }
   }
 
-  /** None is unique, because the rows may be older than the index. */
+  /**
+   * The indexes as ways to reach past rows. None is treated as unique, because the rows may be older than the index.
+   */
   accesses(): readonly Access[] {
     return this.indexes.map(({ access, entries }) => ({ ...access, entries, unique: access.places.length }));
   }

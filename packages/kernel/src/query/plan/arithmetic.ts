@@ -16,7 +16,10 @@ const powers: bigint[] = [];
 const tenTo = (exponent: number): bigint => (powers[exponent] ??= 10n ** BigInt(exponent));
 const magnitude = (value: bigint): bigint => (value < 0n ? -value : value);
 
-/** A float stands for its shortest decimal form, as it does when it is written to a decimal column. */
+/**
+ * A number as integer units and a decimal scale. A float stands for its shortest decimal form, as it does when it is
+ * written to a decimal column.
+ */
 function scaledOf(value: Numeric): Scaled {
   if (typeof value === 'bigint' || Number.isSafeInteger(value)) return [BigInt(value), 0];
   const [digits = '', exponent = 0] = typeof value === 'string' ? [value] : String(value).split('e');

@@ -31,7 +31,10 @@ const anything: Values = span('', top);
 const endOf = (part: string): string => afterPrefix(part) ?? top;
 const point = (part: string): Interval => ({ low: part, high: endOf(part), isPoint: true });
 
-/** No indexed value is this long, so the rest of an operand decides nothing. It could be a megabyte in every range. */
+/**
+ * Cuts an operand just beyond the longest possible key. The rest cannot affect the result, and could add a megabyte to
+ * every range.
+ */
 const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
 
 /** Combinations of listed values of several columns, beyond which later columns do not narrow the ranges. */

@@ -35,13 +35,13 @@ export interface Term {
 const decimalWork = 12;
 /** The further work of an operation on an int beyond 2^53. */
 const largeIntWork = 2;
-/** Longer text is no number. It bounds the work of parsing. */
+/** Longer text is not treated as a number, which bounds the work of parsing. */
 const numberLengthMax = 256;
 
 const lengthWork = (value: Value): number =>
   typeof value === 'string' || value instanceof Uint8Array ? Math.floor(value.length / bytesPerWork) : 0;
 
-/** An extreme float has hundreds of digits as a decimal. */
+/** The extra work for a very large or very small float, which has hundreds of digits as a decimal. */
 const digitsWork = (value: Value): number =>
   typeof value === 'number' && value !== 0 && (Math.abs(value) > 1e20 || Math.abs(value) < 1e-20) ? 8 * decimalWork : 0;
 
@@ -104,7 +104,7 @@ function arithmetic(operator: Arithmetic, terms: readonly Term[], type: TermType
 /** Surrogates stand for the highest code points. */
 const rankOf = (unit: number): number => (unit >= 0xd800 && unit < 0xe000 ? unit + 0x1_0000 : unit);
 
-/** Text has the order of its code points, as in keys. Encoding it as a key would take many times longer. */
+/** Compares text by code points, which is the order of keys. Encoding it as keys would take many times longer. */
 function compareTexts(a: string, b: string): number {
   const shared = Math.min(a.length, b.length);
   let i = 0;

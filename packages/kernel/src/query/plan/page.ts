@@ -11,7 +11,10 @@ function cellBytes(cell: Cell): number {
   return typeof cell === 'object' && cell !== null ? cell.length + 5 : 9;
 }
 
-/** A handler may change the bytes that it gets, and those of a default belong to the schema. */
+/**
+ * Copies a cell of bytes. A handler may change the bytes that it gets, and those of a default value belong to the
+ * schema.
+ */
 const copyOf = (cell: Cell): Cell => (cell instanceof Uint8Array ? new Uint8Array(cell) : cell);
 
 type Shown = Pick<Prepared, 'table' | 'shown' | 'limit'>;
@@ -51,7 +54,7 @@ export class Page {
   private readonly limit: number;
   private readonly bytesMax: number;
   private readonly shape: RowShape;
-  /** Those of the row that is being added. */
+  /** The values of the row that is being added. */
   private readonly values: unknown[];
 
   constructor(prepared: Shown, bytesMax = queryReplyBytesMax) {

@@ -172,7 +172,10 @@ const resolveNames = oncePerForm(['orderBy', 'select'], (table, query) => {
 export const referenceAccessName = ({ name, columns }: QueryTable, places: readonly number[]): string =>
   `${name}(${places.map((place) => columns[place]?.name).join(', ')})`;
 
-/** By an index's places, which outlast the writes to it. */
+/**
+ * The cached layout of each index. The key is its list of places, which stays the same object when the index is
+ * written.
+ */
 const layouts = new WeakMap<readonly number[], IndexLayout>();
 
 interface IndexLayout extends Pick<Access, 'name' | 'places'>, Pick<QueryTable, 'columns' | 'keyPlaces'> {

@@ -35,7 +35,7 @@ export interface Input {
   /** Its index among the program's inputs. */
   readonly place: number;
   readonly steps: readonly Relation[];
-  /** Its place in its own table. */
+  /** The column's place in the table that it comes from. */
   readonly from: number;
   readonly column: Column;
 }

@@ -25,9 +25,9 @@ export type PathEnd = 'column' | 'relation';
 
 const startsPath = (text: string, name: string): boolean => text[name.length] === '.' && text.startsWith(name);
 
-/** Names may contain dots, so the longest one that fits is meant. */
+/** The reference with which a path begins. Names may contain dots, so the longest one that matches wins. */
 function leadingReference({ references }: QueryTable, text: string): StoredReference | undefined {
-  // They ascend by name.
+  // References are sorted by name, so the last match is the longest.
   return references.findLast(({ name }) => startsPath(text, name));
 }
 

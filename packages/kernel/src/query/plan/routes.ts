@@ -151,13 +151,13 @@ export function routesFor(accesses: readonly Access[], wanted: Wanted): readonly
 
 // An index that ignores case holds folded text. It narrows a search by what the condition implies about that text.
 
-/** The places of such an index, and its table's columns. */
+/** Describes an index that ignores case: its places, and its table's columns. */
 interface Folded {
   readonly places: readonly number[];
   readonly columns: readonly Column[];
-  /** That of the index or of the query, whichever is fuller. */
+  /** The case folding of the index or of the query, whichever is fuller. */
   readonly folding: Folding;
-  /** The index's entries, if they are folded less than that. */
+  /** The index's entries, if they are folded less fully than `folding`. */
   readonly partialEntries: IndexState['entries'] | undefined;
 }
 

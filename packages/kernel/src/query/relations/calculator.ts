@@ -113,7 +113,10 @@ export class Calculator implements CellWriter, Evaluation {
     throw new ComputationFailure(computedOverflows(this.program.table, this.name, type));
   }
 
-  /** Counts come first, so that no expression is evaluated with one that has paused. */
+  /**
+   * Loads a row's inputs. Related rows are counted first, because counting can pause and no expression may see an
+   * unfinished count.
+   */
   private load(row: Cells): void {
     this.inputs.fill(undefined);
     this.values.fill(undefined);

@@ -18,7 +18,10 @@ export class RelatedCounter {
   private readonly key: readonly number[];
   private readonly effort: Effort;
   private readonly children: ChildScan;
-  /** A row is counted for its condition, its order and its page, and many rows can lead to one parent. */
+  /**
+   * Cached counts. The same count can be needed for a row's condition, its order and its page, and many rows can lead
+   * to one parent.
+   */
   private readonly known = new Map<string, number>();
   /** The rows examined for the latest parent. */
   private examined = 0;

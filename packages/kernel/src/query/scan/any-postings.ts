@@ -10,7 +10,9 @@ const halfShare = 0.25;
 /** Scores are integers, so that their sum does not depend on its order. */
 const scoreScale = 4_096;
 
-/** One byte for each term: 16 more for each halving of the matching rows that have it. */
+/**
+ * Encodes each term's rarity as one byte, which grows by 16 whenever the share of matching rows with that term halves.
+ */
 export const raritiesOf = (counts: readonly number[], matches: number): string =>
   counts
     .map((count) => 1 + ((logarithm(matches + 1) - logarithm(Math.max(1, count))) >> 4))

@@ -28,7 +28,10 @@ export interface PlannedQuery {
   readonly work: number;
 }
 
-/** In the log, a cursor needs the planner's limits, because a forged one can make the scan pass over any number of rows. */
+/**
+ * Whether the query is simple enough for a fixed plan. In the log, a cursor needs the planner's limits, because a
+ * forged one can make the scan pass over any number of rows.
+ */
 function isPlain(query: Query, { effort }: Source): boolean {
   const { search, groupBy, aggregates, having, computed, offset, at, cursor } = query;
   if (cursor !== undefined && effort.isInLog) return false;
@@ -62,7 +65,7 @@ function findPlan(state: QueryState, { table, accesses }: Source, query: Query):
   return { order, totalOrder, shown, cursorStart, score, orderedColumns, descending, accessIndex, places, work };
 }
 
-/** Null if the query needs the planner, which also words any error. */
+/** Plans a simple query from its form. Returns null if it needs the full planner, which also reports any error. */
 export function withFixedPlan(state: QueryState, source: Source, query: Query): PlannedQuery | null {
   const { table, accesses } = source;
   const { where = {} } = query;

@@ -94,7 +94,10 @@ interface Slotted extends Fold {
   readonly slot: number;
 }
 
-/** Each fold has the count of its values. A sum adds two doubles, as in `ExactSum` or `DecimalSums`; an extreme adds its index. */
+/**
+ * How many numbers an aggregate keeps for each group. One is the count of its values. A sum adds two doubles, as in
+ * `ExactSum` or `DecimalSums`, and a minimum or maximum adds the index of its value.
+ */
 const slotsOf = ({ kind, place }: Fold): number =>
   place < 0 ? 0 : kind === 'sum' || kind === 'avg' ? 3 : kind === 'min' || kind === 'max' ? 2 : 1;
 

@@ -9,7 +9,10 @@ import type { RangeEnd } from './range-end.ts';
 
 /** Rows that are fetched together: about as many misses as a processor can wait for at once. */
 const batchRowsMax = 24;
-/** A smaller table mostly stays in the processor's caches. */
+/**
+ * Rows are fetched in batches only from a table of at least this size. A smaller one mostly stays in the processor's
+ * caches.
+ */
 const batchedBytesMin = 262_144;
 
 /**

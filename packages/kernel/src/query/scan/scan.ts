@@ -175,7 +175,8 @@ export class Scan implements Offer {
         this.count(rowCost);
         continue;
       }
-      // Other sinks can end the scan at any row, so it looks only as far ahead as it has come.
+      // A sink other than a list can end the scan at any row, so read ahead only as many rows as have been examined so
+      // far.
       const memory = indexed === null ? cursor.memory : indexed.next(list?.rowsLeft ?? this.examined);
       const at = indexed === null ? cursor.at : indexed.at;
       if (list === undefined) {

@@ -174,7 +174,7 @@ function showColumn(column: Column, lastId: number | null): JsonValue {
 const showColumns = ({ columns }: TableState, lastId: number | null): JsonValue =>
   columns.filter((each) => !isDropped(each)).map((each) => showColumn(each, lastId));
 
-/** By name, in the form that CreateTable takes. */
+/** A table's references by name, in the form that CreateTable takes. */
 const showReferences = (table: TableState): JsonValue =>
   Object.fromEntries(
     table.references.map(({ name, places, table: parent, onDelete, inverse }) => [
@@ -204,7 +204,7 @@ function constraintCells(table: TableState): Cell[] {
   ];
 }
 
-/** Without those that the kernel keeps for references. */
+/** A table's indexes, except those that the kernel keeps for references. */
 function namedIndexes(state: Catalogue, table: TableState): IndexState[] {
   const indexes = table.indexes.map((key) => state.indexes.get(key));
   assert(

@@ -11,7 +11,7 @@ import { advanceScan, plan, type Source } from '../scan/search.ts';
 const turnWork = { index: 1_024, rows: 512 } as const;
 /** A route with more rows is given up, which bounds the wasted work and the memory. */
 const rowsMax = 2_048;
-/** So is a route with a row of more characters, because splitting a text cannot pause. */
+/** A route is also given up if one of its rows has more characters than this, because splitting a text cannot pause. */
 const textLengthMax = 2 * sliceWork;
 
 interface Attempt {

@@ -126,7 +126,10 @@ export function* searchText<S extends Sink>(
   return resultOf(source, words, sink);
 }
 
-/** Only rows that satisfy the filter count, so that the others affect neither the answer nor a live query. */
+/**
+ * Finds how rare each search term is, for ranking. Only rows that satisfy the filter count, so that other rows affect
+ * neither the answer nor a live query.
+ */
 function* findRarities(source: Source, words: SoughtWords, filter: Predicate): Steps<string> {
   if (words.termCount < 2) return '';
   const counts = new Array<number>(words.termCount).fill(0);

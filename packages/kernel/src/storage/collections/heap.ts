@@ -32,7 +32,7 @@ export class Heap<T> {
     return first;
   }
 
-  /** The item may be the first one itself, after a change. */
+  /** Replaces the first item and restores the order. It may be given that same item after a change. */
   replaceFirst(item: T): void {
     const { items } = this;
     let at = 0;

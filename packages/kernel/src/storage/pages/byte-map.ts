@@ -199,7 +199,10 @@ export class ByteMap<V> extends RecordMap<V> {
     return overlay ?? this.newestTree;
   }
 
-  /** A new overlay is assigned last, so the handler that builds it may be terminated. */
+  /**
+   * Undoes up to `recordsMax` later writes for this old version. A new overlay is assigned last, so it is safe to
+   * terminate a handler in here.
+   */
   catchUp(recordsMax: number): boolean {
     if (this.later === null || this.undoneUntil === this.loggedWrites) return true;
     const later = this.later.copy();

@@ -69,7 +69,7 @@ class MergingCursor implements RecordCursor {
       const order =
         source.memory === null ? -1 : this.direction * compareRecords(data, changes.at, source.memory.data, source.at);
       if (order > 0) break;
-      // Otherwise every short range would pass over all the absent keys that follow it.
+      // Stop at the end of the range. Otherwise every short range would pass over all the absent keys that follow it.
       if (this.until !== undefined && this.direction * compareKey(data, changes.at, this.until, 0) > 0) {
         this.memory = null;
         return;

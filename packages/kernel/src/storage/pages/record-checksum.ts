@@ -5,7 +5,10 @@ import { isAbsentAt, isHashedAt, valueAt, valueEnd } from '@kimberlite/language/
 
 export const checksumBytes = 2;
 
-/** Each bit of the input changes exactly one bit of the result. */
+/**
+ * A 16-bit checksum. It detects any single flipped bit, because each bit of the input changes exactly one bit of the
+ * result.
+ */
 function checksumOf(data: DataView, from: number, to: number): number {
   let sum = 0x6b65726e;
   let at = from;

@@ -10,7 +10,7 @@ const versionBytes = 8;
 const prefixOffset = valueLengthBytes + versionBytes;
 const suffixOffset = prefixOffset + 4;
 const middleOffset = suffixOffset + 4;
-/** A smaller saving is not worth restoring the row for its readers. */
+/** A row is stored as a difference only if that saves this many bytes, because its readers must then reconstruct it. */
 const equalBytesMin = 32;
 
 /** The result of the last `compareRows`. */

@@ -24,7 +24,7 @@ import { restoreRow } from './row-difference.ts';
 const bufferBytesMin = 1_024;
 /** The newest buffer and block are not counted against the budget, so each stays below this share of the tree. */
 const keptShare = 1 / 32;
-/** A shorter record is as cheap to copy. */
+/** The shortest record that is referenced instead of copied. A shorter one is as cheap to copy. */
 const referencedBytesMin = 256;
 /** The value of a reference. That of a row is longer, because it starts with the version. */
 const referenceBytes = 4;

@@ -28,7 +28,7 @@ export class DecodedCache {
     return this.newerBytes + this.olderBytes;
   }
 
-  /** Does not count as a use. */
+  /** Returns a value without marking it as recently used. */
   peek(name: Checksum): Sized<unknown> | undefined {
     return this.newer.get(name) ?? this.older.get(name);
   }

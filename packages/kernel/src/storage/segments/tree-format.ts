@@ -36,7 +36,10 @@ const entryWeightMin = 64;
 const cutWeight = 4_096;
 
 export const recordWeight = (sizeBytes: number): number => Math.max(entryWeightMin, sizeBytes + 8);
-/** It is below `nodeWeightMin`, so each level has fewer nodes than the one below. */
+/**
+ * What a child counts towards the size of its node. That is below `nodeWeightMin`, so each level has fewer nodes than
+ * the one below.
+ */
 export const childWeight = ({ bound }: Child): number =>
   Math.min(cutWeight, Math.max(entryWeightMin, nameBytes + keyOffset + bound.length));
 

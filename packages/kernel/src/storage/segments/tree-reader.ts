@@ -42,7 +42,7 @@ export class TreeReader {
     this.recent = noBranches();
   }
 
-  /** Valid until the next read. */
+  /** Reads a leaf's entries. They are valid only until the next read. */
   leaf(name: Checksum): Entries {
     return wellFormed(parseLeaf(this.source.read(name)), name);
   }

@@ -15,7 +15,10 @@ const stackLengthMax = 8192;
 /** How long handlers run before the process sends their messages and its heartbeat. */
 const sliceMs = 2;
 
-/** `fetch` says only "fetch failed", and has the reason as the cause. */
+/**
+ * Describes an error together with its cause. `fetch`, for example, says only "fetch failed" and has the reason as the
+ * cause.
+ */
 export function thrownOf(error: unknown): Thrown {
   const { message, stack } = describeThrown(error);
   const cause =

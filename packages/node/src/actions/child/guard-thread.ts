@@ -1,10 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 
-/** A handler can fill some tens of megabytes in this time. */
+/** The interval between checks of the memory. A handler can fill some tens of megabytes in this time. */
 const sampleMs = 10;
 
-/** It is text, so that no bundler rewrites it. The process leads a group, which holds the programs that actions have started. */
+/**
+ * The thread's code, as text so that no bundler rewrites it. The process leads a process group, which also holds the
+ * programs that actions have started.
+ */
 const source = `
 const { parent, memoryBytes } = require('node:worker_threads').workerData;
 const residentBytes = () => {

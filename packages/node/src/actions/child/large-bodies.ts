@@ -12,7 +12,7 @@ const unmeasuredMax = 2;
 
 type Body = string | ArrayBuffer | ArrayBufferView;
 
-/** Each function gives away its stream's file, unless something has read from it. */
+/** For each stream, a function that hands over its file, unless something has already read from the stream. */
 const unread = new WeakMap<ReadableStream, () => SpoolFile | null | undefined>();
 const abandoned = new FinalizationRegistry<() => void>((close) => close());
 let jsonCalls = 0;
@@ -23,7 +23,7 @@ export function takeSpooledBody(stream: ReadableStream | null): SpoolFile | null
   return stream === null ? undefined : unread.get(stream)?.();
 }
 
-/** A text counts its UTF-16 units. */
+/** The approximate size of a body. For text, it is the number of UTF-16 units. */
 function sizeOf(body: unknown): number {
   if (typeof body === 'string') return body.length;
   return ArrayBuffer.isView(body) || body instanceof ArrayBuffer ? body.byteLength : 0;

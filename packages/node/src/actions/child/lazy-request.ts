@@ -98,8 +98,8 @@ function answerFor(name: string, original: (...args: unknown[]) => unknown): Ans
 let allowed: { readonly Request: typeof Request; readonly create: (from: RequestSource) => Request } | undefined;
 
 /**
- * Apart from its own members, only its constructor and `fetch` read the private state of a `Request`. This changes those globals, so
- * only the child may call it, before the application can see them.
+ * Makes the `Request` constructor and `fetch` accept stand-ins. Apart from a request's own members, only they read its
+ * private state. This changes globals, so only the child may call it, before the application can see them.
  */
 export function allowRequestStandIns(): void {
   const Native = Request;
@@ -123,7 +123,7 @@ interface LazyRequest {
 }
 
 let prototype: object | null | undefined;
-/** Each stand-in has them itself, because a framework may replace its prototype. */
+/** The symbol properties that each stand-in gets as its own, because a framework may replace its prototype. */
 const symbols: PropertyDescriptorMap = {};
 
 function standIn(members: object, from: RequestSource): Request {

@@ -63,7 +63,10 @@ function heartbeat(): void {
   channel.flush();
 }
 
-/** A burst of responses can keep the process from its event loop, where V8 would collect them and heartbeats are sent. */
+/**
+ * Called when many bytes have become garbage. A burst of responses can keep the process from reaching its event loop,
+ * where V8 would collect them and heartbeats would be sent.
+ */
 function freed(): void {
   channel.flush();
   // Once the channel's pipe is full, its messages wait for the event loop. This heartbeat therefore has a pipe of its own.

@@ -13,8 +13,9 @@ const sampleBytes = 4096;
 const urlHeaders = ['location', 'content-location', 'refresh'];
 
 /**
- * Each character of a header is sent as one byte, so a browser would follow `/café` to `/caf%E9`, which is another path. A value
- * that already spells out the bytes of UTF-8, as one copied from another message does, stays as it is.
+ * Percent-encodes the non-ASCII characters of a URL in a header. Each character of a header is sent as one byte, so a
+ * browser would follow `/café` to `/caf%E9`, which is another path. A value that already spells out the bytes of UTF-8,
+ * as one copied from another message does, stays as it is.
  */
 const escapeUrl = (value: string): string =>
   isUtf8(Buffer.from(value, 'latin1')) ? value : value.replace(/[\x80-\xff]+/g, encodeURIComponent);

@@ -13,7 +13,11 @@ const chunksMax = 256;
 /** A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent before that read. */
 const copiedBytesMax = 16_777_216;
 
-/** A UTF-16 unit takes at most three bytes. An encoding must be tested, and the empty body of a HEAD keeps the handler's length. */
+/**
+ * Whether a text body can be sent as one chunk, counting three bytes for each UTF-16 unit. A body with a content
+ * encoding cannot, because that must be tested. Nor can an empty one, because the response to a HEAD keeps the
+ * handler's length.
+ */
 const isSentWhole = (text: string, { encoding }: ResponseHead): boolean =>
   text !== '' && 3 * text.length <= chunkBytesMax && encoding === undefined;
 

@@ -8,7 +8,7 @@ import type { CallReply, FromExecutor, Job, Question, Reply, Returned, Seen } fr
 
 const callOptions = ['idempotencyKey', 'retryRejected', 'token'];
 
-/** An ignored option could let a mutation commit twice, or run as another user. */
+/** Rejects unknown options. Ignoring a misspelled one could let a mutation commit twice, or run as another user. */
 function checkOptions(options: ActionCallOptions): void {
   for (const name of Object.keys(options)) {
     if (!callOptions.includes(name))
@@ -34,7 +34,10 @@ const runMark = Symbol.for('kimberlite.run');
 
 const getSignal = Symbol('getSignal');
 
-/** All contexts share it. V8 puts accessors into the old generation, where those of a run would keep the whole run alive. */
+/**
+ * The `signal` accessor, which all contexts share. V8 puts accessors into the old generation, so a separate one for
+ * each run would keep that whole run in memory.
+ */
 const lazySignal: PropertyDescriptor & ThisType<{ [getSignal]: () => AbortSignal }> = {
   enumerable: true,
   configurable: true,

@@ -17,12 +17,12 @@ export class UnsentBytes {
     this.moved = moved;
   }
 
-  /** The file counts as one. */
+  /** The number of unsent chunks. A spooled file counts as one. */
   get chunkCount(): number {
     return this.chunks.length + (this.file === null ? 0 : 1);
   }
 
-  /** A view keeps its whole buffer in memory. */
+  /** The memory that the chunks hold. Each counts with its whole buffer, which a view keeps alive. */
   get heldBytes(): number {
     return this.chunks.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
   }

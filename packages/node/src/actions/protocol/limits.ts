@@ -24,7 +24,7 @@ export const heartbeatMs = 250;
 export const busyMs = 1000;
 /** A child that is silent for this long is killed. */
 export const blockedMsMax = 10_000;
-/** The same while it loads the module, for which the loader allows a minute. */
+/** Replaces `blockedMsMax` while the child loads the module, for which the loader allows a minute. */
 export const loadingMsMax = 70_000;
 /** The pause before a new child. It doubles while each one ends before it has begun a run. */
 export const restartMs = { min: 100, max: 10_000 } as const;

@@ -12,7 +12,7 @@ export type HeaderList = [name: string, value: string][];
 export interface RouteRequest {
   readonly method: string;
   readonly url: string;
-  /** That of `url`, if the configuration names it. */
+  /** The origin of `url`, if the configuration names that origin. */
   readonly origin?: string | undefined;
   readonly headers: HeaderList;
   /** The most bytes of a body that the executor pulls. Zero if the body comes with the run. */
@@ -146,7 +146,7 @@ export type FromExecutor = { readonly run: number } & (
   | { readonly type: 'idle' }
   /** The rest of a response has moved from memory to disk. */
   | { readonly type: 'spooled' }
-  /** A response fits neither, and has been discarded. */
+  /** A response fits neither in memory nor on disk, and has been discarded. */
   | { readonly type: 'dropped' }
   | ResponsePart
 );
@@ -158,7 +158,7 @@ export type SentFromExecutor = FromExecutor | ResponsePart<Uint8Array | string>;
 export interface Load {
   readonly type: 'load';
   readonly path: string;
-  /** Without them, it reads the files. */
+  /** The module's source texts. If they are absent, the child reads the files. */
   readonly texts?: ModuleTexts;
   /** Where unread responses wait. Absent if the node has no disk. */
   readonly spoolDirectory: string | undefined;

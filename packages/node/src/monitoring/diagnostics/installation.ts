@@ -24,7 +24,8 @@ async function describeDirectory(path: string): Promise<object> {
   try {
     const names = (await readdir(path)).sort();
     const own = names.filter((name) => ownFile.test(name));
-    // Only packs can exceed the limit, and they must not displace the log.
+    // List packs last. Only they can be numerous enough to exceed the limit, and they must not displace the log's
+    // files.
     const listed = [...own.filter((name) => !isPack(name)), ...own.filter(isPack)].slice(0, filesMax);
     const files: object[] = [];
     // One at a time, so that the log's writes do not wait behind them for a thread.

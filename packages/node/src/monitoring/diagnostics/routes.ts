@@ -30,7 +30,7 @@ export function diagnosticRoutes(parts: NodeParts): readonly AdminRoute[] {
   return [
     // Only `read`, because a lagging node admits no `admin`, and may be the one that needs a bug report.
     { path: '/diagnostics', method: 'GET', role: 'read', serve },
-    // It names the holders of tokens.
+    // This route needs the admin role, because it names the holders of tokens.
     { path: credentialsPath, method: 'GET', role: 'admin', serve: serveCredentials },
   ];
 }

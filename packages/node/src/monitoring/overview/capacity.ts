@@ -26,7 +26,7 @@ export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
       setTimeout(resolve, diskWaitMs, null).unref();
       directory.disk.free((free) => {
         pending = null;
-        // The disk reports an unknown size as the largest one.
+        // The disk reports unknown free space as the largest safe integer.
         resolve(free.ok && free.value < Number.MAX_SAFE_INTEGER ? free.value : null);
       });
     });

@@ -26,7 +26,10 @@ function afterBlankLine(bytes: Buffer, from: number): number | null {
 
 export interface HttpIntakeOptions {
   readonly inputs: InputScheduler;
-  /** Whose turns a connection takes. Nothing that it sends is known yet. */
+  /**
+   * The caller that a connection counts as for fair scheduling. It must follow from the socket alone, because nothing
+   * has been read yet.
+   */
   readonly callerOf: (socket: Socket) => unknown;
   /** Gets each request once the body that came with it is parsed. With it, simple requests bypass the server and its listeners. */
   readonly request?: HttpListener;
@@ -238,7 +241,10 @@ class Connection implements Iterator<Step, void> {
     this.readOn();
   };
 
-  /** It avoids waiting in the middle of a request's headers, whose timeout would go on. */
+  /**
+   * Whether to stop reading requests. The limit is higher in the middle of a request's headers, because their timeout
+   * would keep running during the pause.
+   */
   private get isFull(): boolean {
     return (
       this.simple !== null || this.unanswered.length >= (this.isAfterBlankLine ? unansweredMax : 2 * unansweredMax)
@@ -262,7 +268,9 @@ class Connection implements Iterator<Step, void> {
     if (end < chunk.length) this.socket.unshift(chunk.subarray(end));
   }
 
-  /** After the response, Node discards the rest of the body for as long as it arrives. */
+  /**
+   * Limits how long the rest of a body may keep arriving after the response. Node would go on discarding it forever.
+   */
   private limitDiscarding(request: IncomingMessage): void {
     const { socket } = this;
     const late = setTimeout(() => request.complete || socket.destroy(), transferTimeoutMs).unref();

@@ -83,7 +83,7 @@ export class InputScheduler {
   /** What this iteration has used. Null until it has run a step; after that, the next iteration is scheduled. */
   private used: { inputs: number; ms: number } | null = null;
   private isWorking = false;
-  /** The latest caller, and when one last followed a different one. */
+  /** The caller of the latest input, and when two successive inputs last came from different callers. */
   private latest: Account | undefined;
   private switchedMs = Number.NEGATIVE_INFINITY;
 

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 
 export type HttpRequest = IncomingMessage | SimpleRequest;
 
-/** Both are well within Node's own limits. */
+/** The limits on the head of a simple request. Both are well within Node's own. */
 const headMax = { bytes: 8192, headers: 64 } as const;
 
 export const blankLine: Buffer = Buffer.from('\r\n\r\n');

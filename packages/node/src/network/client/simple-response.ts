@@ -62,7 +62,7 @@ export class SimpleResponse implements HttpResponse {
   private readonly keepAliveMs: number;
   private readonly headers = new Map<string, HeaderValue>();
   private listeners: (() => void)[] = [];
-  /** It leaves with the first bytes of the body. */
+  /** The status line and headers, which are sent with the first bytes of the body. */
   private unsentHead = '';
   private framing: 'no-body' | 'length' | 'chunks';
 

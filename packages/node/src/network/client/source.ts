@@ -76,7 +76,7 @@ export function isProxy(remoteAddress: string | undefined, proxies: BlockList): 
   return address !== null && proxies.check(address, familyOf(address));
 }
 
-/** One subscriber has a whole /64 of IPv6. */
+/** The network that counts as one source: an IPv4 address, or a /64 of IPv6, since one subscriber has all of that. */
 function networkOf(address: string): string {
   if (isIPv4(address)) return address;
   const [head = [], tail = []] = address
@@ -87,10 +87,13 @@ function networkOf(address: string): string {
   return `${groups.map((group) => Number.parseInt(group, 16).toString(16)).join(':')}::/64`;
 }
 
-/** More proxies than a request passes. */
+/** The most entries of `X-Forwarded-For` that are read. No real request passes that many proxies. */
 const hopsMax = 16;
 
-/** Each proxy appends its own peer to `X-Forwarded-For`, so the last entry that is no trusted proxy cannot be forged. */
+/**
+ * The client's address. Each proxy appends its own peer to `X-Forwarded-For`, so the last entry that is no trusted
+ * proxy cannot be forged.
+ */
 export function addressOf(request: HttpRequest, proxies: BlockList): string {
   const hops = (request.headers['x-forwarded-for']?.toString().split(',') ?? []).slice(-hopsMax);
   let forwarded: string | null = null;

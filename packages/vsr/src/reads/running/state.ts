@@ -18,7 +18,9 @@ export interface RunningAnswer<S> {
   slices: number;
 }
 
-/** A tenant's large queries take turns as if they were another tenant's. */
+/**
+ * The account under which a query takes turns. A tenant's large queries are queued as if they were another tenant's.
+ */
 const queuedAs = <S>({ run, slices, caller }: RunningAnswer<S>): Account => ({
   tenant: slices > shortSlicesMax ? `${run.group} large` : run.group,
   caller,
