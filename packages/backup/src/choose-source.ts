@@ -37,7 +37,7 @@ export async function replayMostAdvanced(paths: readonly string[], options: Repl
   const survivors: Survey[] = [];
   const archives: string[] = [];
   for (const path of new Set(paths)) {
-    // The replay gives the warnings.
+    // Suppress warnings here, because the replay will give them.
     const access = options.access && { ...options.access, warn: () => {} };
     await withBackup<unknown>(path, access, {
       archive: async () => archives.push(path),

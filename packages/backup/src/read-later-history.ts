@@ -71,7 +71,7 @@ export class LaterHistoryReader {
         replayBackup(path, { ...toEnd, ...noting, workspace }).then(this.noteAll),
       );
     } catch (error) {
-      // Anything else may pass, and the nodes of one cluster must all get the same state.
+      // Tolerate only permanent errors. A temporary one could give the nodes of one cluster different states.
       if (!(error instanceof CliFailure) || !['BackupDamaged', 'WrongMachine'].includes(error.report.code)) throw error;
       [this.problem] = error.message.split('\n');
     }

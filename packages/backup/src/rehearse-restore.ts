@@ -43,7 +43,7 @@ export async function endOfArchive(archive: Archive): Promise<ArchiveEnd> {
   const { catalog, pulse } = archive;
   const range = restoredRange(archive);
   const bases = range.bases.slice(-1);
-  // For a bucket, `isRunning` depends on this machine's clock.
+  // Prefer the lease's pulse, because for a bucket `isRunning` depends on this machine's clock.
   const isRunning = pulse === undefined ? await archive.isRunning() : pulse !== null;
   return {
     cluster: catalog.origin.cluster,

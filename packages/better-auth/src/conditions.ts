@@ -21,7 +21,8 @@ function conditionOf({ field, operator = 'eq', value, mode }: CleanedWhere, comp
     case 'starts_with':
       return { [field]: { prefix: value, ...casing } };
     case 'ends_with': {
-      // Queries have no such operator. A mark that no stored text can foresee finds the end.
+      // Queries have no "ends with". So append a random mark to the field, and search for the value followed by that
+      // mark.
       const [name, mark] = [`marked_${Object.keys(computed).length}`, randomUUID()];
       computed[name] = { concat: [field, { value: mark }] };
       return { [name]: { contains: `${value}${mark}`, ...casing } };

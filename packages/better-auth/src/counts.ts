@@ -55,7 +55,7 @@ export function sharedCounts(adapter: DBAdapter, local: MemoryCounts, warn: (err
     try {
       await adapter.create({ model, data: { key: prefix + key, count, lastRequest: Date.now() + windowMs } });
     } catch (error) {
-      // Another request may have been first.
+      // Another request may have inserted the row first, so try to increment it.
       if ((await increment()) === null) throw error;
     }
   }

@@ -72,7 +72,7 @@ export function instancesOf(
     instances.delete(key);
     instances.set(key, auth);
     if (instances.size > instancesMax) instances.delete(instances.keys().next().value as string);
-    // A failure to start, such as a plugin's, may pass.
+    // Do not cache an instance that failed to start. The cause, such as a plugin's error, may be temporary.
     await auth.$context.catch((error: unknown) => {
       instances.delete(key);
       throw error;

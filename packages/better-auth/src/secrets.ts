@@ -24,7 +24,7 @@ export const derive = (secret: string, purpose: string): string =>
   Buffer.from(hkdfSync('sha256', secret, '', `kimberlite ${purpose}`, 32)).toString('base64url');
 
 const model = 'authSecret';
-/** Characters. Anything shorter is a word rather than a secret. */
+/** The shortest secret, in characters. Anything shorter is a word rather than a secret. */
 const acceptedLengthMin = 16;
 
 async function readStored({ call }: ActionContext): Promise<string | undefined> {
@@ -38,7 +38,7 @@ async function createStored(context: ActionContext): Promise<string> {
     await performAlone(context.call as Call, { type: 'insert', model, row });
     return row.secret;
   } catch (error) {
-    // Another request may have been first.
+    // Another request may have inserted the secret first.
     return (await readStored(context)) ?? Promise.reject(error);
   }
 }

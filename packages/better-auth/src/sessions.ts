@@ -24,7 +24,7 @@ export async function deleteSessions(alone: Perform, perform: Perform, filter: F
     const page = { ...query(ids.length), where: { and: [{ id: { in: ids } }, filter.where] } };
     try {
       count += (await alone({ type: 'delete', model, query: page })).rows.length;
-      // Looking again could go on for as long as an intruder keeps signing in.
+      // Stop after a partial page. Looking again could go on for as long as an intruder keeps signing in.
       if (ids.length < pageRows) break;
     } catch (error) {
       // The page may have been too large, with the rows that refer to it. Any other error comes again.

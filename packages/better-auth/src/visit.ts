@@ -58,7 +58,7 @@ function membersOf(body: Uint8Array, format: Format): Members {
   try {
     return Object(format === 'json' ? JSON.parse(text) : Object.fromEntries(new URLSearchParams(text)));
   } catch {
-    // better-auth reports it.
+    // better-auth will report the malformed body.
     return {};
   }
 }

@@ -26,7 +26,7 @@ export async function withHosts<T>(
   work: (hosts?: DrillHosts) => Promise<T>,
 ): Promise<T> {
   if (directory === undefined) return work();
-  // What the operator observes may be a reboot, or a `cluster up`, which needs the lock itself.
+  // `observe` takes no lock. The operator may be observing a reboot, or a `cluster up`, which needs the lock itself.
   const purpose = names.includes('observe') ? null : `drill ${all === true ? '--all' : names.join()}`;
   const hosts = await (await faults()).openDrillHosts({ directory, env, purpose, faults: faultsOf(names) });
   try {

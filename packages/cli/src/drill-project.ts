@@ -95,7 +95,7 @@ async function servedModule(
     );
   const { crons } = exports;
   const canReachOutside = actions.length + routes.length > 0;
-  // Sign-in trusts only the site's own names, and a tunnel's address is none.
+  // Use one of the site's own names, because sign-in does not trust the address of a tunnel.
   const site = outline.origins[0] ?? login?.urls.find((url) => !endpoints.urls.includes(url));
   return {
     release: hash,

@@ -224,7 +224,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
       return asLoss(error);
     }
     r.out = [];
-    // No host writes these, and an old state keeps every later change in memory.
+    // Drop the captured checkpoints. No host will write them, and an old state keeps every later change in memory.
     r.checkpointing.writing = r.checkpointing.waiting = null;
     store?.states.trim();
     return ok(undefined);

@@ -15,7 +15,7 @@ const newPack = (holds: Pack['holds']): Pack => ({ id: randomBytes(8).toString('
 /** Some of an archive's packs, open for reading segments by name. */
 export class ArchivePacks {
   readonly segments: PackSet = new PackSet();
-  /** By the number of the file in `segments`. */
+  /** The damage found in each pack, by the number of its file in `segments`. */
   readonly damage: Map<number, ArchiveDamage> = new Map();
   private readonly packs: Pack[] = [];
   private readonly growing = new Map<Pack['holds'], number>();

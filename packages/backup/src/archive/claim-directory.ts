@@ -35,7 +35,7 @@ export async function claimDirectory(path: string): Promise<() => Promise<void>>
   const isNew = !existsSync(path);
   const unlock = await lockForBackup(path);
   const marker = join(path, unfinishedMarker);
-  // A volume has `lost+found`, and some systems lock with a file.
+  // Ignore a volume's `lost+found`, and the lock file that some systems need.
   const others = readdirSync(path).filter((name) => name !== 'lost+found' && name !== 'lock');
   if (others.length > 0 && !hasCatalog(path) && !existsSync(marker)) {
     await unlock();

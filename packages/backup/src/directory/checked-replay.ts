@@ -57,7 +57,7 @@ async function replayWithMarks(
   if (next === undefined || replayed.stopped !== null || (until === undefined && next.op <= replayed.op))
     return replayed;
   await replayLog({ ...options, stateMarks, to: next.op }).catch((error) => {
-    // The module may lack a version that only later ops need.
+    // Only a mismatch counts. Other errors may just mean that the module lacks a version that only later ops need.
     if (error instanceof ReplayMismatch) throw error;
   });
   return replayed;

@@ -199,7 +199,7 @@ export async function warnOfSignOut(
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target } = options;
   const [size, taken] = await Promise.all([tenantSize(source, tenantId), tenantSize(target, tenantId)]);
-  // Another command has released it meanwhile.
+  // If another command has released the tenant meanwhile, there is nothing left to check.
   const phase = (await moveRecord(source.client, tenantId))?.phase;
   if (phase === 'released' || phase === 'moved') return;
   if (size === null)

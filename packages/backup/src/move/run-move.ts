@@ -180,7 +180,7 @@ async function drive(
     throttle: new Throttle(usedBytes + historyBytes),
     clients: { source: source.client, target: target?.client ?? null },
   });
-  // A target that answers decides, whatever the operator believes.
+  // A target that answers is not treated as lost, even if the operator has said so.
   const mover =
     action === 'abort' ? abortMove(plan, { isTargetLost: isTargetLost && target === null }) : moveTenant(plan);
   let outcome: MoveOutcome = await driver.run(mover);

@@ -48,7 +48,7 @@ export class ArchiveWriter {
   readonly local: LocalFiles;
   /** A node has continued the hash chain since this writer was opened, and none has contradicted it since. */
   isContinued = false;
-  /** Since this writer was opened. */
+  /** The bytes appended since this writer was opened. */
   appendedBytes = 0;
   /** Counts the times that a node has continued or confirmed the log, which an idle one does every second. */
   receipts = 0;

@@ -30,7 +30,7 @@ const pruneEveryMsMax = 600_000;
 /** A base that failed is not downloaded again at once. */
 const baseRetryMsMax = 60_000;
 const baseRetryMs = ({ baseEveryMs }: Following): number => Math.min(baseEveryMs, baseRetryMsMax);
-/** Work that ran out of space would download as much again. */
+/** The pause after the disk was full. It is long, because the next attempt downloads as much again. */
 const diskRetryMs = 600_000;
 /** How long the start waits for a node's time. Fetching the log matters more than pruning. */
 const firstPruneWaitMs = 2000;
@@ -103,7 +103,7 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
     if (spool !== undefined) await shipArchive({ writer, spool, metrics }, signal);
     metrics.problems.base = undefined;
-    // By the first such event, the nodes hold their log for this archive.
+    // Report first, so that the nodes are holding their log for this archive by the time of the first `base` event.
     await metrics.send();
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
     return { ok: true };
@@ -310,7 +310,7 @@ export async function follow(options: FollowOptions): Promise<never> {
     // Only the upload frees a full spool, so it gets all the time that it needs.
     const isFull = isDiskFull(error);
     if (isFull) onEvent({ event: 'problem', message: 'The disk is full. Ending once the spool is uploaded.' });
-    // The first failure is the one to report.
+    // A failure of this upload must not replace the original error.
     await shipRest(writer, spool, isFull ? signal : undefined).catch((later) => {
       if (signal.aborted) throw later;
       onEvent({ event: 'problem', message: reportOf(later).message });

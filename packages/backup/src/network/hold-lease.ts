@@ -15,7 +15,7 @@ export async function holdLease(writer: ArchiveWriter, spool: Spool, turn: Turn,
     while (writer.receipts === receipts) await sleep(pollMs, undefined, { signal });
     receipts = writer.receipts;
     await (await spool.writer(signal)).renew(signal).catch((error: unknown) => {
-      // The uploads report it.
+      // Ignore problems of the store, which the uploads report.
       if (!isStoreProblem(error)) throw error;
     });
     await sleep(turn.timeoutMs / beatsPerTimeout, undefined, { signal });

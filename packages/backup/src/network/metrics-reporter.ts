@@ -73,7 +73,7 @@ export class MetricsReporter {
     return this.writer.appendedBytes - this.success.appendedBytes;
   }
 
-  /** What is only in a spool is no success. */
+  /** The latest success. With a store, data counts only once it has been uploaded from the spool. */
   private get success(): Success {
     return this.writer.spool === undefined ? this.localSuccess() : this.stored;
   }
@@ -127,7 +127,7 @@ export class MetricsReporter {
     for (;;) {
       const sent = news();
       await this.send();
-      // An archiver that is cut off from the store has no other way to learn this.
+      // An archiver that is cut off from the store can learn only from the nodes that another has taken over.
       if (this.isDisplaced) throw takenOver(this.name?.location ?? this.writer.path);
       const dueMs = performance.now() + reportEveryMs;
       while (news() === sent && performance.now() < dueMs) await sleep(pollMs, undefined, { signal });

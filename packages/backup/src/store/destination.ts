@@ -45,7 +45,7 @@ function createPrivate(path: string): void {
   const stats = lstatSync(path);
   if (!stats.isDirectory() || stats.uid !== (process.getuid?.() ?? stats.uid))
     throw fail('CannotWrite', `The spool ${path} is not a directory of this user.`, fix);
-  // A copy or a volume's group ownership can have opened an existing one to other users.
+  // An existing directory may be open to other users, after a copy or through a volume's group ownership.
   chmodSync(path, 0o700);
 }
 

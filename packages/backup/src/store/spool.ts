@@ -216,7 +216,7 @@ export class Spool {
     }
     // No catalog will list a file that was deleted here.
     for (const file of ahead.keys()) if (!existsSync(join(this.path, file))) ahead.delete(file);
-    // An archiver ended between the upload of such a base and that of the catalog.
+    // A base can be missing from `pieces` if an archiver ended between uploading it and uploading the catalog.
     for (const file of bases.filter((each) => pieces[each] === undefined)) {
       const bytes = await local.size(file);
       if (bytes === undefined) throw new ArchiveDamage(file, 0, 'the file is missing');

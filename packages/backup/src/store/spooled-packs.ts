@@ -35,7 +35,7 @@ async function reconcile(
   const file = packFileName(pack);
   if (!(await isIntact(local, pack))) {
     return local.write(file, stored.read(file, 0)).catch((error: unknown) => {
-      // Opening the pack reports it.
+      // An unreadable object is reported later, when the pack is opened.
       if (!(error instanceof UnreadableObject)) throw error;
     });
   }

@@ -22,7 +22,7 @@ async function putCompressed(writer: StoreWriter, path: string, file: string, si
   let bytes = 0;
   async function* compressed(): AsyncGenerator<Buffer> {
     const source = createReadStream(join(path, file), { highWaterMark: readBytes });
-    // An error of the file ends the iteration.
+    // The callback can be empty, because an error in reading the file makes this loop throw.
     for await (const chunk of pipeline(source, createGzip({ level: constants.Z_BEST_SPEED }), () => {})) {
       bytes += chunk.length;
       yield chunk;

@@ -100,7 +100,7 @@ function projectOf({ directory }: Context, module: string, { site, include = [],
 }
 
 async function tenantsOf(client: Database, { tenant, rollback }: Flags): Promise<readonly number[]> {
-  // A rollback creates no tenant, and the deploys may have named others.
+  // A rollback uses the default tenant only if it exists, since the deploys may have named other tenants.
   if (tenant === undefined && rollback === true)
     return (await client.query({ tenantId: 0, table: '$tenants', where: { tenantId: 1 } })).rows.map(() => 1);
   return tenant === 'all' ? (await listTenants(client)).rows.map((row) => Number(row['tenantId'])) : (tenant ?? [1]);

@@ -83,7 +83,7 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
     );
   }
   if (wanted !== undefined && wanted !== from) status = await awaitContact(endpoints, status, wanted);
-  // The role is in place, but could return to its preferred zone at any moment.
+  // The wanted replica is already the primary, but outside the preferred zone. Ask anyway, so that it keeps the role.
   if (wanted === from && isMisplaced(status)) {
     await askPrimary(endpoints, `/transfer?to=${wanted}`);
     status = await statusOf(endpoints);

@@ -43,7 +43,7 @@ function headStart(
       { stage: { texts: [text], works: [work] }, step, isHeadStart: true, ...commandTiming(commandOf(work), tables) },
     ];
   if (work.kind === 'require' || step.overwrite === true) return [];
-  // Its function may read the columns that earlier steps require, which new rows still lack.
+  // The backfill's function may read columns that earlier steps make required, and that new rows still lack.
   const required = earlier
     .flatMap(({ stage }) => stage.works)
     .flatMap((each) => (each.kind === 'require' && each.table.name === step.table ? each.column : []))

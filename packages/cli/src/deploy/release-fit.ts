@@ -53,7 +53,10 @@ function* columnMisfits(name: string, defined: ColumnShape, stored: ColumnShape,
     yield conflict(`cannot read rows that have null in ${name}`);
 }
 
-/** The definition under the stored names. They may be swapped, so each takes a detour. */
+/**
+ * The definition with its columns under their stored names. Two names may be swapped, so each goes through a temporary
+ * one.
+ */
 function storedForm({ create }: WantedTable, binding: Binding): TableShape {
   const shape = tableShape(create as unknown as Row);
   const moved = [...binding].filter(([name, stored]) => name !== stored);

@@ -17,7 +17,7 @@ const overtaken = (): Error =>
 /** One deploy's access to `$releases`. Its writes fail once another deploy has written the head. */
 export class ReleaseStore {
   head: Head = decodeHead(undefined);
-  /** Of the last write. */
+  /** The position of this deploy's last write. */
   position = 0;
   private headVersion = 0;
   private readonly client: Database;
@@ -80,7 +80,7 @@ export class ReleaseStore {
   private async write(put: StoreRelease['put'], remove: StoreRelease['remove'] = []): Promise<void> {
     const command: StoreRelease = { type: 'StoreRelease', ifHead: this.headVersion, put, remove };
     try {
-      // The released union of commands cannot grow.
+      // The cast is needed because adding StoreRelease to the public union of commands would break released programs.
       this.position = (await this.client.exec(command as unknown as CommandInput)).position;
     } catch (error) {
       throw error instanceof KimberliteError && error.code === 'PreconditionFailed' ? overtaken() : error;

@@ -89,7 +89,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     const finish = await migrate(trial, async () => {
       await store.confirm();
       if (store.head.pending === null) return;
-      // A long phase outlasts the trial, and the next one may leave little time to repeat it.
+      // Load the release on trial again. A long phase outlasts the trial, and the next one may leave little time to
+      // repeat it.
       await awaitLoaded(endpoints, id, position);
       outcome = 'The release is not in force. What its migration has done stays, and the next deploy continues it.';
     });

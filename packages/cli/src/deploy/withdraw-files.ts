@@ -41,7 +41,7 @@ export async function reportStillPublic(
 ): Promise<string[]> {
   if (store.head.kept.slice(1).some((id) => id === next.kept[0] && store.head.withdrawn?.[id] !== undefined))
     report('warning: files of this release were withdrawn. It serves them again once it is in force.');
-  // Every edition withdraws them.
+  // No warning is needed if the module has an edition, because every edition withdraws these files.
   if ([...editions.values()].every((edition) => typeof edition === 'string')) return [];
   const paths = await pathsToWithdraw(store, next, 'unhashed');
   if (paths.length === 0) return [];

@@ -17,7 +17,7 @@ function stampOf(file: string): { readonly text: string; readonly changedMs: num
 export interface ReloadOptions {
   /** The module's files. */
   readonly files: readonly string[];
-  /** A time before they were read, by `Date.now`. */
+  /** A time before the files were read, as a `Date.now()` value. */
   readonly readMs: number;
   /** Reloads the running nodes, and returns the result of each. */
   readonly reload: () => Promise<readonly Reloaded[]>;

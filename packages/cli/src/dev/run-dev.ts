@@ -36,7 +36,7 @@ import { clusterAnswers } from './wait.ts';
 
 export interface DevOptions extends DevModules {
   readonly nodes: DevNodeCount | undefined;
-  /** Absolute. */
+  /** An absolute path. */
   readonly directory: string;
   readonly basePort: number;
   readonly fresh: boolean;

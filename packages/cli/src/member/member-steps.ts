@@ -7,7 +7,7 @@ export interface PreparedMember {
   readonly values: ConfigValues;
   /** Whether the replica already belongs to the cluster. Null if that may be so, but no node answered. */
   readonly isMember: boolean | null;
-  /** Of the other members. */
+  /** The endpoints of the other members. */
   readonly endpoints: readonly string[];
   /** Null if none could be signed. */
   readonly tokenName: string | null;

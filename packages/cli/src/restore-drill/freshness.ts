@@ -20,7 +20,7 @@ export interface Freshness {
 export function judgeFreshness({ loss, end, sinceMs, maxLossMs }: Freshness): 'fresh' | 'stale' | 'undecided' {
   if (loss.firstOp === null) return 'fresh';
   if (end.archiver === 'none') return maxLossMs !== undefined && loss.ms <= maxLossMs ? 'fresh' : 'stale';
-  // An operator who uploads less often says so with the objective.
+  // An operator who uploads less often can allow an older archive through the recovery objective.
   const allowedMs = Math.max(staleMs, maxLossMs ?? 0);
   if (loss.ms > allowedMs) return 'stale';
   if (end.op >= loss.firstOp) return 'fresh';

@@ -191,7 +191,7 @@ export class RestoreDrill {
     const { findings } = this;
     if (!comparison.ok) {
       const { code, message } = reportOf(comparison.error);
-      // The usual advice is to start a dev cluster.
+      // Replace the message's last line, which advises starting a dev cluster.
       const reason =
         code === 'ConnectFailed' ? message.replace(/.*$/, 'Start it, or check --cluster and --endpoints.') : message;
       for (const name of ['lost writes', 'up to date'] as const)

@@ -3,7 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, reportOf } from '@kimberlite/tooling';
 
-/** Its input ends when the drill does. The second removal follows the nodes, which stop by themselves. */
+/**
+ * A script that removes the directory when its input closes, which happens when the drill ends. It does so again ten
+ * seconds later, when the nodes have stopped by themselves.
+ */
 const removeWhenAlone = 'read -r _; rm -rf -- "$1"; sleep 10; rm -rf -- "$1"';
 
 const fix = 'Free space, or choose another directory with --spool-dir.';

@@ -28,7 +28,8 @@ export async function beginWatch(
   if (from !== undefined && !isNatural(from))
     throw new KimberliteError(invalidOption('from: must be a position (a non-negative integer)'));
   const { tenantId, table, where, topic, inbox, types } = valid.value;
-  // Every token of the tenant may ask for the table with the empty name.
+  // A subscription needs only a position. Looking up the empty name in `$tables` gives one, and every token of the
+  // tenant may do that.
   const first = (topic ?? inbox) === undefined ? { limit: 1 } : { where: { table: '' } };
   const [{ position }] = await Promise.all([
     ask({ tenantId, table: table ?? '$tables', ...first }, from === undefined),
@@ -72,7 +73,7 @@ async function explain(ask: Ask, query: Query): Promise<QueryResult> {
     return await ask({ ...query, where: { or: [{}, query.where ?? {}] }, explain: true });
   } catch (error) {
     if (!(error instanceof KimberliteError) || error.retryable) throw error;
-    // The `or` may exceed a limit, or the protocol version in force.
+    // Try the plain query, since the added `or` may have exceeded a limit or the protocol version in force.
     return ask({ ...query, explain: true });
   }
 }

@@ -48,7 +48,7 @@ export class ReadingTable<R extends object = Row> extends TransactionTable<R> {
     query?: Query & Only<Query, ScanQuery>,
     options?: Pick<ScanOptions, 'pageSize'>,
   ): AsyncGenerator<Found<R, Query>, undefined> {
-    // The transaction keeps the snapshot.
+    // The scan needs no snapshot of its own, because the transaction already reads from one.
     const rows = this.reader(false).scan(query as ScanQuery, { ...options, snapshot: false });
     return rows as AsyncGenerator<Found<R, Query>, undefined>;
   }

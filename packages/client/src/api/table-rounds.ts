@@ -31,7 +31,7 @@ export function tableRounds<R>(
     driver: own.driver,
     tenantId,
     body: own.encodeLive(mappedQuery(query, mapping)),
-    // Every token of the tenant may ask for the table with the empty name.
+    // This query only obtains a position. Every token of the tenant may look up the empty name in `$tables`.
     startBody: own.encodeLive({ tenantId, table: '$tables', where: { table: '' } }),
     resultOf: (answer, position) => {
       const rows = show(own.rowsOf(answer)) as readonly R[];

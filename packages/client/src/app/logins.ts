@@ -53,7 +53,7 @@ export class Logins {
 
   set(token: Token | undefined): void {
     const before = this.current;
-    // The replaced function will never name its user.
+    // Stop waiting for the first user, whom the replaced token function will now never name.
     if (before.owner === firstUser) before.owner = undefined;
     const unnamed = this.#find(firstUser);
     delete unnamed?.identity;
@@ -118,7 +118,7 @@ export class Logins {
   /** The `TokenSource` rejects a result that is no token, and ignores any once the login is retired. */
   async #fetch(login: Login, source: Exclude<Token, string>): Promise<string | null> {
     const { tokens, calls } = login;
-    // The calls that a visitor is refused must go before this login's.
+    // Wait for a visitor's calls. Those that are refused are repeated, and must go before this login's own calls.
     while (login.identity === undefined && this.all().some(isVisitorCalling)) await sleep(drainMs);
     let token: string | null;
     try {
@@ -180,7 +180,7 @@ export class Logins {
 
   async #retire(login: Login): Promise<void> {
     if (login.identity !== undefined) {
-      // From now on, its token function would return the next user's token.
+      // Keep the login's last token, because its token function would now return the next user's.
       login.tokens.replace(this.#tokens.get(login));
       do await sleep(drainMs);
       while (login.pending > 0 && login !== this.current);

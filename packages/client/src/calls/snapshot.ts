@@ -13,7 +13,7 @@ export interface Observed {
   /** The query, without an `at`. */
   readonly query: Query;
   readonly answer: TypedAnswer;
-  /** Of the rows as they arrived, before any conversion. */
+  /** The digest of the rows as they arrived, before any conversion. */
   readonly digest: number;
   /** Whether it was read with `at`, which shows that it names a table and not a projection. */
   readonly hasPast: boolean;

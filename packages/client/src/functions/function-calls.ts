@@ -26,7 +26,7 @@ const tenantsMax = 10_000;
 const invalid = (message: string, code: CallFailure['code'] = 'InvalidCommand'): KimberliteError =>
   new KimberliteError({ ...invalidOption(message), code });
 
-// This keeps the general form out of a browser bundle.
+// A short local version, so that a browser bundle need not include the general one.
 const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
 
 /** Rejects unknown options. If a mistake such as `idempotencyId` were ignored, a retry could commit twice. */

@@ -16,7 +16,7 @@ const readTimeoutMs = 90_000;
 const catchUpMs = 1_000;
 /** The shortest time between two schema checks, which an older node asks for with every batch. */
 const schemaCheckMs = 5_000;
-/** Between reads of a projection whose table the token may not watch. */
+/** The interval between reads of a projection whose table the token may not watch. */
 const pollMs = 1_000;
 
 interface Schema {
@@ -86,7 +86,8 @@ class Attempt<R, Query extends LiveQueryInput> {
     await this.read();
     const { related } = this;
     const schema = await (related.length === 0 ? described : this.describe(related));
-    // A resent query can overtake, and a schema change between the two would go unnoticed.
+    // Read again if the schema is newer than the result, as it can be after a resend. A schema change between the two
+    // would go unnoticed.
     if (schema.position > this.position) await this.read(schema.position);
     if (this.related !== related) return;
     try {
@@ -94,7 +95,8 @@ class Attempt<R, Query extends LiveQueryInput> {
       await Promise.race([...followed, this.followSchema(schema, related)]);
     } catch (error) {
       if (schema.base === null || !(error instanceof KimberliteError) || error.code !== 'PermissionDenied') throw error;
-      // A token may list a projection without its table.
+      // Poll instead of watching. A token may be allowed to read a projection, but not the table that would have to be
+      // watched.
       while (await sleep(pollMs, this.signal)) await this.read(this.position);
     }
   }

@@ -36,7 +36,7 @@ function join<Result>(
     const listener: LiveListener = {
       show: showIn(sink, source),
       unsupported: fallBack,
-      // The client has no watch left.
+      // `Overloaded` means that the client has reached its limit of watches.
       failed: (why) => (why.code === 'Overloaded' ? fallBack() : reject(new KimberliteError(why))),
     };
     const watch = watches.addLive(tenantId, body, listener, mayLag);

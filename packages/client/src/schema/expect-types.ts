@@ -113,7 +113,10 @@ export function expectOfWrite(into: Expected, layout: TableLayout, call: object)
   return into;
 }
 
-/** `select`, `orderBy` and `having` name the results of these, and need nothing more. */
+/**
+ * Adds the types that a grouped query expects. `select`, `orderBy` and `having` refer only to its results, so they add
+ * none.
+ */
 function expectGroups(into: Expected, layout: TableLayout, { where, groupBy, aggregates }: Members): void {
   expectSearch(into, layout, where, groupBy);
   for (const [, aggregate] of entriesOf(aggregates)) {

@@ -37,7 +37,7 @@ export class BackupLink {
     const { policy, links, options } = this.#state;
     const others = policy.list().filter((endpoint) => endpoint !== primary.endpoint);
     this.#turn = (this.#turn ?? randomInt(options.random, 0, 65_535)) + 1;
-    // A balancer's address may lead to a backup.
+    // With no other endpoint, dial the primary's again. If that is a balancer's address, it may lead to a backup.
     this.#link = links.open(others[this.#turn % others.length] ?? primary.endpoint, nowMs);
     this.#endsMs = nowMs + lifeMs * (1 + randomFloat(options.random));
     this.#nextDialMs = nowMs + backoffMs(redialMs.first, this.#dials++, { maxMs: redialMs.max });
@@ -71,7 +71,8 @@ export class BackupLink {
       link.send(link.askStatus(nowMs));
     } else if (message.type === 'status') {
       link.onStatus(message.row, nowMs);
-      // The backup competes with the primary as it is now, under load. One stall must not decide.
+      // Compare the backup with the primary under its current load. Take the better of two round trips, so that one
+      // stall does not decide.
       const primaryMs = Math.min(...(links.active?.samplesMs.slice(-2) ?? [0]));
       if (link.strikes > 0) this.close();
       else if (!isNearer(primaryMs, link.roundTripMs)) this.ready = link;

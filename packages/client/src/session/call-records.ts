@@ -12,7 +12,7 @@ export const linearizable: Level = { type: 'linearizable' };
 /** One call of the SDK: a command or a query, until it is settled. */
 export class Call {
   declare readonly id: CallId;
-  /** The tenant that it follows to another cluster, or 0. */
+  /** The tenant by which the call is routed if that tenant has moved to another cluster, or 0 for none. */
   declare readonly tenantId: number;
   declare type: 'command' | 'query';
   declare packed: Uint8Array;

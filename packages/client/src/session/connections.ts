@@ -172,7 +172,7 @@ export class Connections {
     link.sinceMs = nowMs;
     this.#policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
-    // The primary waits for this before it hands over.
+    // The primary waits for this status request before it hands over.
     if (nowMs < this.#successorUntilMs) this.askStatus(nowMs);
   }
 
@@ -381,7 +381,7 @@ export class Connections {
       this.drop(this.#late, 'the handshake timed out', nowMs);
     }
     if (this.#late !== null) return void this.drop(scout, reason, nowMs);
-    // A hurried redial proves nothing yet, and a failure would divert later dials through other nodes.
+    // Do not count a slow redial as a failure yet, because that would divert later dials through other nodes.
     if (!this.#isRedial) this.#policy.failed(scout.endpoint, reason, nowMs);
     this.#late = scout;
     this.scout = null;

@@ -51,7 +51,7 @@ export class MeasuredLink {
   mayBeSlow = false;
   /** Signs of bad health since the last healthy status. */
   strikes = 0;
-  /** Of a probe: whether its latest status reported that a member has just fallen silent. */
+  /** For a link that probes another node: whether its latest status reported that a member has just fallen silent. */
   declare hasLostPeer: boolean | undefined;
   readonly #options: LinkOptions;
   readonly #emit: EmitLinkOutput;

@@ -163,7 +163,7 @@ export class Nearest<Link extends MeasuredLink> {
       current.slowMs = 0;
       this.stop();
     } else if (probe.samplesMs.length > samplesMin) {
-      // The slow replica may still seem the nearest.
+      // Stay at the new replica for a while, because the slow one may still seem the nearest.
       this.#stayUntilMs = nowMs + backoffMs(confirmMs, this.#escapes++, { maxMs: restMs });
       this.probe = null;
       return probe;

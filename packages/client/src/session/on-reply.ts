@@ -117,7 +117,7 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
       failure('ProtocolError', 'not-applied', `cannot decode the query result: ${answer.error.message}`),
     );
   }
-  // Release 0.3.0 answers so for a moment after it has terminated a handler.
+  // Retry the query. Release 0.3.0 gives this error for a moment after it has terminated a handler.
   if (!answer.value.ok && isCrowdedOut(answer.value.error)) {
     state.refusals.pause({ reason: 'overloaded', retryAfterMs: 20 }, nowMs);
     return state.calls.requeue([query.call]);

@@ -265,7 +265,7 @@ export class Router {
         this.sessionOf(call.tenantId).state.calls.add(call.copy());
       }
     }
-    // This frees the calls that have left.
+    // Peeking makes the queue drop the calls that have left it.
     parked.queue.peek();
   }
 }

@@ -206,7 +206,7 @@ function checkActive({ links, refusals, timing, sender, flight, listenedMs }: Se
   // Asking a slow primary whether it still leads costs far less than dialling the other nodes.
   const isDue = nowMs - active.askedMs > (active.leadingMs < active.askedMs ? askMs : timing.deadLinkMs / 2);
   if (isDue && active.version >= leadingStatusVersion) links.askStatus(nowMs);
-  // A confirmation from before the wait says nothing about it.
+  // Trust the node only if it has confirmed recently, and since this wait began, that it is still the primary.
   if (active.leadingMs > Math.max(waitingMs, nowMs - timing.deadLinkMs)) return false;
   return silentMs > silenceMs && listenedMs >= timing.silenceMs;
 }

@@ -256,7 +256,7 @@ export class Watches {
       this.#silences += 1;
       this.#silentMs = nowMs;
       this.#drop(link, 'the node stopped responding', nowMs);
-      // By the next tick, the same endpoint would be due again.
+      // Dial now. By the next tick, the endpoint that has just failed would be chosen again.
       return this.#dial(nowMs);
     }
     const lacksMembers = this.#policy.isIncomplete() && nowMs - this.#askedMs > 10 * timing.resendMs;

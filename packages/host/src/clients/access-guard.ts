@@ -200,7 +200,8 @@ export class AccessGuard<State> {
     const caller = this.callers.get(connection);
     const callers = this.awaiting.get(connection)?.get(reply.number);
     let body = callers === undefined ? reply.body : outcomesVisibleTo((index) => callers.get(index), reply.body);
-    // A node's relay has no rights of its own, and passes on what its callers may see.
+    // Do not filter by a relay's rights. It has none of its own, and the outcomes were already filtered for its
+    // callers.
     const isRelayed = callers !== undefined && caller?.internalRole !== undefined;
     if (caller !== undefined && !isRelayed) body = visibleOutcomes(caller, body);
     return body === reply.body ? reply : { ...reply, body };

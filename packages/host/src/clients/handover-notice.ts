@@ -44,7 +44,7 @@ export class HandoverNotice<State> {
   private latestWriters({ clientTable }: Replica<State>): ConnectionId[] {
     const writers = [...this.connections.clients()].flatMap(([client, connection]) => {
       const lastOp = clientTable.sessions.get(client)?.lastOp;
-      // A view would end a single call.
+      // Skip single calls, because a `view` message would end them.
       if (lastOp === undefined || this.responses.singleCalls.has(connection)) return [];
       return isInForce('prepared-handovers', this.connections.versionOf(connection)) ? { connection, lastOp } : [];
     });

@@ -154,7 +154,7 @@ export class MessageChecks<State> {
   ): RefusalCause | null {
     const { body } = message.type === 'request' ? message.request : message.query;
     this.rates.charge(visitor, Math.floor(body.length / visitorCallBytes));
-    // Before that version, a visitor's session could evict any other.
+    // Visitors may not write until `callers` is in force, because their sessions could otherwise evict any other.
     if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
       return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
     return this.hasSpaceForVisitor(message, replica)

@@ -150,7 +150,7 @@ export interface SubjectLimits {
 
 /** The limits for the visitors of one address. */
 export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
-  /** Of all addresses together. */
+  /** The calls per second of all addresses together. */
   readonly callsPerSecondTotal: number;
   /** The limits that an address may exceed while the node has capacity to spare. @default none */
   readonly soft?: { readonly callsPerSecond: boolean; readonly liveQueries: boolean };

@@ -68,7 +68,7 @@ export class LiveRound<State> {
       return this.due[this.finished]?.call.awaitsOther?.(this.state, nowMs) === true;
     } catch (error) {
       if (!(error instanceof SegmentUnavailable)) throw error;
-      // The member's step handles a lost segment.
+      // The lost segment is handled later, when the member takes its step.
       return false;
     }
   }

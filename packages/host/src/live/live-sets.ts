@@ -103,7 +103,7 @@ export class LiveSets<State> {
     if (set === undefined) return;
     set.credit += credit;
     set.want(after);
-    // Commits of other tenants leave the sweeps behind, and the round would then visit every member.
+    // Let the sweeps catch up with other tenants' commits. Otherwise the round would have to visit every member.
     this.ports.wake(set.identity.topic);
     this.enqueue(set);
   }

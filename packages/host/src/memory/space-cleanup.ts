@@ -97,7 +97,7 @@ export class SpaceCleanup<State> {
   private noteShrinking(replica: Replica<State>, isCleaning: boolean): void {
     const { model, own } = this.options;
     const { usedBytes } = model.budget(replica.state);
-    // The packs show what was deleted before the boot.
+    // After a boot, estimate the earlier size from the packs, which still hold what was deleted before it.
     this.peakBytes ??= (own.packs?.sizeBytes() ?? 0) / copies(replica) / packedPerNeededByte;
     this.peakBytes = Math.max(this.peakBytes, usedBytes);
     const bytesMin = isCleaning ? shrunk.cleanupBytes : Math.max(shrunk.bytes, shrunk.share * this.peakBytes);
@@ -140,7 +140,8 @@ export class SpaceCleanup<State> {
     const { shrinking } = this;
     if (shrinking !== null && oldestKept(replica) < shrinking.op && replica.now >= shrinking.atUs + regularUs)
       return true;
-    // Storing the changes replaces their estimate. Beginning at half of the space lets writes continue meanwhile.
+    // A checkpoint replaces the high estimate of the changes with their real size. Starting it when half of the space
+    // is used lets writes continue meanwhile.
     const bytes = checkpointBytes(replica);
     const isHalfUsed =
       replica.space.openBytes > 0 && bytes - storedCheckpointBytes(replica) > quorum.limitBytes - bytes;

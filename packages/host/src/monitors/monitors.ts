@@ -94,7 +94,7 @@ export class Monitors<State> {
     if (replica.now < this.dueUs) return;
     this.dueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    // Once the space is known, it must stay current.
+    // Keep refreshing the free space if it has ever been read, so that no outdated figure remains.
     const needsSpace = (this.memory ?? this.options.host.archives?.afterOp ?? this.spareSpace.bytes) !== undefined;
     if (needsSpace && (phase === 'opening' || phase === 'running')) this.spareSpace.refresh(replica);
     log?.held.release();

@@ -78,7 +78,7 @@ export class ScrubSchedule<State> {
     }
     const position = this.options.host.scrubPositions?.load() ?? null;
     if (position !== null) this.options.log()?.resumeScrub(position);
-    // Opening the log has just read all of it.
+    // The first step can wait, because opening the log has just read all of it.
     this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.seconds * 1000));
   }
 

@@ -26,7 +26,7 @@ export class SyncProgress {
     const target = syncing?.target ?? (loading?.segments === 'fetching' ? loading.ref : null);
     const { current: before, fetchedBytes } = this;
     this.current = target === null ? undefined : { op: target.header.op, fetchedBytes };
-    // What was fetched for one checkpoint counts towards the next choice.
+    // Reset the count only when state sync ends. What was fetched for one checkpoint also serves the next target.
     if (target === null && syncing === null) this.fetchedBytes = 0;
     if (before !== undefined && target !== null && now - this.loggedUs < logIntervalUs) return;
     this.loggedUs = now;

@@ -17,7 +17,7 @@ function earnedRows(command: LoggedCommand, outcome: Outcome): number {
 }
 
 function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void {
-  // Every key starts with its tenant's.
+  // A build's key starts with its tenant's id.
   alertOfWork(draft, intOfKey(key), () => {
     if (kind === 'index') continueIndex(draft, draft.indexOf(key), rowsMax);
     else if (kind === 'projection') continueProjection(draft, draft.projectionOf(key), rowsMax);

@@ -24,7 +24,7 @@ import type { KernelState } from '../state/state.ts';
  */
 export function keepsSize(state: KernelState, command: ClientCommand): boolean {
   if (command.type === 'Query' || !addsData(command)) return true;
-  // A full cluster must still send the callers of a moved tenant on.
+  // Admit a moved tenant's command even in a full cluster, so that its caller learns where the tenant is.
   if (command.type !== 'MoveTenant' && 'tenantId' in command && movedProblem(state, command.tenantId)) return true;
   if (command.idempotencyId !== undefined) {
     const window = state.idempotency.get(tenantKey(windowTenant(command)));

@@ -139,7 +139,8 @@ const activate: Step<'activate'> = (draft, command, record) => {
   if (!isIn(record, command, 'arriving') || record?.copy !== copy) return conflict(command, record);
   const problem = digestProblem(tenantId, record.digest, digest);
   if (problem !== undefined) return problem;
-  // An operator may have typed `timestamp`, and a served tenant must have no outcome from the future.
+  // The tenant must have no outcome from the future. `timestamp` alone cannot ensure that, because an operator may have
+  // typed it.
   const earliestUs = Math.max(timestamp, newestOutcomeUs(draft, tenantId));
   if (draft.timestamp < earliestUs) {
     const behindMs = Math.ceil((earliestUs - draft.timestamp) / 1000);

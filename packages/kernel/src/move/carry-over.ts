@@ -11,7 +11,7 @@ function carryOver(draft: Draft, { tenantId, lastIds, signOuts, revocations }: C
   const sizeMax = Math.max(revocationsMax, draft.revocations.entries.size);
   for (const cells of revocations) {
     if (tenantId === 0) mergeRevocation(draft, cells);
-    // This leaves out an entry for another tenant.
+    // `storeRevocation` skips an entry that belongs to another tenant.
     else storeRevocation(draft, tenantId, [0, ...cells]);
   }
   let problem = draft.revocations.entries.size > sizeMax ? tooManyRevocations(revocationsMax) : undefined;

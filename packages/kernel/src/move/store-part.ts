@@ -262,7 +262,7 @@ function storeItems(draft: Draft, tenantId: number, reader: PackedReader): Kerne
   const usedBytes = heldBytes(draft, tenantId);
   const items = new ItemStore(draft, tenantId);
   while (!reader.done) if (!items.next(reader)) return invalidPart(tenantId);
-  // See `isUnfinishedCopy`.
+  // Make sure that this table exists, because `isUnfinishedCopy` looks for it.
   ownMoveTable(draft, '$fragments', tenantId);
   if (draft.revocations.entries.size > revocationsMax) return tooManyRevocations(revocationsMax);
   const neededBytes = heldBytes(draft, tenantId) - usedBytes;

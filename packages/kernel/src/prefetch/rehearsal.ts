@@ -19,7 +19,7 @@ export const noSteps: readonly Step[] = [];
 
 /** The limit on a rehearsal's work. It is more than one op can do. */
 const workMax = 3 * bulkWorkMax;
-/** Per step. They bound what a miss repeats. */
+/** The most child rows in one step, which bounds the work that is repeated after a cache miss. */
 const childrenMax = 32;
 const wordsMax = 4;
 

@@ -384,7 +384,7 @@ function* aggregateDirectly(
   const cells: Cell[] = [];
   let route: Route | undefined;
   for (const shortcut of shortcuts) {
-    // In the log, the shortcuts share one limit.
+    // For a query in the log, all shortcuts together share one limit on rows.
     const computed = source.effort.examined > source.effort.rowsMax ? null : yield* shortcut();
     if (computed === null) return null;
     cells.push(computed.cell);

@@ -26,7 +26,7 @@ export function typesProblem(
   types: ExpectedTypes,
 ): KernelError | undefined {
   for (const name in types) {
-    // A draft remembers its latest table.
+    // Prefer a draft's own lookup, which caches the latest table.
     const stored = schema.table?.(tenantId, name) ?? schema.tables.get(namedKey(tenantId, name));
     const table = stored ?? schema.projections.get(namedKey(tenantId, name))?.view;
     if (table === undefined) continue;

@@ -22,7 +22,7 @@ export function lineageOf({ restored }: Pick<KernelState, 'restored'>, tenant: T
     return restored === null ? unbroken : { gaps: restored.gaps, cursorCluster: restored.cluster, arrived: null };
   const { arrived } = own;
   if (arrived === null || restored === null) return own;
-  // A merged gap may begin before the arrival.
+  // Cut the gaps at the tenant's arrival, since one that was merged from several may begin before it.
   const later = restored.gaps.flatMap(([last, next]): Gap[] =>
     next > arrived ? [[Math.max(last, arrived), next]] : [],
   );

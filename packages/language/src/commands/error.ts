@@ -66,7 +66,7 @@ export type KernelError =
   | (Rejection<'ConstraintNotFound' | 'ConstraintAlreadyExists'> & InTable & { readonly constraint: string })
   | (Rejection<'TableBusy'> &
       InTable & {
-        /** Of the AlterTable that is in progress. */
+        /** The position of the AlterTable that is in progress. */
         readonly position: number;
       })
   | (Rejection<'NumericOverflow'> & InTable & { readonly column: string })

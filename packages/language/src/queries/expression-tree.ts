@@ -66,7 +66,7 @@ export function computedTypes(
   const limit = new VisitLimit();
   const ofName = (name: string): TermType | undefined => {
     if (!given.has(name)) return typeOfTerm(name) as TermType | undefined;
-    // The first entry ends a cycle.
+    // Enter the name as unknown first, so that a cycle of computed columns ends.
     if (!known.has(name)) known.set(name, undefined).set(name, typeOf(given.get(name), 0));
     return known.get(name);
   };

@@ -17,7 +17,7 @@ function rewriteColumn(name: string, given: unknown, unknownIs: boolean): readon
     const { kind, accepts = 0, isList } = operatorRules(operator) ?? {};
     if (kind === undefined) continue;
     if (operand === null && kind === 'order') {
-      // Unknown for every row.
+      // In SQL, an ordering comparison with null is unknown for every row.
       if (!unknownIs) return [{ in: [] }];
       const { [operator]: _unknown, ...rest } = condition;
       return Object.keys(rest).some((key) => key !== 'ignoreCase') ? rewriteColumn(name, rest, true) : [{ gte: null }];

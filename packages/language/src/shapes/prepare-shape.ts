@@ -78,7 +78,7 @@ function slotsOf(template: Unknowns, normals: Unknowns, members: Members, versio
     const member = members.get(name);
     if (member === undefined || (version < features['all-shapes'] && !isOfVersion3(name, member, value))) return null;
     const normal = normals[name];
-    // Validation drops what equals the default.
+    // The member may be absent, because validation drops one that equals its default.
     if (normal === undefined && (member.kind === 'constant' || member.kind === 'record')) continue;
     const found = member.kind === 'where' ? operatorsIn(value as Where) : [];
     const isNested = member.kind === 'record' && isRecord(value);

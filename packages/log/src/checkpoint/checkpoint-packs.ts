@@ -173,7 +173,7 @@ export class CheckpointPacks {
     const { names } = yield* this.roots.current();
     if (!names.every((root) => this.roots.refsOf(root).some(({ header }) => header.op >= op))) return false;
     if (!(yield* this.packs.reclaim('erase')).isFinished) return false;
-    // Recorded, or every start would rewrite the packs again.
+    // Record the erasure in the superblock, or every start would rewrite the packs again.
     yield* waitFor<void>((done) => this.options.superblock.write({ packs: { erasedOp: op } }, done));
     return true;
   }

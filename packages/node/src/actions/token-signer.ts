@@ -34,7 +34,7 @@ export class TokenSigner {
   /** The token is issued after `seenUs`, the log time that the run has seen, so that no earlier revocation covers it. */
   async sign(tenantId: number, given: SignTokenOptions, seenUs = 0): Promise<string> {
     const { config, problemOf, issuedTokens } = this.options;
-    // Tokens without a subject share one identity.
+    // A subject is required, because all tokens without one would share one identity.
     if (typeof given?.subject !== 'string' || Object.keys(given).some((name) => !optionNames.includes(name)))
       throw new TypeError(
         'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',

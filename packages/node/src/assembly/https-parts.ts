@@ -52,7 +52,7 @@ export function createPublicPorts(node: NodeAssembly, budget: SocketBudget): Pub
       node.clients.accept(socket);
     },
     answerTo: (token) => node.publicCertificate?.answerTo(token),
-    // If no node can load the release, the primary says so.
+    // The primary counts as ready even without the release, so that callers get an error if no node can load it.
     isReady: () => (node.releases?.problem ?? null) === null || node.host.status()?.role === 'primary',
     logger: node.logger,
   });

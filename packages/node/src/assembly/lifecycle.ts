@@ -114,7 +114,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
   const late = await Promise.race([handedOver, node.failed, expire(graceMs)]);
   if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
-  // The calls of running actions need a next primary.
+  // Wait for running actions only if another member can become the primary, which their calls need.
   await node.appActions.stop(node.members().length > 1 ? Math.min(graceMs, untilMs - performance.now()) : 0);
   await node.api.stop();
   await drained;

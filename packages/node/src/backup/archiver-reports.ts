@@ -81,7 +81,7 @@ export function describeBackups(
     const { location, archiver = null, verification } = archive;
     const { atMs = null, damage = null } = verification ?? {};
     const standbys = records.standbysOf(archive, nowMs);
-    // An archiver that has restarted after a crash stands by.
+    // The last writer is no longer writing if it now reports as a standby, as it does after a crash.
     const isWriting = isPresent(archive, nowMs) && !standbys.some((name) => name === archiver);
     return {
       location,

@@ -54,7 +54,7 @@ const tooBusy = (): Answer =>
 export class SubjectQuotas {
   private readonly options: SubjectQuotasOptions;
   private readonly rates: CallRates;
-  /** Of the limited subjects that have running requests. */
+  /** What each limited subject with running requests is using. */
   private readonly running = new Map<string, { requests: number; bytes: number }>();
   private readonly allVisitors = { requests: 0, bytes: 0 };
 

@@ -80,7 +80,7 @@ export interface ClientNetworkOptions {
   readonly request: HttpListener;
   /** For one connection. */
   readonly queueBytesMax: number;
-  /** Over all connections. */
+  /** The limit on the queues of all connections together. */
   readonly queueBytesTotalMax: number;
   readonly opened: (connection: ConnectionId) => void;
   /** Called before the first `receive` of a connection that has a token. */

@@ -61,7 +61,7 @@ export class LateBudget {
     }
     this.next += 1;
     start();
-    // By then the callback has run and has been charged.
+    // Continue in the next tick, when the callback has run and has been charged.
     process.nextTick(() => this.drain());
   }
 }

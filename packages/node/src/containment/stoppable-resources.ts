@@ -87,7 +87,7 @@ const soon = (task: Task, run: () => void): void => runAs(task, () => process.ne
 function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetime): void {
   const [method, ...args] = closers.get(type) ?? [];
   if (method === undefined) return;
-  // Node keeps an open handle alive.
+  // A weak reference is enough, because Node keeps an open handle alive.
   const [reference, isLate] = [new WeakRef(handle), lifetime.isStopped];
   const holder = (): Holder => holderOf(reference.deref() ?? {});
   // Reading a UDP socket's `_handle` is deprecated.

@@ -119,7 +119,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       // The first line break ends any line that a power failure has cut short.
       await fs.appendFile(path, `\n${line}\n`, { mode: 0o600 });
     } catch {
-      // A full or failing disk costs only the marker.
+      // Ignore a full or failing disk, which loses only the marker.
     }
   }
 

@@ -21,7 +21,7 @@ const entryIdMax = 2 ** 30;
  */
 const arrival = { waits: 20, eachMs: 1 } as const;
 
-// The application can replace globals.
+// Capture these functions now, because the application can replace globals.
 const { compareExchange, load, store, wait } = Atomics;
 const nowMs = performance.now.bind(performance);
 /** Converts `nowMs` to the clock that all threads share. A stall between the two readings makes deadlines late, so the least one counts. */

@@ -160,7 +160,7 @@ export class CommandQueue {
 function takeSlice({ commands, next, objection }: Running, sliceMax: number, space: Space): readonly EncodedCommand[] {
   const slice: EncodedCommand[] = [];
   for (const command of commands.slice(next, next + Math.min(sliceMax, space.commands))) {
-    // One more byte for its chain.
+    // Add one byte for chaining the command to the one before it.
     const bytes = compactItemBytesMax(command.packed) + 1;
     const fits = bytes <= space.bytes && (command.replyShare === 0 || command.replyShare <= space.replyShare);
     if (!fits && space.commands < commandsPerRequestMax) break;

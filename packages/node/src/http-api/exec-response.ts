@@ -47,9 +47,9 @@ export class ExecResponse {
   private readonly bytesMax: number;
   private readonly invalid = new Map<number, Row>();
   private readonly chunks: Buffer[] = [];
-  /** Of `chunks`. */
+  /** The total size of `chunks`. */
   private bytes = 0;
-  /** Of the rows in `invalid`. */
+  /** The total size of the rows in `invalid`. */
   private invalidBytes = 0;
   private rows = 0;
   private failures = 0;

@@ -24,7 +24,7 @@ export interface ExecOptions {
   /** The protocol version in force. */
   readonly version: number;
   readonly queue: Pick<CommandQueue, 'run'>;
-  /** Of a verified token. */
+  /** The caller's role, if it has a verified token. */
   readonly role?: Role | undefined;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
@@ -41,7 +41,7 @@ interface Plan {
   readonly response: ExecResponse;
   /** The valid commands. */
   readonly commands: readonly EncodedCommand[];
-  /** Of an array with an `Idempotency-Key`. */
+  /** The ClaimKey commands, if the body is an array and the request has an `Idempotency-Key`. */
   readonly claims: readonly EncodedCommand[];
   /** Replaces the first command if the key has no claim, and is then that command's id. */
   readonly unclaimedFirst: EncodedCommand | undefined;

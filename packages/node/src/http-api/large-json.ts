@@ -23,7 +23,7 @@ interface Size {
   readonly names: number;
 }
 
-/** Of each large list or object. */
+/** The size of each large list or object. */
 const sizes = new WeakMap<object, Size>();
 
 const sizeOf = (value: unknown): Size | undefined =>

@@ -22,7 +22,7 @@ export interface QueryOptions {
   readonly ask: (tenantId: number, packed: Uint8Array) => Promise<CallResult>;
   /** The protocol version in force. */
   readonly version: number;
-  /** Of a verified token. */
+  /** The caller's role, if it has a verified token. */
   readonly role: Role | undefined;
   /** Called with the tenant of the query. Returns a refusal, or null. */
   readonly reached: (tenantId: number) => ErrorReport | null;

@@ -70,7 +70,7 @@ export function readChunk(request: HttpRequest): Promise<Chunk> {
     const check = (): void => finish(arrivedChunk(request));
     const timer = setTimeout(() => finish(err(silent())), transferTimeoutMs);
     request.on('readable', check);
-    // The request has no event for this once its response has ended.
+    // Listen on the socket, because the request no longer reports a close once its response has ended.
     socket.on('close', check);
   });
 }

@@ -224,7 +224,7 @@ export function serveRoute(exchange: Exchange, options: RoutesOptions): Awaitabl
   const { request } = exchange;
   const { method = '', headers } = request;
   const url = urlOf(request);
-  // A `Request` cannot have that method.
+  // No route serves TRACE, because a `Request` cannot be constructed with that method.
   const target = url === null || method === 'TRACE' ? null : find(method, url, options.actionCallers);
   const found = target?.ok === true ? target.value : null;
   if (url === null || !mayBeFile(request, found, options)) return serveTarget(exchange, url, target, options);

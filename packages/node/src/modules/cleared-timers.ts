@@ -18,7 +18,7 @@ export function watchClearedTimers(lifetime: Lifetime): () => void {
       clear(timer);
     };
     Reflect.set(globalThis, name, watched);
-    // The release may have installed a wrapper of its own.
+    // Restore the original only if the release has not installed a wrapper of its own.
     return () => Object.is(globalThis[name], watched) && Reflect.set(globalThis, name, clear);
   });
   return () => {

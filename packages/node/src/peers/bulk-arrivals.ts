@@ -12,7 +12,7 @@ const batch = { bytesMin: 8192, everyMs: 30 } as const;
 const bytesPerMsMin = 64;
 /** A congested link loses packets, and delivers nothing until TCP has resent them. The longer a transfer, the longer it may stall, up to this. */
 const stallMsMax = 1_000;
-/** The longest that data can stand in for a message. */
+/** The longest that arriving bytes may hold off a timeout while no complete message arrives. */
 const heldMsMax = 30_000;
 
 /**

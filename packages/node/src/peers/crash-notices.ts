@@ -96,7 +96,7 @@ export class CrashNotices {
         if (notice === undefined) return void socket.destroy();
         if (notice.pauseMs !== undefined) this.options.pausing(peer, notice.pauseMs);
         else if (notice.relayed === undefined) this.heard(peer, notice);
-        // A direct connection has later news.
+        // Ignore a relayed notice if there is a direct connection to that peer, whose notices are more recent.
         else if (!this.incoming.has(notice.relayed.peer)) this.record(notice.relayed);
       }
       if (unread.length > noticeLengthMax) socket.destroy();

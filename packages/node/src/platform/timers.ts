@@ -132,7 +132,7 @@ export class NodeTimers implements Timers {
     if (!isSteady || audit === undefined) return;
     const startMs = Math.max(audit.dueMs, audit.setMs + auditBetweenCalls.everyMs);
     audit.heldUntilMs = nowMs < startMs ? startMs + auditBetweenCalls.graceMs : startMs;
-    // After the current step, whose messages must leave first.
+    // Fire only after the current step, whose messages must be sent first.
     if (nowMs >= startMs) process.nextTick(() => this.fireIfDue('audit'));
   };
 

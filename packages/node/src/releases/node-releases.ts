@@ -40,9 +40,9 @@ interface Trial {
   source?: FunctionSource;
 }
 
-/** Catching up and state sync change the state without applying an op. */
+/** How often the state is polled for a new release. Catching up and state sync can change it without applying an op. */
 const checkMs = { waiting: 25, serving: 1000 } as const;
-/** Between attempts to load the release in force, whose missing package may be installed meanwhile. */
+/** The interval between attempts to load the release in force, whose missing package may be installed meanwhile. */
 const retryMs = { min: 2000, max: 60_000 } as const;
 /** Frees the process of an abandoned deploy. A deploy asks again after its migration. */
 const trialMsMax = 900_000;

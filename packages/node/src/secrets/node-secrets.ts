@@ -42,7 +42,7 @@ const code = 'secrets-reload-failed';
 
 /** Keeps the variables of `secretsFile` in the process's environment, which the processes of the actions inherit. */
 export class NodeSecrets {
-  /** Of the values in force. */
+  /** The digest of the values in force. */
   digest = '';
   private readonly path: string;
   private inForce: Secrets = { values: new Map(), salt: '' };

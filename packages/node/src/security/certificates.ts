@@ -14,9 +14,9 @@ export interface Certificates {
   readonly peer: SecureContextOptions;
   /** `peer`, compiled for dialling. */
   readonly dialContext: SecureContext;
-  /** Of the certificate that expires first, the CA's included. Milliseconds since 1970. */
+  /** The validity of the certificate that expires first, including the CA's, in milliseconds since 1970. */
   readonly validity: Validity;
-  /** Of the CA that the peer certificate leads to. */
+  /** The validity of the CA that the peer certificate leads to. */
   readonly authorityValidity: Validity;
   /** The advertised host names that the server certificate is not valid for. */
   readonly uncoveredHosts: readonly string[];

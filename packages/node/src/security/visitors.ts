@@ -42,7 +42,7 @@ export class Visitors {
   private config: VisitorConfig;
   private tenants: ReadonlySet<number | 'all'>;
   private proxies: BlockList;
-  /** Of each connection's latest request, because checking an address against the proxies is slow. */
+  /** The address of each connection's latest request. It is cached because checking it against the proxies is slow. */
   private lastAddresses = new WeakMap<Socket, { readonly header: unknown; readonly address: string }>();
   private readonly sockets = new Set<Duplex>();
   private readonly countByAddress = new Map<string, number>();

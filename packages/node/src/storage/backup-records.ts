@@ -3,7 +3,7 @@ import type { LogHold } from '@kimberlite/log';
 import { z } from 'zod';
 import { SavedFile } from '../platform/saved-file.ts';
 
-/** Two million small ops, each of which takes a block of 4 KiB. */
+/** The default limit on held log. It fits two million small ops, each of which takes a block of 4 KiB. */
 const holdBytesDefault = 8 * 2 ** 30;
 /** Bounds the file. One more replaces the archive that has been silent longest. */
 const archivesMax = 64;

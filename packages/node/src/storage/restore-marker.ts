@@ -23,7 +23,8 @@ export function beginRestore(directory: string): void {
   const isLog = (name: string): boolean => name === 'superblock' || parseFileName(name) !== null;
   const files = readdirSync(directory).filter(isLog);
   if (isUnfinishedRestore(directory)) for (const name of files) rmSync(join(directory, name));
-  // Formatting decides about any others. The marker would let the next restore delete them.
+  // Do not mark a directory that holds other files, or the next restore would delete them. Formatting decides about
+  // those.
   else if (files.length > 0) return;
   writeFileSync(join(directory, fileName), '', { flush: true, mode: 0o600 });
   syncDirectory(directory);

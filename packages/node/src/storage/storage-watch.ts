@@ -90,7 +90,7 @@ export class StorageWatch {
       rename: (from, to, done) => this.change(from, done, (end) => this.rename(disk, from, to, end)),
       remove: (file, done) => {
         this.files.delete(file);
-        // Again at the end: a rename to this name may have completed meanwhile.
+        // Forget the file again on completion, because a rename to this name may have completed meanwhile.
         const removed: Completion<void> = (result) => {
           if (result.ok) this.files.delete(file);
           done(result);

@@ -135,7 +135,7 @@ export class ZoneKeeper {
 
   private async handOver(): Promise<TransferAnswer> {
     const { host, peers, settings, logger } = this.options;
-    // The host refuses these.
+    // A backup or a sole voter cannot hand over. Let the host give the refusal.
     if (host.status()?.role !== 'primary' || host.group().voters.length === 1) return host.transfer();
     const graceMs = Math.min(settings.current.stopGraceMs, transferGraceMsMax);
     return (this.handingOver ??= finishAttempts(host, logger, graceMs).then(async (resume) => {

@@ -8,7 +8,7 @@ const [mib, gib] = [2 ** 20, 2 ** 30];
 const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
 /** With less, a node cannot keep its first log files and checkpoints. */
 const freeBytesMin = 128 * mib;
-/** Several times an SSD's, also over a cloud's network. */
+/** A sync that takes longer counts as slow. An SSD is several times faster, even over a cloud's network. */
 const slowSyncMs = 20;
 /** The alert's threshold, and the difference from which the cluster outvotes a clock. */
 const clockMs = { warn: 250, outvoted: 1000 } as const;

@@ -52,7 +52,7 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
       throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
     // Probe outside the cluster's own prefix. Some stores keep an emptied prefix, which would look like an archive.
     if (!usesRole && requests.dryRun !== true) await probeStore(backup.to, access);
-    // With a new key, they are not this directory's earlier clusters.
+    // If the key is new, any archives in the bucket cannot be from this directory's earlier clusters.
     const clusters =
       cluster.isNew && directory.changed.includes(archiveFiles.key) ? await clustersBelow(backup.to, access) : [];
     // Some stores list this cluster's empty folder after the probe.

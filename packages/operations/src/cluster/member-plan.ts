@@ -69,7 +69,7 @@ function rebuildSteps(session: Session, wanted: string): readonly Step[] {
   }
   const title = `${member.name}: stop the node and set its data aside`;
   return [
-    // Before any step that would try to start it.
+    // Use the early stage `create`, so that this runs before any step that would try to start the node.
     { stage: 'create', title, replans: true, apply: () => rebuild(session, member) },
     ...(['reset', 'join', 'promote'] as const).map((type) => stepOf(session, { type, node: member })),
   ];

@@ -32,7 +32,7 @@ export function configOf(cluster: Cluster, member: Member, features: readonly Fe
   }
   const origins = config['allowedOrigins'];
   if (origins === undefined || !('allowedOrigins' in given)) return config;
-  // The key replaces its default, which is the dashboards.
+  // Setting `allowedOrigins` replaces its default, the dashboards' origins, so add those back.
   const dashboards = cluster.members.flatMap(({ base }) => base['advertisedAdmin'] ?? []);
   return { ...config, allowedOrigins: [...new Set([origins, dashboards].flat())] };
 }

@@ -72,7 +72,7 @@ const mountPointOf = ({ base }: Member): string => posix.resolve(dataDirOf(base)
 /** Refuses to replace packages that an operator has installed at this path, because a release may need them. */
 async function refuseHiding({ name, host }: Member, path: string): Promise<void> {
   if ((await installedIn(host, path)).length === 0) return;
-  // Node.js also searches the parent.
+  // Node.js also looks for packages in the parent directory's node_modules.
   const fix = `Move it to ${posix.resolve(path, '../../node_modules')}, where releases still find it.`;
   throw fail('ConfigInvalid', `${path} on ${name} was installed by hand, and \`packages\` would hide it.`, fix);
 }

@@ -185,7 +185,8 @@ export const software: Feature = {
     const isTheirs = isOperatorsUnit(await readFile(member.host, main.path), shipped);
     const added = [
       ...carriedLines(unit, listing),
-      // Changes of settings, certificates and secrets depend on it.
+      // Give an operator's own unit the shipped ExecReload, on which changes of settings, certificates and secrets
+      // depend.
       ...(isTheirs ? ['ExecReload=', ...(shipped.match(/^ExecReload=.*/gm) ?? [])] : []),
       ...accessTo(dataDirOf(member.base)),
     ];

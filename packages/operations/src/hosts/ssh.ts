@@ -17,13 +17,13 @@ const outputBytesMax = 256 * 1024 * 1024;
 
 /** All else, such as users, keys, jump hosts and the checking of host keys, comes from the user's configuration. */
 const settings = [
-  // Several hosts would prompt at once.
+  // Never prompt, because several hosts would do so at once.
   'BatchMode=yes',
   'ConnectTimeout=15',
   'ServerAliveInterval=5',
   'ServerAliveCountMax=3',
   'LogLevel=ERROR',
-  // A user sets these for interactive logins.
+  // Override what a user may have configured for interactive logins.
   'RequestTTY=no',
   'RemoteCommand=none',
   'ClearAllForwardings=yes',

@@ -76,7 +76,7 @@ function configValues(plan: ClusterPlan, replica: number): ConfigValues {
     ...plan.nodes?.[replica],
     ...(zone !== undefined && { zone }),
     ...(extraHosts && { allowedHosts: extraHosts }),
-    // The key replaces its default, which is the dashboards.
+    // Setting `allowedOrigins` replaces its default, the dashboards' origins, so add those back.
     ...(allowedOrigins && { allowedOrigins: [...new Set([...allowedOrigins, ...dashboards])] }),
     ...securityKeys(replica),
     ...plan.settings,

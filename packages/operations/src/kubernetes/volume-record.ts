@@ -20,7 +20,7 @@ export interface Recorded {
 
 export interface RecordOwner {
   readonly namespace: string;
-  /** Of the ConfigMap. */
+  /** The name of the ConfigMap. */
   readonly name: string;
   readonly clusterId: string;
   readonly replica: number;

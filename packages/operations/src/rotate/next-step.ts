@@ -10,7 +10,7 @@ import { type Member, nameOf, surveyMembers } from './members.ts';
 import type { Copy, Rotation, Step } from './rotation.ts';
 
 export interface StepOptions extends Pick<LoginOptions, 'tokenFile'> {
-  /** Seconds. */
+  /** How long to wait, in seconds. */
   readonly wait?: number;
   readonly dryRun?: boolean;
   readonly cutOff?: boolean;
@@ -36,7 +36,10 @@ const resultOf = (outcome: Outcome): StepResult => ({ files: [], copies: [], tod
 /** A node rereads its files every second, so a check right after a copy allows for this much. */
 const reloadMs = 3000;
 const pollMs = 400;
-/** While the operator copies files. Every node logs each check as an admin action. */
+/**
+ * The interval between checks while the operator copies files. It is long, because every node logs each check as an
+ * admin action.
+ */
 const slowPollMs = 2000;
 const following = { 0: 1, 1: 2, 2: 3 } as const;
 

@@ -20,7 +20,7 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
   const capture = c.writing;
   assert(capture !== null && capture.header.op === op, 'one checkpoint is written at a time');
   assert(r.segments.adopting === null, 'no checkpoint is adopted while one is written');
-  // Applying may have waited for this write.
+  // Resume applying ops, which may have been waiting for this checkpoint.
   if (isBacklogged(r)) armTimer(r, 'go-on', 0);
   const { encoding } = r.segments;
   c.writing = r.segments.encoding = null;

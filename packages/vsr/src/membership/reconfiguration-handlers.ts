@@ -25,7 +25,7 @@ const lagMax = 256;
 export function onChangeMembers<S>(r: Replica<S>, change: MemberChange, ticket: number, dryRun: boolean): void {
   const proposal = propose(r, change);
   if (!proposal.ok) {
-    // The cause may be that this primary is isolated, which a read round reveals.
+    // The refusal may be because this primary is isolated. Start a read round, which would reveal that.
     wantRound(r);
     r.out.push({ type: 'members-changed', ticket, result: proposal });
     return;

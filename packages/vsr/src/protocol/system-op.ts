@@ -87,7 +87,7 @@ export function systemOpIn(prepare: Prepare): SystemOp | null {
   return request === undefined ? null : decodeSystemOp(request.body);
 }
 
-/** The request as the state machine gets it. Null if it does not. */
+/** The request in the form that the state machine gets. Null if it does not go to the state machine. */
 export function commandOf(hasher: Hasher, request: ClientRequest): ClientRequest | null {
   if (request.client !== systemClient) return request.number === 0 ? null : request;
   const system = decodeSystemOp(request.body);

@@ -118,7 +118,7 @@ function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
 /** Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the requests. */
 function pause<S>(r: Replica<S>, due: DueAnswer<S>, error: unknown): void {
   awaitSegment(r, error, false);
-  // A backup's read has no such place, and the primary probably has the segment.
+  // Send a backup's linearizable read to the primary instead of pausing it. The primary probably has the segment.
   if (due.query.level.type === 'linearizable' && due.query.session === 0 && !isNormalPrimary(r))
     return refuseQuery(r, due.query, 'not-primary');
   const { paused } = r.reading.answering;

@@ -116,7 +116,7 @@ export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[
 }
 
 function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
-  // The clock is read once per step.
+  // The clock is read only once per step, so add up the handlers' times from there.
   let endMs = r.now / 1000;
   return (request, tookMs, longestMs) => {
     const tenant = request.load?.group ?? 0;

@@ -22,7 +22,7 @@ export function considerConfirmation<S>(r: Replica<S>): void {
   if (!isVouchedFor(r, base.ref) && !r.intake.serving) {
     if (r.stateSync.syncing !== null) return;
     if (unconfirmed !== 'syncing' && r.now < unconfirmed.untilUs) return armSegmentTimer(r);
-    // The peers no longer report that op. Their checkpoint shares most segments with this one.
+    // The peers are too far ahead to confirm this checkpoint. Fetch theirs, which shares most segments with it.
     if (unconfirmed !== 'syncing' && r.applied < r.commit && isPassedBy(r, r.checkpoint + 1)) {
       r.segments.unconfirmed = 'syncing';
       return beginSync(r, true);

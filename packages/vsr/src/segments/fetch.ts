@@ -49,7 +49,7 @@ export function needSegment<S>(r: Replica<S>, name: Checksum, isCurrent: boolean
   const need = { firstUs: known?.firstUs ?? r.now, lastUs: r.now, isCurrent: isCurrent || known?.isCurrent === true };
   f.needs.set(name, need);
   if (need.isCurrent || r.now >= f.erasedUntilUs) want(r, name);
-  // Damage rarely ends at one segment.
+  // Have the whole base checked, because damage rarely affects only one segment.
   if (known === undefined && base !== null) noteIncomplete(r, base);
   requestSegments(r);
 }

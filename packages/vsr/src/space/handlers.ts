@@ -13,7 +13,8 @@ export function onCheckpointSpace<S>(r: Replica<S>, { limitBytes, outlook, isLog
   space.wantedBytes = null;
   startPrepares(r);
   if (space.wantedBytes !== null) return;
-  // The client may have no request any more, and due work has waited for its turn.
+  // Try again without favouring the waiting client. It may have no request any more, and due work has been waiting
+  // behind it.
   space.waitingClient = null;
   startPrepares(r);
 }

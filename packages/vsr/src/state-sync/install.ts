@@ -51,7 +51,7 @@ function dropBelow<S>(r: Replica<S>, { header }: CheckpointRef): void {
 }
 
 export function endSync<S>(r: Replica<S>): void {
-  // A fetch of segments could go on for hours.
+  // Stop loading too, or its fetch of segments could go on for hours.
   if (r.stateSync.loading?.why === 'sync' && r.segments.port !== null) r.stateSync.loading = null;
   r.stateSync.syncing = null;
   disarm(r, 'sync');

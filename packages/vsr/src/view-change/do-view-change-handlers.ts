@@ -25,7 +25,7 @@ export function onViewChangeTimer<S>(r: Replica<S>): void {
   const { view } = r;
   if (isPrimary(r) && r.viewChange.phase === 'collecting' && r.viewChange.dvcs.has(r.self)) {
     choose(r, true);
-    // The replica forfeited or selected a log.
+    // Stop if `choose` has forfeited the view or selected a log.
     if (r.view > view || isSettled(r)) return;
   }
   // Repeat the vote, because votes expire. Entering a view resets the timer.

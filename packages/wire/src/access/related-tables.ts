@@ -38,7 +38,8 @@ export function unlistedInCommand(listed: readonly string[], command: ClientComm
   const { type, tenantId, table } = command;
   if (type === 'CreateTable' || type === 'AlterTable') {
     const added = Object.values((type === 'CreateTable' ? command.references : command.addReferences) ?? {});
-    // Expiries that are set already could follow the reference.
+    // Adding a reference needs rights on all connected tables, because rows that are already set to expire could
+    // cascade along it.
     const ends = added.length === 0 ? [] : [table, ...added.map((reference) => reference.table)];
     return firstUnlisted(listed, connectedTables(schema, tenantId, ends), 'the reference connects further tables');
   }

@@ -89,7 +89,7 @@ export class AdmittedCommands {
     this.byChecksum.delete(checksum);
     this.heapBytes -= found.heapBytes;
     const { body } = found;
-    // The Map's discarded tables keep the entry alive until a full collection.
+    // Release the body now, because the Map's discarded hash tables keep the entry alive until a full collection.
     found.body = undefined;
     return body;
   }

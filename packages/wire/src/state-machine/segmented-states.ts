@@ -65,7 +65,7 @@ export function segmentedStates(
     },
     dryRun,
     rewrittenBytes: () => rewritten.bytes,
-    // The budget in use would leave out the history that it does not count.
+    // Sum the parts here, because the budget in use leaves out some of the history.
     storedBytes: (state) =>
       Math.ceil(
         (state.usedBytes +

@@ -98,7 +98,7 @@ export class Flight {
   private fitting(): Call[] {
     let bytes = batchOverheadBytes;
     return this.calls.slice(0, this.callsMax).filter(({ packed }, i) => {
-      // One more byte for its chain.
+      // Add one byte for chaining the command to the one before it.
       bytes += compactItemBytesMax(packed) + 1;
       return i === 0 || bytes <= requestBodyBytesMax;
     });

@@ -7,7 +7,10 @@ interface Source {
   parsed: unknown;
 }
 
-/** All callers share it, because an accessor of its own would give each another shape. */
+/**
+ * The accessor for `claims`. All callers share it, because separate accessors would give each object a different hidden
+ * class in V8.
+ */
 const lazyClaims: PropertyDescriptor & ThisType<{ [source]: Source }> = {
   get(): unknown {
     const own = this[source];

@@ -30,7 +30,7 @@ export class StartedCalls {
     const identity = (): string => `${tenantId} ${key} ${isDerivedRunId(runId) ? '' : startedAt}`;
     this.identities.set(entry, identity);
     return () => {
-      // The next attempt may have replaced it.
+      // Leave the entry if the action's next attempt has replaced it.
       if (this.identities.get(entry) === identity) this.identities.delete(entry);
     };
   }

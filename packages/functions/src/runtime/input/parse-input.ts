@@ -114,7 +114,8 @@ export function parseInput(schema: z.ZodType, text: string): Result<unknown, Inp
     const { issues } = parsed.error;
     const solved: number = mayConvert ? issues.filter((issue) => convert(holder, [issue], ['input'])).length : 0;
     if (solved === 0) return err(problemOf(issues));
-    // The dropped issues may name further values to convert, which is futile if most issues remain.
+    // Issues beyond the budget were dropped, and may name more values to convert. Another round is worthwhile only if
+    // this one solved at least half.
     mayConvert = budget.isExceeded && 2 * solved >= issues.length && round < roundsMax;
   }
 }

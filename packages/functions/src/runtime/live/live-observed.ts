@@ -23,7 +23,8 @@ export class Observed {
       },
     };
     const claims = (): CallerOrVisitor['claims'] => {
-      // Hardly any two tokens have the same claims. Visitors have none, and rights of their own.
+      // A run that reads the claims cannot be shared, since hardly any two tokens have the same ones. Visitors can
+      // still share, because they have no claims.
       if (caller.role !== 'visitor') this.reach = 'none';
       return caller.claims;
     };

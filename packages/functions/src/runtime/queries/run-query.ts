@@ -40,7 +40,10 @@ export interface QueryRun {
 
 /** Runs that ask for other rows than the run before them, after which the handler is no longer left. */
 const missesMax = 2;
-/** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
+/**
+ * Each run repeats the work of the earlier ones, so a later run may do up to this many times as much before it is
+ * abandoned at a query.
+ */
 const workFactorMax = 5;
 
 function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work, isOneOff }: AskedQuery): Call {

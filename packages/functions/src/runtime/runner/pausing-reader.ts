@@ -1,7 +1,7 @@
 import { ok } from '@kimberlite/base';
 import { type Answered, type KernelState, PresentQuery, type Query, StateReader } from '@kimberlite/kernel';
 
-/** Thrown through a handler to leave it at a costly query. */
+/** Thrown through a handler to abandon its run at a costly query. */
 export const leaving = new Error('the query continues outside the handler, which then runs again');
 
 /** Work to plan a query, and to build a row of its answer. The kernel counts neither. */

@@ -413,7 +413,7 @@ export class FunctionRunner {
       return this.attempt(definition, call, session, timestamp);
     } catch (error) {
       if (isRejection(error)) return encodeReturned(error, 'query');
-      // The log then names the handler's line.
+      // Record where the handler was defined, so that the logged error names its line.
       if (this.running !== null) this.running = { ...this.running, site: definition.site };
       throw error;
     }

@@ -37,7 +37,7 @@ export function withKeptColumns(session: Session, upsert: Upsert, kept: readonly
   );
   // The key is generated, or the write reports what it lacks.
   if (Object.values(key).includes(null)) return upsert;
-  // The limit on reads leaves one for each write, which a returned row takes.
+  // Each write may make one uncounted read. If `returning` already uses that, this one must be counted.
   if (upsert.returning !== undefined) session.countRead();
   const old = session.take(reader.get(upsert.table, key));
   return old === null ? upsert : { ...upsert, row: { ...pick(old, kept), ...upsert.row } };

@@ -17,7 +17,7 @@ interface Entities {
   readonly tenant: TenantState;
   readonly table: TableState;
   readonly index: IndexState;
-  /** The copies that it is building. Its definition is among its table's constraints. */
+  /** The converted copies that an alteration is building. Its definition is stored with its table's constraints. */
   readonly alteration: Alteration;
   readonly projection: ProjectionState;
   readonly window: IdempotencyWindow;
@@ -54,7 +54,7 @@ const tenantKeyBytes = 8;
 export const ownerOf = (kind: EntryKind, key: string): string =>
   kind === 'revocation' || kind === 'move' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
-/** A section ends at one key in `odds`, or at `max` entries. */
+/** On average one key in `odds` ends a section, which has at most `max` entries. */
 const sectionEntries = { max: 128, odds: 32 } as const;
 
 /** Appends an entry, and returns whether the section ends with it. The hash is FNV-1a. */

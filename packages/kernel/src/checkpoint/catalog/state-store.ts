@@ -51,7 +51,10 @@ function* storeDamaged(hasher: Hasher, entry: Entry): SegmentSteps<StoredKernelS
 /** Stores the successive states of one replica as segments. */
 export class StateStore {
   private readonly cache: PageCache;
-  /** By entity. It is weak, because an old entity keeps the undo logs of its maps alive. */
+  /**
+   * The section in which each entity was last stored. The map is weak, because an old entity keeps the undo logs of its
+   * maps alive.
+   */
   private readonly lastSections = new WeakMap<object, CatalogSection>();
   /** The sections of the checkpoint that was adopted last. The source has their segments. */
   private adoptedSections: ReadonlySet<CatalogSection> = new Set();

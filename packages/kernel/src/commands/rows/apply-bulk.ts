@@ -98,7 +98,7 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
     if (surchargeEnd !== null && spentNow(draft).commandSurcharge > surchargeEnd) break;
     const key = foundKey(table, keys[next] as Row);
     const old = table.rows.get(key);
-    // The cascade from an earlier row has deleted it.
+    // The cascade from an earlier row may already have deleted this one.
     if (old === undefined && cascade !== null) continue;
     assert(old !== undefined, 'a row that the query found exists');
     const oldBytes = old.countedBytes(draft.accounting);

@@ -89,7 +89,7 @@ export function exactKey(table: TableState, fields: PackedFields): string | unde
 
 /** The checked cells of a row, a key or an update, by place. They are valid until this object is filled again. */
 export class RowCells {
-  /** Of each cell that is still packed; otherwise -1. */
+  /** For each place, the offset of its cell if that is still packed, and otherwise -1. */
   private readonly offsets = new Int32Array(columnPlacesMax);
   /** Undefined where there is no cell, or it is still packed. */
   private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);

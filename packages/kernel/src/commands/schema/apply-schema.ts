@@ -88,7 +88,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   assert(tenantId !== 0, 'tenant ids start at 1');
   const tenant = draft.tenant(tenantId);
   if (tenant === undefined) return tenantNotFound(tenantId);
-  // The other cluster would keep its copy.
+  // Deleting a tenant during its move would leave its copy in the other cluster.
   if (tenant.move !== null) return moveConflict(tenantId, 'phase', 'it cannot be deleted while it is being moved');
   return removeTenant(draft, tenantId);
 }

@@ -36,7 +36,7 @@ function entryName({ tokenId, subject, forTenant }: RevokeTokens): readonly [Rev
 
 export function applyRevokeTokens(draft: Draft, command: RevokeTokens): KernelError | undefined {
   const { forTenant, expiresAt = null } = command;
-  // An entry here would not reach the cluster that serves the tenant.
+  // Refuse for a moved tenant, because a revocation stored here would not reach the cluster that serves it.
   const moved = forTenant === undefined ? undefined : movedProblem(draft, forTenant);
   if (moved !== undefined) return moved;
   const [kind, value] = entryName(command);

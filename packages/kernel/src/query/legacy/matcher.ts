@@ -37,7 +37,7 @@ function clipped(cell: Cell, length: number): Cell {
   if (typeof cell !== 'string' && !(cell instanceof Uint8Array)) return cell;
   if (cell.length <= length + 1) return cell;
   if (cell instanceof Uint8Array) return cell.subarray(0, length + 1);
-  // A pair of surrogates is one character: half of it would be another.
+  // Do not cut between two surrogates, because half of a pair would compare as another character.
   return cell.slice(0, isHighSurrogate(cell.charCodeAt(length)) ? length + 2 : length + 1);
 }
 

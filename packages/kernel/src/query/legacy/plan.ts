@@ -53,7 +53,7 @@ function orderOf(
   const followed = access.places.slice(fixed);
   const sameDirection = asked.every((by) => by.descending === descending);
   const covers = asked.every((by, i) => by.place === followed[i]);
-  // Behind the asked columns the order must go on by the primary key alone.
+  // After the requested columns, the rows must be ordered by the primary key alone.
   const tail = followed.slice(asked.length).filter((place) => !fixedPlaces.includes(place));
   const wanted = key.filter((place) => !fixedPlaces.includes(place) && !asked.some((by) => by.place === place));
   const tailIsKey = wanted.every((place, i) => tail[i] === place);

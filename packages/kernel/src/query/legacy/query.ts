@@ -170,7 +170,7 @@ function look(prepared: Planned, search: Search, key: string, row: StoredRow, af
 
 function search(prepared: Planned): Search {
   const { table, after } = prepared;
-  // A system table was built row by row to be looked at.
+  // All rows of a system table count as examined, because they were built for this query.
   const examined = isSystemTable(table.name) ? table.rows.size : 0;
   const matcher = new Matcher(prepared.predicate, table);
   const result: Search = { found: [], matcher, examined, sorted: 0, more: false };

@@ -63,7 +63,8 @@ function packBoundMembers(query: Query, start: CursorStart | undefined): void {
   if (start.known?.tenantId === tenantId && start.known.table === table) {
     scratch.range(start.known.data, 0, start.known.data.byteLength);
   } else {
-    // `where` sorts last, and null takes one byte.
+    // Encode everything up to the value of `where`: it is the last member, so dropping the one byte of its null leaves
+    // that prefix.
     scratch.plain({ tenantId, table, orderBy, where: null } as unknown as Plain);
     scratch.length -= 1;
     start.known = { tenantId, table, data: new DataView(scratch.take().buffer) };

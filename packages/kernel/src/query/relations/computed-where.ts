@@ -18,7 +18,7 @@ function computedTest(joins: Joins, predicate: Predicate): ProbedTest<'computed'
     return {
       holds(cells) {
         if (effort.isWaiting) return false;
-        // A test of related rows loads other rows.
+        // Keep the current row's cells, because a test of related rows loads other rows.
         cells.keep();
         gatherer.fill(cells, out, matcher.cells);
         const holds = !effort.isWaiting && matcher.matchesLoaded();

@@ -41,7 +41,7 @@ class JoinedSink implements Sink, Offer {
     this.offer = offer;
     if (gatherer === null) {
       this.cells = offer.cells;
-      // Building the whole row loads other rows.
+      // Keep the current row's cells, because building the whole row loads other rows.
       offer.cells.keep();
       return this.sink.take(this);
     }

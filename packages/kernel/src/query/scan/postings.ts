@@ -88,7 +88,7 @@ export class WordPostings implements Postings {
     let at = this.next;
     while (at < keys.length && !reaches(keys[at] as string, target, isAbove)) at++;
     if (at === keys.length) {
-      // No weight starts with the byte 255.
+      // Appending the byte 255 skips all entries of the target row, since no weight starts with that byte.
       this.readBatch(isAbove && target !== '' ? `${target}\u00ff` : target);
       at = 0;
     }

@@ -68,7 +68,7 @@ export class RowSearch {
     const { source, predicate } = this;
     const { examined } = source.effort;
     const routes = plan(source, { predicate, order: [] }).filter(({ score }) => score > 0);
-    // An attempt that loses must not take a search over its limit.
+    // Do not count this planning. An attempt that is not used must not take the search over its limit.
     source.effort.examined = examined;
     return routes.map((route) => this.attempt(route));
   }

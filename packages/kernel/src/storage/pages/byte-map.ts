@@ -188,7 +188,7 @@ export class ByteMap<V> extends RecordMap<V> {
     this.halfScans += isOneKey ? 1 : 2;
     let overlay: Overlay | null = null;
     while (later.next()) {
-      // Keys mostly differ in their last byte.
+      // Compare the end of the key first, because keys mostly differ in their last byte.
       if (isOneKey && compareKey(later.data, later.at, low, Math.max(0, low.length - 1)) !== 0) continue;
       if (compareKey(later.data, later.at, low, 0) < 0 || compareKey(later.data, later.at, high, 0) > 0) continue;
       overlay ??= new Overlay(this.newestTree);

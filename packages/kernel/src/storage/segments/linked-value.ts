@@ -13,7 +13,7 @@ import { pack, type Plain, unpack } from '@kimberlite/language/packed';
 // A packed value of any size with the segments that it refers to. Nearly all fit into one segment. The payload starts with a
 // byte that is 1 if the value and its links continue in the segment's last branch.
 
-/** Per segment. Together they stay below `segmentBytesMax`. */
+/** The most links in one segment. Together they stay below `segmentBytesMax`. */
 const linksMax = 8_192;
 const payloadBytesMax = 262_144;
 

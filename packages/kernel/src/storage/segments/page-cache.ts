@@ -20,7 +20,7 @@ const historyBytesMax = 16_777_216;
 /** A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks. */
 const excessBytesMax = 16_777_216;
 
-/** Bound the pause of one call, in pages considered. An eviction counts for several. */
+/** The most pages that one trim considers, which bounds its pause. An eviction counts as several. */
 const trimWorkMax = 32_768;
 const missWorkMax = 4_096;
 const evictionWork = 32;

@@ -120,7 +120,7 @@ export class Executor {
 
   private async run({ run, job, origin, payload: body }: Extract<ToExecutor, { type: 'run' }>): Promise<void> {
     const context = new RunContext(run, job, this.functions, this.send);
-    // Sign-in builds its links from it. A route replaces it with that of its request.
+    // Sign-in builds its links from this origin. A route replaces it with the origin of its request.
     if (origin !== undefined) Object.assign(context.context, { origin });
     const exchange =
       typeof job.input === 'string' ? undefined : new RouteExchange(run, job.input, body, this.send, this.spool);

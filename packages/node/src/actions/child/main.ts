@@ -51,7 +51,7 @@ for (const stream of [process.stdout, process.stderr]) stream.on('error', () => 
 
 const output = new PrintedSender((message) => {
   channel.send(message);
-  // The handler may go on to block this process until it is killed.
+  // Send the output at once, because the handler may go on to block this process until it is killed.
   channel.flush();
 });
 tapOutput(output.print);

@@ -5,7 +5,7 @@ import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
 import { blankLine, readSimpleHead, SimpleRequest } from './simple-request.ts';
 import { type HttpListener, SimpleResponse } from './simple-response.ts';
 
-/** Unanswered requests of a connection from which it is not read. */
+/** A connection is no longer read once it has this many unanswered requests. */
 export const unansweredMax = 32;
 /** Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines cheap. */
 const sliceBytes = { min: 512, max: 16_384 } as const;

@@ -58,7 +58,7 @@ class LocalSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // After the writes that are on their way.
+    // Close the other end only after the writes that are on their way to it.
     setImmediate(() => this.other.destroy());
     done(error);
   }
