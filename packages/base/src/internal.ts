@@ -2,6 +2,7 @@
 export { type Account, accountOf, subjectKey } from './fairness/account.ts';
 export { FairQueue, type Lane } from './fairness/fair-queue.ts';
 export * from './fairness/share.ts';
+export { isObject } from './is-object.ts';
 export { longText } from './long-text.ts';
 export { YoungMap } from './young-map.ts';
 export { type MakeObject, objectLiterals } from './object-literals.ts';

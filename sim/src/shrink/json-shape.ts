@@ -1,4 +1,5 @@
 import { err, ok, type Result } from '@kimberlite/base';
+import { isObject } from '@kimberlite/base/internal';
 
 /** Validates a parsed JSON value. An error names `at`, the value's path in the document. */
 export type Shape<T> = (value: unknown, at: string) => Result<T, string>;
@@ -59,9 +60,6 @@ export const pairOf =
     const [first, second, ...rest] = read.value;
     return first === undefined || second === undefined || rest.length > 0 ? wrong(at, 'a pair') : ok([first, second]);
   };
-
-export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** An object with exactly these fields, so that a misspelt field is an error. */
 export const objectOf =

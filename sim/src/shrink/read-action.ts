@@ -1,7 +1,8 @@
 import { err, type Result } from '@kimberlite/base';
+import { isObject } from '@kimberlite/base/internal';
 import { type FaultAction, type Outage, packDamages, segmentDamages } from '../nemesis/action.ts';
 import { flipParts } from '../nemesis/flip-state.ts';
-import { isObject, listOf, number, objectOf, oneOf, orNull, pairOf, type Shape, text, whole } from './json-shape.ts';
+import { listOf, number, objectOf, oneOf, orNull, pairOf, type Shape, text, whole } from './json-shape.ts';
 
 /** The most links or outages in one action; far more than any cluster has. */
 const partsMax = 1_000;

@@ -1,3 +1,4 @@
+import { isObject } from '@kimberlite/base/internal';
 import type { Row } from '@kimberlite/language';
 import type { QueryResult } from '../calls/call-types.ts';
 import { invalidOption } from '../driver/call-options.ts';
@@ -80,9 +81,6 @@ export function liveQuery<R, Query extends LiveQueryInput>(
   const chosen = rounds === undefined ? inClient : restartedWhenDecided(inRounds(rounds, inClient, options.mayLag));
   return new LiveQuery<R>(chosen, options.signal, query);
 }
-
-const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function problemOf(table: unknown, query: unknown, options: unknown): string | null {
   if (!isObject(query) || !isObject(options)) return 'live: the query and the options must be objects';

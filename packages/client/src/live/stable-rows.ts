@@ -1,3 +1,5 @@
+import { isObject } from '@kimberlite/base/internal';
+
 /** Returns a string that is equal for equal values, including bigints, dates and bytes. */
 export const fingerprint = (value: unknown): string =>
   JSON.stringify(value, (_name, member: unknown) =>
@@ -5,8 +7,6 @@ export const fingerprint = (value: unknown): string =>
   );
 
 type Members = Record<string, unknown>;
-
-const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 
 /** The objects of one level of a result, by content. Related rows are matched anywhere in their level. */
 class Level {

@@ -1,3 +1,4 @@
+import { isObject } from '@kimberlite/base/internal';
 import { mapRecord, type Reference, visitWhere, type Where } from '@kimberlite/language';
 import {
   type Checked,
@@ -161,9 +162,6 @@ function convertChecks(checks: unknown, columns: ColumnDefinitions | undefined):
   const conditions = timeConditions((name) => (columns?.[name] === undefined ? undefined : typeOf(columns[name])));
   return mapRecord(checks, (check) => visitWhere(check, conditions));
 }
-
-const isObject = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Checks the outline of a definition from plain JavaScript. Migration validates its names and types. */
 export function checkDefinition<D extends TableDefinition>(definition: D, caller: string): D {
