@@ -72,6 +72,14 @@ export async function bundle(repository: string): Promise<void> {
     const path = join(repository, file);
     writeFileSync(path, await inFunctionScope(readFileSync(path, 'utf8'), statements.length));
   }
+  // A drill's preload needs the channel before any ES module has loaded, so this is a second copy, as CommonJS.
+  await build({
+    absWorkingDir: repository,
+    entryPoints: ['packages/node/dist/actions/protocol/channel.js'],
+    outfile: join(outdir, 'action-channel.cjs'),
+    bundle: true,
+    platform: 'node',
+  });
 }
 
 /**

@@ -6,7 +6,7 @@ import type * as FileSystem from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import type * as Net from 'node:net';
 import type * as Stream from 'node:stream';
-import type * as V8 from 'node:v8';
+import { fileURLToPath } from 'node:url';
 import { confineNetwork } from './confine-network.ts';
 
 // Forces the repeats that "at least once" allows. When a primary fails, an attempt of a started action ends wherever it is, and another
@@ -48,8 +48,7 @@ export interface Message {
   readonly asked?: { readonly name?: string; readonly idempotencyKey?: string };
 }
 
-/** A message that is passed on unchanged comes with its frame. */
-type Send = (message: Message, frame?: Buffer) => void;
+type Send = (message: Message) => void;
 
 export interface Ports {
   readonly node: Send;
@@ -85,10 +84,10 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
   const giveBack = (run: number): void =>
     node({ type: 'ended', run, end: { type: 'notRun', message: 'a drill repeats it' } });
 
-  const fromNode: Send = (message, frame) => {
+  const fromNode: Send = (message) => {
     const { run = 0, job: given } = message;
     if (given?.startedAt === undefined) {
-      (attempts.get(run)?.send ?? own)(message, frame);
+      (attempts.get(run)?.send ?? own)(message);
       if (message.type === 'abort') attempts.delete(run);
       return;
     }
@@ -103,17 +102,17 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
     send({ ...message, job });
   };
 
-  const fromHandlers: Send = (message, frame) => {
+  const fromHandlers: Send = (message) => {
     const { run = 0, asked, end } = message;
     const attempt = attempts.get(run);
-    if (attempt === undefined) return node(message, frame);
+    if (attempt === undefined) return node(message);
     const { job, send, points } = attempt;
     const mutation = asked?.idempotencyKey !== undefined && points.length < mutationsMax ? asked.name : undefined;
     const before = end?.type === 'ok' ? null : mutation;
     if (before === undefined || points.includes(before)) {
       if (before === null) log.add(job, { type: 'finished' });
       if (end !== undefined) attempts.delete(run);
-      return node(message, frame);
+      return node(message);
     }
     log.add(job, { type: 'interrupted', before, input: job.input.slice(0, inputLengthMax) });
     attempts.delete(run);
@@ -124,59 +123,28 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
   return { fromNode, fromHandlers };
 }
 
-/** Returns the `Send` that writes frames, and a function that takes the bytes of incoming ones. */
-function framed(v8: typeof V8, write: (frame: Buffer) => void, receive: Send): [Send, (chunk: Buffer) => void] {
-  const prefixBytes = 8;
-  const noPayload = -1;
-  const callTag = 1;
-  const encode = (message: Message): Buffer => {
-    const frame = Buffer.concat([Buffer.alloc(prefixBytes), Buffer.from(JSON.stringify(message))]);
-    frame.writeUInt32LE(frame.length - prefixBytes);
-    frame.writeInt32LE(noPayload, 4);
-    return frame;
-  };
-  // Of the messages that are sent as tuples, only a call can belong to a started action.
-  const decode = (json: string): Message => {
-    const message: unknown = JSON.parse(json);
-    if (!Array.isArray(message)) return message as Message;
-    const [tag, run, , name, , key] = message;
-    return tag === callTag
-      ? { type: 'ask', run, asked: { name, idempotencyKey: key ?? undefined } }
-      : { type: 'route' };
-  };
-  let unread: Buffer[] = [];
-  let missingBytes = 0;
-  const read = (chunk: Buffer): void => {
-    unread.push(chunk);
-    if ((missingBytes -= chunk.length) > 0) return;
-    for (let bytes = Buffer.concat(unread); ; ) {
-      const middle = prefixBytes + (bytes.length < prefixBytes ? 0 : bytes.readUInt32LE(0));
-      const end = middle + (bytes.length < prefixBytes ? 0 : Math.max(0, bytes.readInt32LE(4)));
-      [unread, missingBytes] = [[bytes], end - bytes.length];
-      if (missingBytes > 0) return;
-      const json = bytes.toString('utf8', prefixBytes, middle);
-      receive(json === '' ? v8.deserialize(bytes.subarray(middle, end)) : decode(json), bytes.subarray(0, end));
-      bytes = bytes.subarray(end);
-    }
-  };
-  return [(message, frame = encode(message)) => write(frame), read];
-}
-
 interface Parts {
   readonly spawn: typeof ChildProcess.spawn;
   readonly Duplex: typeof Stream.Duplex;
-  readonly frames: (write: (frame: Buffer) => void, receive: Send) => ReturnType<typeof framed>;
+  /** The node's own class, which reads and writes the frames. */
+  readonly Channel: new (
+    pipe: Stream.Duplex,
+    receive: Send,
+  ) => { send: Send; flush(): void };
   readonly route: (ports: Ports) => ReturnType<typeof repeater>;
 }
 
 /** Returns what the process of actions uses in place of its pipe to the node. */
-function interpose(pipe: Stream.Duplex, { spawn, Duplex, frames, route }: Parts): Stream.Duplex {
+function interpose(pipe: Stream.Duplex, { spawn, Duplex, Channel, route }: Parts): Stream.Duplex {
   const attach = (stream: Stream.Duplex, receive: Send): Send => {
-    const [send, read] = frames((frame) => stream.write(frame), receive);
-    stream.on('data', read).on('error', () => {});
-    return send;
+    const channel = new Channel(stream, receive);
+    return (message) => {
+      channel.send(message);
+      // The sender may have flushed because its process is about to block or exit.
+      channel.flush();
+    };
   };
-  let load: Parameters<Send> | undefined;
+  let load: Message | undefined;
   let toSecond: Send | undefined;
   let isSecondReady = false;
   const env = { ...process.env };
@@ -186,33 +154,34 @@ function interpose(pipe: Stream.Duplex, { spawn, Duplex, frames, route }: Parts)
     const args = [...process.execArgv, main, String(process.pid), memoryBytes, 'repeats'];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 1, 2, 'pipe', 4], detached: true });
     child.on('error', () => process.exit(1)).on('exit', (code) => process.exit(code ?? 1));
-    const send = attach(child.stdio[3] as Stream.Duplex, (message, frame) => {
+    const send = attach(child.stdio[3] as Stream.Duplex, (message) => {
       if (message.type === 'heartbeat') isSecondReady = true;
-      else fromHandlers(message, frame);
+      else fromHandlers(message);
     });
-    if (load !== undefined) send(...load);
+    if (load !== undefined) send(load);
     return send;
   };
   const second = (): Send | null => {
     toSecond ??= startSecond();
     return isSecondReady ? toSecond : null;
   };
-  const node = attach(pipe, (message, frame) => {
-    if (message.type === 'load') load = [message, frame];
-    fromNode(message, frame);
+  const node = attach(pipe, (message) => {
+    if (message.type === 'load') load = message;
+    fromNode(message);
   });
-  const [own, read] = frames(
-    (frame) => inner.push(frame),
-    (message, frame) => fromHandlers(message, frame),
-  );
+  // The two ends of a pipe within this process. A channel reuses the memory of a finished write, so the bytes are copied.
+  const writingTo = (other: () => Stream.Duplex): Stream.Duplex =>
+    new Duplex({
+      read() {},
+      write(chunk: Buffer, _, done) {
+        other().push(Buffer.from(chunk));
+        done();
+      },
+    });
+  const inner: Stream.Duplex = writingTo(() => outer);
+  const outer = writingTo(() => inner);
+  const own = attach(outer, (message) => fromHandlers(message));
   const { fromNode, fromHandlers } = route({ node, own, second });
-  const inner: Stream.Duplex = new Duplex({
-    read() {},
-    write(chunk: Buffer, _, done) {
-      read(chunk);
-      done();
-    },
-  });
   return inner;
 }
 
@@ -269,6 +238,9 @@ function noteRequests(hooks: typeof AsyncHooks, diagnostics: typeof Diagnostics,
   });
 }
 
+const channelModule = (): string =>
+  fileURLToPath(new URL('../../../cli/dist/bundle/action-channel.cjs', import.meta.url));
+
 /** The text of a CommonJS module for `node --require`. Without a `directory` for the files of runs, it forces no repeats. */
 export const applicationPreload = (hosts: readonly string[], directory: string | null): string => `
 (${confineNetwork})(require('node:net'), ${JSON.stringify(hosts)});
@@ -279,7 +251,7 @@ if (directory !== null && /(action-process|actions.child.main)[.]js$/.test(proce
   const parts = {
     spawn: require('node:child_process').spawn,
     Duplex: require('node:stream').Duplex,
-    frames: (${framed}).bind(null, require('node:v8')),
+    Channel: require(${JSON.stringify(channelModule())}).Channel,
     route: (${repeater}).bind(null, log),
   };
   if (process.argv[4] !== 'repeats')

@@ -5,7 +5,7 @@ import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tu
 
 // A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. The second length is -1
 // without a payload. A result arrives as text and any other payload as bytes, however it was given. A message that JSON cannot hold
-// has no JSON part, and is serialized by V8, which is several times slower. The drill's repeat-preload.ts reads these frames too.
+// has no JSON part, and is serialized by V8, which is several times slower. The drill's repeat-preload.ts uses this class too.
 
 const prefixBytes = 8;
 /** A write of up to this size leaves its memory to the next. */
