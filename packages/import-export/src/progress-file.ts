@@ -1,5 +1,5 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { fail } from '@kimberlite/tooling';
+import { readFileSync, rmSync } from 'node:fs';
+import { fail, writeAtomically } from '@kimberlite/tooling';
 
 // An export or import saves its progress beside its file, so that it can resume after an interruption.
 
@@ -28,9 +28,7 @@ export function readProgress(file: string, of: keyof typeof counted): Readonly<R
 
 /** Atomic, even if the process is killed. */
 export function writeProgress(file: string, progress: object): void {
-  const path = progressFileOf(file);
-  writeFileSync(`${path}.new`, JSON.stringify(progress));
-  renameSync(`${path}.new`, path);
+  writeAtomically(progressFileOf(file), JSON.stringify(progress), { sync: 'none' });
 }
 
 export const removeProgress = (file: string): void => rmSync(progressFileOf(file), { force: true });

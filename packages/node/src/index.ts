@@ -47,6 +47,7 @@ export {
   secretsDigest,
   type SecretValues,
 } from './secrets/secrets-file.ts';
+export { replacePrivateFile } from './platform/replace-file.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { type ModuleOutline, moduleOutlinePath } from './assembly/module-outline.ts';

@@ -12,3 +12,4 @@ export * from './failure.ts';
 export * from './interrupt.ts';
 export * from './reporter.ts';
 export * from './sync-path.ts';
+export * from './write-atomically.ts';

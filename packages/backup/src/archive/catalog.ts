@@ -1,9 +1,9 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { err, manifestBytes, ok, type Result } from '@kimberlite/base';
 import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
-import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
+import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
 
 // The catalog lists an archive's files, and its checksums cover every other byte. docs/internals/archive.md gives the design.
 //   archive.json, archive.copy.json   two copies of the catalog
@@ -179,12 +179,9 @@ export function readCatalog(path: string): ReadCatalog {
 export function writeCatalog(path: string, content: Catalog): void {
   const text = encodeEnvelope(hasSegments(content) ? formats.segmented : formats.flat, content);
   const [first, second] = catalogFiles;
-  const replace = (name: string): void => {
-    const temporary = join(path, 'unfinished-catalog');
-    writeFileSync(temporary, text, { flush: true, mode: 0o600 });
-    renameSync(temporary, join(path, name));
-    syncPath(path);
-  };
+  const temporary = join(path, 'unfinished-catalog');
+  const replace = (name: string): void =>
+    writeAtomically(join(path, name), text, { sync: 'file-and-directory', mode: 0o600, temporary });
   try {
     replace(second);
     replace(first);

@@ -6,16 +6,15 @@ import {
   readdirSync,
   readFileSync,
   readSync,
-  renameSync,
   statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '@kimberlite/base';
-import { nodeHasher } from '@kimberlite/node';
-import { syncPath } from '@kimberlite/tooling';
+import { nodeHasher, replacePrivateFile } from '@kimberlite/node';
+import { syncPath, writeAtomically } from '@kimberlite/tooling';
 import { type PackFile, packOnDisk } from '../segments/pack-file.ts';
 import type { BackupKeys } from '../objects/key-file.ts';
 import { type Chunks, isMissing } from '../objects/object-store.ts';
@@ -139,15 +138,11 @@ export class LocalFiles implements ArchiveFiles {
     const temporary = join(this.path, file.startsWith('base-') ? 'unfinished-base' : 'unfinished-log');
     const cipher = newCipher(this.keys);
     const encrypt = cipher.from(0);
-    const handle = await open(temporary, 'w', 0o600);
-    try {
+    const write = async (handle: FileHandle): Promise<void> => {
       await handle.appendFile(cipher.header);
       await fill((bytes) => handle.appendFile(encrypt(bytes)));
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await rename(temporary, join(this.path, file));
+    };
+    await replacePrivateFile(join(this.path, file), write, { flush: 'sync', temporary });
     syncPath(this.path);
   }
 
@@ -162,8 +157,7 @@ export class LocalFiles implements ArchiveFiles {
     const cipher = newCipher(this.keys);
     const temporary = join(this.path, 'unfinished-cipher');
     const content = cipher.from(0)(readFileSync(path).subarray(0, bytes));
-    writeFileSync(temporary, Buffer.concat([cipher.header, content]), { flush: true, mode: 0o600 });
-    renameSync(temporary, path);
+    writeAtomically(path, Buffer.concat([cipher.header, content]), { sync: 'file', mode: 0o600, temporary });
     return cipher;
   }
 }

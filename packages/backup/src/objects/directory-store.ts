@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
-import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodeHasher } from '@kimberlite/node';
+import { nodeHasher, replacePrivateFile } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
 import { catalogObject, isMissing, type ObjectStore, UnreadableObject } from './object-store.ts';
 
@@ -13,13 +13,10 @@ const isObject = (name: string): boolean => name !== 'lost+found' && name !== 'l
 export function directoryStore(path: string): ObjectStore {
   const write: ObjectStore['write'] = async (name, content, signal) => {
     const temporary = join(path, unfinished + name);
-    try {
-      await writeFile(temporary, content, { flush: true, mode: 0o600, signal });
-    } catch (error) {
-      await rm(temporary, { force: true });
-      throw error;
-    }
-    await rename(temporary, join(path, name));
+    await replacePrivateFile(join(path, name), (file) => writeFile(file, content, { signal }), {
+      flush: 'sync',
+      temporary,
+    });
     syncPath(path);
   };
   const readCatalog: ObjectStore['readCatalog'] = async () => {

@@ -1,9 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
 import { fileNames, portsOf, securityKeys } from '@kimberlite/operations';
-import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
+import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 
@@ -87,10 +87,7 @@ function parseCluster(text: string): DevCluster | null {
 export function writeCluster(directory: string, cluster: DevCluster): void {
   mkdirSync(directory, { recursive: true });
   const file = clusterFile(directory);
-  writeFileSync(`${file}.new`, `${JSON.stringify(cluster, null, 2)}\n`);
-  syncPath(`${file}.new`);
-  renameSync(`${file}.new`, file);
-  syncPath(directory);
+  writeAtomically(file, `${JSON.stringify(cluster, null, 2)}\n`, { sync: 'file-and-directory' });
 }
 
 /** The entries that a dev cluster creates, apart from credentials. Any other entry is foreign. */

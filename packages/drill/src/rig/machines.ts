@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { writeAtomically } from '@kimberlite/tooling';
 import { type Hit, type MachineFaults, preloadSource } from './preload.ts';
 
 /** Controls the clock and the disk of each node that is started with `environment`, and of no other process. */
@@ -23,9 +24,7 @@ export class Machines {
 
   /** Replaces the node's faults. A running node notices within milliseconds. */
   set(replica: number, faults: MachineFaults): void {
-    const file = this.file(replica, 'json');
-    writeFileSync(`${file}.new`, JSON.stringify(faults));
-    renameSync(`${file}.new`, file);
+    writeAtomically(this.file(replica, 'json'), JSON.stringify(faults), { sync: 'none' });
   }
 
   /** Returns a function that tells how many such calls the node has made since this call. */

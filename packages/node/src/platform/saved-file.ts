@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '@kimberlite/host';
+import { replacePrivateFile } from './replace-file.ts';
 
 /** The delay before a failed save is retried. The disk may have been full. */
 const retryMs = 10_000;
@@ -76,15 +77,7 @@ export class SavedFile {
   private async replace(text: string): Promise<void> {
     const { directory, name } = this.options;
     if (directory === null) return;
-    const path = join(directory, name);
-    const file = await open(`${path}.new`, 'w', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    await rename(`${path}.new`, path);
+    await replacePrivateFile(join(directory, name), (file) => file.writeFile(text), { flush: 'datasync' });
     // Otherwise a power cut could bring back the previous file.
     const parent = await open(directory, 'r');
     await parent.sync().finally(() => parent.close());

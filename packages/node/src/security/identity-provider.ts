@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FetchedKeys, type Provider, ProviderKeys } from '@kimberlite/auth/verifier';
 import type { Logger } from '@kimberlite/host';
@@ -8,6 +8,7 @@ import type { StatusWarning } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
+import { replacePrivateFile } from '../platform/replace-file.ts';
 
 export interface IdentityProviderOptions {
   readonly config: NodeConfig;
@@ -107,8 +108,9 @@ export class IdentityProvider {
       this.unsaved = null;
       if (fetched === null) return;
       try {
-        await writeFile(`${path}.new`, JSON.stringify({ source, ...fetched }), { mode: 0o600, flush: true });
-        await rename(`${path}.new`, path);
+        await replacePrivateFile(path, (file) => file.writeFile(JSON.stringify({ source, ...fetched })), {
+          flush: 'sync',
+        });
       } catch (error) {
         this.logger.write('warn', `cannot save the identity provider's keys to ${fileName}`, { error: String(error) });
         // The older file may hold a key that has been withdrawn.

@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { decodeTextFile, explainProblems, parseConfigText } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
+import { fail, writeAtomically } from '@kimberlite/tooling';
 import { configFile, keyPairFiles, permitFile, permits, sharedFiles } from './pod-files.ts';
 
 export interface CopyOptions {
@@ -56,9 +56,6 @@ function withSettings(text: string, name: string, settings: CopyOptions['setting
 function replace(path: string, text: string | null): boolean {
   if ((existsSync(path) ? readFileSync(path, 'utf8') : null) === text) return false;
   if (text === null) rmSync(path);
-  else {
-    writeFileSync(`${path}.new`, text, { mode: 0o600 });
-    renameSync(`${path}.new`, path);
-  }
+  else writeAtomically(path, text, { sync: 'none', mode: 0o600 });
   return true;
 }

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isEmptyDirectory } from '@kimberlite/backup';
 import type { NodeConfig } from '@kimberlite/node';
-import { fail, reportOf } from '@kimberlite/tooling';
+import { fail, reportOf, syncPath } from '@kimberlite/tooling';
 import { manual, permitFile } from './pod-files.ts';
 import type { Origin, VolumeRecord } from './volume-record.ts';
 
@@ -139,7 +139,7 @@ async function found(options: PrepareOptions): Promise<void> {
   }
   await rm(dataDir, { recursive: true, force: true });
   await rename(staged, dataDir);
-  await syncDirectory(dirname(dataDir));
+  syncPath(dirname(dataDir));
   log(`Initialized one of ${describe(own)}.`);
 }
 
@@ -154,13 +154,4 @@ function emptyVolume(replica: number, hadVolume: boolean): Error {
     `If its volume is lost, apply \`kimberlite kubernetes secrets --recover ${replica}\`. For a new member, use --join ${replica}.\n` +
       `If most volumes are lost, restore a backup. See ${manual}#lost-volume.`,
   );
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
