@@ -1,6 +1,7 @@
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { entryPoints, writeEntryPoint } from './entry-points.ts';
+import { completeLicences } from './licences.ts';
 import { readManifest, writeManifest } from './manifest.ts';
 import { vendor } from './vendor.ts';
 
@@ -15,7 +16,8 @@ export function writeClientPackage(repository: string, destination: string): voi
     writeEntryPoint(dist, entry, entryPoints[entry]);
   // Without a manifest here, an import would resolve to the enclosing package of the same name.
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');
-  vendor([source], dist, ({ name, path }) => !typesOnly.test(name) || path.endsWith('.d.ts'));
+  const copies = vendor([source], dist, ({ name, path }) => !typesOnly.test(name) || path.endsWith('.d.ts'));
+  completeLicences(repository, copies);
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
   const readme = readFileSync(join(source, 'README.md'), 'utf8');
@@ -26,6 +28,8 @@ export function writeClientPackage(repository: string, destination: string): voi
     version,
     description,
     license,
+    // npm would restrict a scoped package to its owners.
+    publishConfig: { access: 'public' },
     type: 'module',
     engines: readManifest(repository).engines,
     peerDependencies,

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { vendor, withDependencies } from './vendor.ts';
+import { completeLicences } from './licences.ts';
+import { locate, vendor, withDependencies } from './vendor.ts';
 
 /** What the bundle reads from its packages at run time, and the types of the entry points that need Node. */
 const besideBundle: Readonly<Record<string, RegExp>> = {
@@ -19,11 +20,14 @@ const notices = /^package\.json$|(^|\/)(licen[cs]e|copying|(copyright)?notice)[^
 export function vendorFullPackage(repository: string, root: string = repository): void {
   const packages = (...names: string[]): string[] => names.map((name) => join(repository, 'packages', name));
   const forBrowsers = withDependencies(packages('client', 'functions', 'machine'));
-  vendor(
-    packages('cli', 'testing', 'better-auth'),
+  // `vendor` skips optional dependencies, but this one is in the bundle.
+  const colors = locate('@colors/colors', locate('cli-table3', join(repository, 'packages/cli')));
+  const copies = vendor(
+    [...packages('cli', 'testing', 'better-auth'), colors],
     join(root, 'dist'),
     ({ name, source, path }) => forBrowsers.has(source) || (besideBundle[name] ?? notices).test(path),
   );
+  completeLicences(repository, copies);
   // The simulator finds its worker by the name of its package.
   const worker = join(root, 'dist/node_modules/@kimberlite/sim/dist/front-end/worker.js');
   mkdirSync(dirname(worker), { recursive: true });

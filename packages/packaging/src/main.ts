@@ -9,19 +9,33 @@ import { writeClientPackage } from './client-package.ts';
 import { writeRootEntryPoints } from './entry-points.ts';
 import { vendorFullPackage } from './full-package.ts';
 import { undoGlobalLink } from './global-link.ts';
+import { readManifest } from './manifest.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
+
+function npm(...args: string[]): number {
+  const { status, error } = spawnSync('npm', args, { stdio: 'inherit' });
+  if (error !== undefined) throw error;
+  return status ?? 1;
+}
 
 function packClient(npmFlags: readonly string[]): number {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-client-'));
   try {
     writeClientPackage(repository, directory);
-    const { status, error } = spawnSync('npm', ['pack', directory, ...npmFlags], { stdio: 'inherit' });
-    if (error !== undefined) throw error;
-    return status ?? 1;
+    return npm('pack', directory, ...npmFlags);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Writes both tarballs to the current directory, and lets npm check them without publishing. Returns the exit code. */
+function packRelease(): number {
+  const { version } = readManifest(repository);
+  // npm would list thousands of files.
+  const quiet = '--loglevel=warn';
+  const check = (name: string): number => npm('publish', '--dry-run', '--offline', quiet, `./${name}-${version}.tgz`);
+  return npm('pack', repository, quiet) || packClient([quiet]) || check('kimberlite') || check('kimberlite-client');
 }
 
 const [step, ...flags] = process.argv.slice(2);
@@ -41,6 +55,9 @@ switch (step) {
   case 'pack-client':
     process.exitCode = packClient(flags);
     break;
+  case 'pack-release':
+    process.exitCode = packRelease();
+    break;
   default:
-    throw new Error(`unknown packaging step "${step}"; use entry-points, prepare, vendor or pack-client`);
+    throw new Error(`unknown packaging step "${step}"; use entry-points, prepare, vendor, pack-client or pack-release`);
 }

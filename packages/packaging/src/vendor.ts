@@ -14,6 +14,12 @@ const unusedFiles: Readonly<Record<string, RegExp>> = {
 /** Whether to ship a file. `source` is the directory of its package, and `path` is relative to that, with slashes. */
 export type FileFilter = (file: { readonly name: string; readonly source: string; readonly path: string }) => boolean;
 
+/** A package's directory in the checkout, and that of its copy. */
+export interface Vendored {
+  readonly source: string;
+  readonly target: string;
+}
+
 /** The source directory of each package, by name. */
 type Sources = Map<string, string>;
 
@@ -25,13 +31,15 @@ export function vendor(
   packageDirectories: readonly string[],
   destination: string,
   ships: FileFilter = () => true,
-): void {
+): readonly Vendored[] {
+  const copies: Vendored[] = [];
   const modules = join(destination, 'node_modules');
   const topLevel: Sources = new Map();
 
   const place = (name: string, source: string, parent: string, nested: Sources): void => {
     const target = join(parent, name);
     copyPackage(source, target, ships);
+    copies.push({ source, target });
     const visible = new Map(nested);
     // Choose every location before descending: a nested copy also shadows the top level for its siblings.
     const steps = dependenciesOf(source).flatMap(([dependency, directory]) => {
@@ -51,6 +59,7 @@ export function vendor(
   const roots = packageDirectories.map((path) => [readManifest(path).name, realpathSync(path)] as const);
   for (const [name, source] of roots) topLevel.set(name, source);
   for (const [name, source] of roots) place(name, source, modules, new Map());
+  return copies;
 }
 
 /** The directories of these packages, and of all that they need at run time. */
@@ -65,7 +74,7 @@ function dependenciesOf(source: string): [name: string, directory: string][] {
 }
 
 /** `require.resolve` cannot do this, because a package's `exports` may hide its manifest. */
-function locate(name: string, dependent: string): string {
+export function locate(name: string, dependent: string): string {
   for (let directory = dependent; directory !== dirname(directory); directory = dirname(directory)) {
     const candidate = join(directory, 'node_modules', name);
     if (existsSync(candidate)) return realpathSync(candidate);

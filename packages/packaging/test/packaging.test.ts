@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { undoGlobalLink } from '../src/global-link.ts';
+import { completeLicences } from '../src/licences.ts';
 import { writeManifest } from '../src/manifest.ts';
 import { vendor } from '../src/vendor.ts';
 
@@ -49,6 +50,16 @@ test('the output of a deleted source file is left out, and bundles are kept', ()
 test('a missing dependency stops the packaging', () => {
   put('app', 'app', 'absent');
   expect(() => vendor([join(root, 'app')], join(root, 'out'))).toThrow('needs absent');
+});
+
+test('a library gets the text of its licence from its README, and stops the packaging if it has none', () => {
+  put('app', 'app');
+  const copies = vendor([join(root, 'app')], join(root, 'out'));
+  writeFileSync(join(root, 'app/README.md'), 'Licence: MIT');
+  expect(() => completeLicences(root, copies)).toThrow('app lacks the text of its licence');
+  writeFileSync(join(root, 'app/README.md'), 'Permission is hereby granted, free of charge, to any person');
+  completeLicences(root, copies);
+  expect(readdirSync(join(root, 'out/node_modules/app'))).toContain('LICENSE');
 });
 
 test('only the global link to the clone of a git install is undone', () => {

@@ -67,6 +67,12 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     expect(messages).toEqual([]);
   });
 
+  test('has a manifest that npm publishes for everyone', () => {
+    const manifest = JSON.parse(readFileSync(join(project.path, 'node_modules', packageName, 'package.json'), 'utf8'));
+    expect(manifest.private).toBeUndefined();
+    if (packageName.startsWith('@')) expect(manifest.publishConfig).toEqual({ access: 'public' });
+  });
+
   // It compiles every entry point in four modes, which takes minutes on a busy host.
   test('passes arethetypeswrong in every resolution mode', { timeout: 600_000 }, async () => {
     const result = await checkPackage(createPackageFromTarballData(tarball()));
@@ -196,6 +202,16 @@ test('only the libraries of the SDK have modules beside the bundle, and the othe
   const withCode = new Set(files.filter((path) => /\.[cm]?js$/.test(path)).map((path) => path.split('/')[0]));
   expect([...withCode].sort()).toEqual(['@kimberlite', 'croner', 'msgpackr', 'ws', 'zod']);
   expect(files).toContain('pino/LICENSE');
+  // esbuild puts the path of each module into a comment before it.
+  const bundled = files
+    .filter((path) => path.startsWith('@kimberlite/cli/dist/bundle/'))
+    .flatMap((path) => [
+      ...readFileSync(join(modules, path), 'utf8').matchAll(/\/\/ \S+\/node_modules\/((@[^/]+\/)?[^/]+)/g),
+    ])
+    .map(([, name]) => name);
+  const licensed = files.map((path) => /((@[^/]+\/)?[^/]+)\/(licen[cs]e|copying)[^/]*$/i.exec(path)?.[1]);
+  expect(bundled).toContain('pino');
+  expect([...new Set(bundled)].filter((name) => !licensed.includes(name))).toEqual([]);
 });
 
 test.each(['functions', 'machine', 'machine-client'])('kimberlite/%s bundles for a browser', async (name) => {
