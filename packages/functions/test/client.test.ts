@@ -143,10 +143,13 @@ it('connects a client that only calls functions', async () => {
 it('schedules a mutation once and on a cron schedule', async () => {
   const { tenant, api } = await newTenant();
   const at = new Date('2020-01-01');
-  const { dueAt, skipped } = await tenant.schedule('daily', { cron: '0 3 * * *', timeZone: 'Asia/Tokyo' }, 'tick', {
+  // Half a day ahead, so that it is never due during the test. Tokyo is nine hours ahead of UTC.
+  const hour = (new Date().getUTCHours() + 12) % 24;
+  const cron = `0 ${(hour + 9) % 24} * * *`;
+  const { dueAt, skipped } = await tenant.schedule('daily', { cron, timeZone: 'Asia/Tokyo' }, 'tick', {
     at,
   });
-  expect([new Date(dueAt / 1000).getUTCHours(), skipped]).toEqual([18, false]);
+  expect([new Date(dueAt / 1000).getUTCHours(), skipped]).toEqual([hour, false]);
   await tenant.schedule('once', { at }, 'tick', { at });
   await expect.poll(() => api.all(), { timeout: 20_000 }).toEqual([at.toJSON()]);
   await expect(tenant.schedule('t', { cron: 'often' }, 'tick', { at })).rejects.toMatchObject({

@@ -3,13 +3,15 @@ import { scheduleCrons } from '@kimberlite/functions/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '../src/index.ts';
 
+/** Hours away in both time zones, so that only `advanceTime` makes it due. */
+const cron = `0 ${(new Date().getUTCHours() + 12) % 24} * * *`;
 const runs = new Set();
 const app = defineFunctions({
   note: mutation(z.string(), (_, text) => void runs.add(text), { role: 'timer' }),
-  byHand: mutation(z.any(), ({ tx }) => checked(tx).schedule('gone', { cron: '0 3 * * *' }, 'note', 'by hand')),
+  byHand: mutation(z.any(), ({ tx }) => checked(tx).schedule('gone', { cron }, 'note', 'by hand')),
   read: query(z.any(), () => 1),
 });
-const job = (input, more) => ({ cron: '0 3 * * *', mutation: 'note', input, ...more });
+const job = (input, more) => ({ cron, mutation: 'note', input, ...more });
 
 test('jobs are added, changed and removed, and other timers stay as they are', async () => {
   const db = await startDatabase({ functions: app });

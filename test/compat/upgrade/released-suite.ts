@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonTestResults } from 'vitest/node';
+import { cronInMonths } from '../../support/calendar.ts';
 import { repository } from '../../support/files.ts';
 import { startProcess } from '../../support/process.ts';
 import type { Release } from '../release/releases.ts';
@@ -31,6 +32,13 @@ const alsoPublic = [
 
 /** What the copy takes from the release. The manifests stay, because they describe what is installed. */
 const testCode = /^((packages\/[\w-]+|sim)\/test\/|test\/(e2e|support|compat)\/|vitest\.config\.ts$)/;
+
+/** Fixed dates that would make a release's test fail when they come. The copy gets dates relative to today instead. */
+const fixedDates = [
+  ['test/e2e/watch/messages-timers.test.ts', "new Date('2030-01-01T00:00Z')", 'new Date(Date.now() + 86_400_000)'],
+  ['packages/cli/test/tenant-timers.test.ts', '0 3 29 2 *', cronInMonths(6)],
+  ['test/e2e/functions/deploy.test.ts', '0 0 1 7 *', cronInMonths(6)],
+] as const;
 
 const git = (...args: string[]): string[] =>
   execFileSync('git', args, { cwd: repository, encoding: 'utf8', maxBuffer: 2 ** 26 })
@@ -65,6 +73,10 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   const archive = join(root, 'tests.tar');
   git('archive', '--output', archive, commit, ...replaced);
   execFileSync('tar', ['-xf', archive, '-C', root]);
+  for (const [file, fixed, relative] of fixedDates) {
+    const path = join(root, file);
+    if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(fixed, relative));
+  }
 }
 
 /** Runs one file of the copy. A failure outside its tests, such as a failed import, is an outcome with an empty name. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { cronInMonths } from '../../support/calendar.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cli } from '../../support/cli.ts';
 import { startDev } from '../../support/dev.ts';
@@ -60,10 +61,10 @@ test('dev --tenant keeps the tables current, and shows what handlers log', async
   expect(await reload(moduleWith(`body: 'text', stars: 'int?'`, steps))).toMatch(/add column notes\.stars.*Reloaded/s);
   expect(JSON.parse((await run('call', 'all', '--tenant', '7')).out)).toEqual([{ id: 1, body: text, stars: null }]);
 
-  const crons = `export const crons = defineCrons(app, { yearly: { cron: '0 0 1 7 *', mutation: 'add' } });`;
+  const crons = `export const crons = defineCrons(app, { yearly: { cron: '${cronInMonths(6)}', mutation: 'add' } });`;
   save(moduleWith(`body: 'text', stars: 'int?'`, steps + crons), 'next.ts');
   expect(await run('migrate', 'next.ts', '--tenant', '7')).toMatchObject({ out: 'add cron job yearly\n' });
-  const changed = moduleWith(`body: 'text', stars: 'int?'`, steps + crons.replace('1 7', '1 8'));
+  const changed = moduleWith(`body: 'text', stars: 'int?'`, steps + crons.replace('0 0 1', '0 0 2'));
   expect(await reload(changed)).toMatch(/change cron job yearly.*Reloaded/s);
 
   const grant = ['--key', '.kimberlite/signing-key.pem', '--role', 'admin', '--tenant', '7'];

@@ -7,6 +7,7 @@ import { connectTo } from '@kimberlite/tooling';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { deployEndpoints } from '../../../packages/cli/src/cluster-access.ts';
 import { switchRelease } from '../../../packages/cli/src/deploy/switch-release.ts';
+import { cronInMonths } from '../../support/calendar.ts';
 import { cli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 import { HostedCluster } from '../security/hosted-cluster.ts';
@@ -35,7 +36,7 @@ const app = defineFunctions({
   page: route('GET /visit', async ({ call }) => (await call('visit', {}), new Response(label(${version}))), { public: true }),
 });
 export default app;
-export const crons = defineCrons(app, { job${version}: { cron: '0 0 1 7 *', mutation: 'visit', input: {} } });`;
+export const crons = defineCrons(app, { job${version}: { cron: '${cronInMonths(6)}', mutation: 'visit', input: {} } });`;
 
 test('an application is deployed, changed and rolled back, and survives the loss of nodes', async () => {
   const cluster = await (await HostedCluster.init('--deploys')).startAll();

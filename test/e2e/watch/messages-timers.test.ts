@@ -30,7 +30,7 @@ async function take(messages: Subscription, count: number): Promise<Message[]> {
 test('messages and a timer arrive once, through the loss of each node and a full restart', async () => {
   const tenant = db.tenant(1);
   const [bids, direct] = [take(tenant.subscribe('bids'), 5), take(tenant.inbox('ada'), 2)];
-  const at = new Date('2030-01-01T00:00Z');
+  const at = new Date(Date.now() + 86_400_000);
   await tenant.table(lots).insert({ id: 1, closes: 0 });
   await tenant.send('bob', 'not for ada');
   const { position, timestamp } = await tenant.publish('bids', { bid: 0 });
