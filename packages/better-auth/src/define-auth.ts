@@ -16,6 +16,9 @@ const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, 
 /** The node lets any origin reach these paths. It is no option of `route`, because a node of release 0.5.0 would refuse that. */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
+/** The node lets this route go on calling after it has signed out the token of its own request. */
+const endsSessionsMark = Symbol.for('kimberlite.endsSessions');
+
 const contexts = new AsyncLocalStorage<Context>();
 
 function currentContext(): Context {
@@ -105,6 +108,7 @@ export function defineAuth<Options extends AuthOptions>(
     functions: {
       auth: Object.assign(route(`ALL ${basePath}/*`, handle, { public: true }), {
         [callbacksMark]: callbackPaths.map((path) => basePath + path),
+        [endsSessionsMark]: true,
       }),
       authToken: route(`GET ${basePath}/kimberlite-token`, giveToken, { public: true }),
       ...storeFunctions(tables),

@@ -44,8 +44,8 @@ export async function startAccounts(options = {}, edition?: '0.6') {
   function browser() {
     const jar = new Map<string, string>();
     const cookie = () => [...jar.values()].join('; ');
-    async function send(path: string, body?: object) {
-      const headers = { origin: db.url, cookie: cookie() };
+    async function send(path: string, body?: object, more = {}) {
+      const headers = { origin: db.url, cookie: cookie(), ...more };
       const response = await (body
         ? post(`/api/auth/${path}`, body, headers)
         : fetch(`${db.url}/api/auth/${path}`, { headers }));

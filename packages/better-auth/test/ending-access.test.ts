@@ -122,3 +122,20 @@ test.each(['enable', 'disable'])('the session that two-factor/%s renews does not
   password.verify = async (given) => (await end.reset(), verify(given));
   expect([(await other.send(`two-factor/${path}`, ada)).status, await count()]).toEqual([200, 0]);
 });
+
+test.each([
+  ['sign-out', {}, { session: 0, user: 1 }],
+  ['delete-user', {}, { session: 0, user: 0 }],
+  [
+    'change-password',
+    { currentPassword: ada.password, newPassword, revokeOtherSessions: true },
+    { session: 1, user: 1 },
+  ],
+])('%s finishes although it revokes the token of its own request', async (path, body, left) => {
+  const { enter, rowsOf, statusOf } = await startAccounts();
+  const tab = await enter('up');
+  const token = await tab.token();
+  expect((await tab.send(path, body, { authorization: `Bearer ${token}` })).status).toBe(200);
+  expect({ session: (await rowsOf('session')).length, user: (await rowsOf('user')).length }).toEqual(left);
+  expect(await statusOf(token)).toBe(401);
+});

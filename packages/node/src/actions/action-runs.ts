@@ -61,6 +61,17 @@ const bytesOf = ({ job: { input }, route }: RunRequest): number =>
 const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
   asking > 0 || performance.now() - mutatedMs < signOutGraceMs;
 
+/** The route of `kimberlite/better-auth` has this mark. */
+const endsSessionsMark = Symbol.for('kimberlite.endsSessions');
+
+/**
+ * better-auth makes further calls after it has deleted a session, as when it deletes a user. If the request carries that session's
+ * token, aborting would leave this work half done. The route is public and takes its authority from the cookie, so it may go on
+ * calling once a mutation has shown that the token was valid.
+ */
+const mayFinishSignOut = ({ definition, mutatedMs }: Run): boolean =>
+  endsSessionsMark in definition && performance.now() - mutatedMs < signOutGraceMs;
+
 const hasExpired = ({ expiresAtMs }: Run, graceMs = 0): boolean =>
   expiresAtMs !== undefined && Date.now() - graceMs >= expiresAtMs;
 
@@ -210,7 +221,8 @@ export class ActionRuns {
     if (message.type === 'idle') return this.memory.noteIdle(run);
     if (message.type === 'spooled') return run.hasBody ? this.memory.noteSpooled(run) : undefined;
     if (message.type === 'dropped') return run.route?.refuse(tooManyUnread());
-    if (!this.keepsAccess(run, message.type === 'part' && mayHaveSignedOut(run))) return;
+    run.finishesSignOut = 'asked' in message && message.asked.type !== 'sign' && mayFinishSignOut(run);
+    if (!this.keepsAccess(run, run.finishesSignOut || (message.type === 'part' && mayHaveSignedOut(run)))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
     // A stream of events could otherwise follow the data long after its token has expired.

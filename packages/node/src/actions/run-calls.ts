@@ -25,9 +25,10 @@ const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined
 /** Queries that a run has in flight. Each is a flight of its own, so this bounds what a node's runs send to the primary at once. */
 const queriesMax = 32;
 
-function senderOf(run: RunRequest, token: string | undefined): Sender {
+function senderOf(run: RunRequest, token: string | undefined, ignoresSignOut: boolean): Sender {
   const { address, runId } = run.job;
-  const caller = token === undefined ? runCaller(run) : token === '' ? visitorAt(address ?? runId) : undefined;
+  const caller =
+    token === undefined ? runCaller(run, ignoresSignOut) : token === '' ? visitorAt(address ?? runId) : undefined;
   return { token: token || undefined, caller, address: address ?? 'started', isEncrypted: false, isOfRun: true };
 }
 
@@ -53,17 +54,21 @@ export class RunCalls {
     try {
       if (question.type === 'sign') return this.sign(run, question.options, question.seenUs).catch(invalid);
       if (question.type === 'secret') return this.options.signer.derivedSecret(run.job.tenantId).then(ok, invalid);
-      return Promise.resolve(refusalOf(question) ?? this.call(run, question));
+      return Promise.resolve(refusalOf(question) ?? this.call(run, question, run.finishesSignOut));
     } catch (error) {
       return Promise.resolve(invalid(error));
     }
   }
 
   /** A run's calls take effect in the order in which it makes them, also if it does not await them. */
-  private call(run: RunRequest, { name, input, idempotencyKey, retryRejected, token }: Call): Promise<Reply> {
+  private call(
+    run: RunRequest,
+    { name, input, idempotencyKey, retryRejected, token }: Call,
+    ignoresSignOut = false,
+  ): Promise<Reply> {
     const gateway = this.options.gateway();
     const deadlineMs = performance.now() + defaultTiming.callTimeoutMs;
-    const to = { sender: senderOf(run, token?.trim()), tenantId: run.job.tenantId, deadlineMs };
+    const to = { sender: senderOf(run, token?.trim(), ignoresSignOut), tenantId: run.job.tenantId, deadlineMs };
     const send = (): Promise<FunctionResult> =>
       gateway.call(to, { name, input, idempotencyKey, retryRejected, level: linearizable });
     const { begins, results } = this.stageFor(run, gateway.isMutation(name), token);

@@ -38,6 +38,8 @@ export interface RunRequest {
   readonly route?: RouteCaller | undefined;
   /** `RunCalls` keeps it here, because a `WeakMap` would carry each result through a collection. */
   lastStage?: Stage | undefined;
+  /** Set while the run's calls are exempt from a sign-out of its token. An operator's revocation still ends them. */
+  readonly finishesSignOut?: boolean;
 }
 
 /** A class, because V8 may come to allocate a literal in the old generation, where each run would keep its whole request alive. */
@@ -64,6 +66,7 @@ export class Run implements RunRequest {
   asking = 0;
   /** When its last mutation ended. */
   mutatedMs: number = -Infinity;
+  finishesSignOut = false;
   begun: { readonly process: ActionProcess; readonly atMs: number } | null = null;
 
   constructor(id: number, request: RunRequest, resolve: Run['resolve']) {

@@ -10,7 +10,7 @@ interface Run {
  * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an unrestricted caller.
  * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
  */
-export function runCaller({ job, holder }: Run): Caller {
+export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller {
   const { id, role, issuer } = job.caller;
   const lacksSubject = holder === undefined ? id === 'anonymous' : holder.subject === null;
   const token = holder?.isPerCall === true ? holder : undefined;
@@ -32,6 +32,7 @@ export function runCaller({ job, holder }: Run): Caller {
   if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
   if (token !== undefined) caller.isPerCall = true;
   if (token?.tables) caller.internalTables = token.tables;
-  if (holder?.signIn) caller.signIn = holder.signIn;
+  // Only the tenant that `signIn` names can sign the token out.
+  if (holder?.signIn) caller.signIn = ignoresSignOut ? { ...holder.signIn, tenantId: null } : holder.signIn;
   return caller;
 }
