@@ -26,6 +26,8 @@ export const editionChanges = {
   'guarded-deploys': { since: '0.6', summary: 'A deploy or rollback that breaks a release needs `--force`' },
   'upsert-keeps-columns': { since: '0.6', summary: 'An upsert keeps columns that its definition lacks' },
   'stopped-releases': { since: '0.6', summary: 'A replaced release stops' },
+  'exact-values': { since: '0.6', summary: 'A typed table returns only values of its types' },
+  'sql-nulls': { since: '0.6', summary: "Untyped tables follow SQL's null rules" },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
 /** @internal */

@@ -37,7 +37,7 @@ export class Transaction {
   }
 
   table(table: string | TableDefinition): TableHandle {
-    return new TableHandle(this.#session, preparedTable(table));
+    return new TableHandle(this.#session, preparedTable(table, this.#session.tables.nulls));
   }
 
   publish(topic: string, message: unknown): void {

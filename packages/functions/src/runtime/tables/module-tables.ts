@@ -72,6 +72,10 @@ export class ModuleTables {
   readonly id = ++modules;
   /** Whether an upsert keeps the columns that its definition lacks. */
   readonly keepsUnknownColumns: boolean;
+  /** Whether a typed table refuses every value that its definition's TypeScript type excludes. */
+  readonly hasExactValues: boolean;
+  /** The null rule of tables that a handler uses by name. */
+  readonly nulls: 'sql' | 'lowest';
   /** The exported definitions, which also stand for tables that a handler uses by name. */
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   private readonly schema: ExportedSchema;
@@ -84,6 +88,8 @@ export class ModuleTables {
 
   constructor(functions: object) {
     this.keepsUnknownColumns = editionHas(functions, 'upsert-keeps-columns');
+    this.hasExactValues = editionHas(functions, 'exact-values');
+    this.nulls = editionHas(functions, 'sql-nulls') ? 'sql' : 'lowest';
     this.schema = exportedSchemaOf(functions);
     this.definitions = new Map(this.schema.tables.map((table) => [table.name, table]));
   }

@@ -25,15 +25,18 @@ import type { Session } from './session.ts';
 // What all calls of handlers on one table share. A termination can interrupt any method, so a cache takes only finished entries.
 
 /** The conversions of a table without a definition. */
-const untypedMapping: RowMapping = {
-  input: (input) => convertInput(input, untyped),
+const untypedMapping = (conversion: typeof untyped): RowMapping => ({
+  input: (input) => convertInput(input, conversion),
   output: () => (row) => row,
   changes: () => (change) => change,
   queryTypes: () => undefined,
   writeTypes: () => undefined,
   isSettled: () => true,
   generatedKey: undefined,
-};
+});
+
+const untypedMappings = { lowest: untypedMapping(untyped), sql: untypedMapping({ ...untyped, isSql: true }) };
+type NullRule = keyof typeof untypedMappings;
 
 export class PreparedTable {
   readonly name: string;
@@ -54,9 +57,9 @@ export class PreparedTable {
   /** The latest result of `plainReader`. */
   private plain: { readonly moduleId: number; readonly reader: RowReader } | null = null;
 
-  constructor(table: string | TableDefinition) {
+  constructor(table: string | TableDefinition, nulls: NullRule) {
     const isUntyped = typeof table === 'string';
-    this.mapping = isUntyped ? untypedMapping : schemaMapping(table, {}, { acceptsTypes: true });
+    this.mapping = isUntyped ? untypedMappings[nulls] : schemaMapping(table, {}, { acceptsTypes: true });
     this.name = isUntyped ? table : table.name;
     this.keyColumns = isUntyped ? [] : table.primaryKey;
     this.layout = isUntyped ? null : layoutOf(table);
@@ -125,13 +128,15 @@ export class PreparedTable {
 
 /** Names that are kept. The bound matters only if a handler takes them from its input. */
 const namesMax = 1_024;
-const byName = new Map<string, PreparedTable>();
+const byRuleAndName: Readonly<Record<NullRule, Map<string, PreparedTable>>> = { lowest: new Map(), sql: new Map() };
 const byDefinition = new WeakMap<TableDefinition, PreparedTable>();
 
-export function preparedTable(table: string | TableDefinition): PreparedTable {
+/** `nulls` applies to a name. A definition always has SQL's rule. */
+export function preparedTable(table: string | TableDefinition, nulls: NullRule = 'lowest'): PreparedTable {
+  const byName = byRuleAndName[nulls];
   const known = typeof table === 'string' ? byName.get(table) : byDefinition.get(table);
   if (known !== undefined) return known;
-  const prepared = new PreparedTable(table);
+  const prepared = new PreparedTable(table, nulls);
   if (byName.size === namesMax) byName.clear();
   if (typeof table !== 'string') byDefinition.set(table, prepared);
   else if (isName(table)) byName.set(table, prepared);

@@ -33,6 +33,7 @@ import { keyQuery, needsVersion } from '@kimberlite/wire';
 import { reject } from '../../define-functions.ts';
 import { ofPage } from '../../paginate.ts';
 import type { Page } from '../../table-types.ts';
+import { refuseBigints, withoutMicroseconds } from './exact-values.ts';
 import { sameNames } from './module-tables.ts';
 import type { PreparedTable } from './prepared-table.ts';
 import { RenamedCall } from './renamed-call.ts';
@@ -60,6 +61,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const enteredMs = session.enter();
     try {
       const row = this.#get(key, options?.select);
+      if (row !== null) this.#checkInts(row);
       session.ids?.noteRow(row);
       return row;
     } catch (error) {
@@ -155,6 +157,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { rows: found, cursor } =
       renamed === null ? session.take(session.reader.query(query)) : this.#readRenamed(query, renamed);
     const rows = this.#shownRows(found, query, renamed);
+    if (session.tables.hasExactValues) for (const row of rows) this.#checkInts(row, query);
     return cursor === undefined ? { rows } : { rows, cursor };
   }
 
@@ -207,12 +210,22 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
 
   /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
   #expect(types: ExpectedTypes | undefined, renamed: RenamedCall | null = null): void {
-    const problem = types && this.#session.reader.typesProblem?.(renamed?.types(types) ?? types);
+    if (types === undefined) return;
+    const { reader, tables } = this.#session;
+    const expected = tables.hasExactValues ? withoutMicroseconds(types) : types;
+    const problem = reader.typesProblem?.(renamed?.types(expected) ?? expected);
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
   #checkLoose({ tables, error }: LooseValue): void {
-    if (tables().some((name) => this.#session.reader.isAltered?.(name))) throw error();
+    const session = this.#session;
+    if (session.tables.hasExactValues || tables().some((name) => session.reader.isAltered?.(name))) throw error();
+  }
+
+  #checkInts(row: Row, query?: Query): Row {
+    const { layout } = this.#table;
+    if (this.#session.tables.hasExactValues && layout !== null) refuseBigints(row, layout, query);
+    return row;
   }
 
   /** Writes one row without building a command. Null means that nothing has happened, and the call needs `#write`. */
@@ -257,10 +270,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const stored = this.#session.reader.table?.(this.#table.name);
     const isPlain = stored !== undefined && this.#table.plainReader(stored, this.#session) !== null;
     if (isPlain && 'row' in result && !('$expiresAt' in result.row))
-      return { row: this.#table.withDatesIn(result.row) };
+      return { row: this.#checkInts(this.#table.withDatesIn(result.row)) };
     const convert = this.#table.mapping.output(returnedShape(returning), this.#checkLoose.bind(this));
-    if ('row' in result) return { row: convert(result.row) };
-    return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
+    if ('row' in result) return { row: this.#checkInts(convert(result.row)) };
+    return 'rows' in result ? { ...result, rows: result.rows.map((row) => this.#checkInts(convert(row))) } : result;
   }
 
   #apply(draft: Draft): CommandResult | undefined {

@@ -1,0 +1,57 @@
+import { KimberliteError, type layoutOf } from '@kimberlite/client/internal';
+import { type ExpectedTypes, type Row, typeSet } from '@kimberlite/kernel';
+
+// Without an edition, a typed table can return a value that its type excludes, such as a bigint for an `int`, whose type is `number`.
+// The handler then computes a wrong result, or fails far from the cause. In the edition, the read fails and names the column.
+
+type Layout = ReturnType<typeof layoutOf>;
+
+/** The members of a query that add members to its rows. */
+interface Shape {
+  readonly select?: readonly string[] | undefined;
+  readonly groupBy?: readonly unknown[] | undefined;
+  readonly aggregates?: object | undefined;
+  readonly computed?: object | undefined;
+  readonly with?: Readonly<Record<string, Shape | true | undefined>> | undefined;
+}
+
+const wholeRow: Shape = {};
+const microseconds = typeSet('microseconds');
+
+const mapValues = <T>(record: Readonly<Record<string, T>>, map: (value: T) => T): Record<string, T> =>
+  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]));
+
+/** The same types, except that numbers and timestamps do not stand for each other. */
+export const withoutMicroseconds = (types: ExpectedTypes): ExpectedTypes =>
+  mapValues(types, (columns) => mapValues(columns, (set) => set & ~microseconds));
+
+/** False for a column that a newer release has added, which the handler does not use. */
+const isTyped = (name: string, layout: Layout, { select = [], groupBy = [], aggregates, computed }: Shape): boolean =>
+  layout.types.has(name) ||
+  [...select, ...groupBy].includes(name) ||
+  Object.hasOwn({ ...aggregates, ...computed }, name);
+
+const beyondNumbers = (table: string, column: string): KimberliteError =>
+  new KimberliteError({
+    code: 'TypeMismatch',
+    message: `"${column}" of table "${table}" is an integer beyond 2^53, which a number cannot hold; define its column as decimal, or read it as a bigint with tx.table('${table}')`,
+    retryable: false,
+    outcome: 'not-applied',
+    details: { table, column, expected: 'int' },
+  });
+
+/** Throws if a converted row, or one of its related rows, has a bigint. */
+export function refuseBigints(row: Row, layout: Layout, shape: Shape = wholeRow): void {
+  for (const name in row) {
+    if (typeof row[name] === 'bigint' && isTyped(name, layout, shape))
+      throw beyondNumbers(layout.definition.name, name);
+  }
+  for (const name in shape.with) {
+    const related = layout.related(name);
+    const level = shape.with[name];
+    const member = row[name] as Row | Row[] | null | undefined;
+    if (related === undefined || typeof member !== 'object' || member === null) continue;
+    for (const each of Array.isArray(member) ? member : [member])
+      refuseBigints(each, related, level === true ? wholeRow : level);
+  }
+}
