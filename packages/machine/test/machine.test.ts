@@ -1,7 +1,7 @@
 import type { Caller } from '@kimberlite/base';
 import { sha256Hasher } from '@kimberlite/base';
 import { type ClientMessage, decodeOutcomes, packStable } from '@kimberlite/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   type AnyMachine,
   type ApplyContext,
@@ -129,6 +129,19 @@ test('a timer whose command throws is dropped', () => {
   replica.call('run');
   replica.nowUs += 1;
   expect([replica.propose().alerts.length, replica.machine.due?.(replica.state)]).toEqual([1, null]);
+});
+
+test("a timer's error is reported, but not as a mistake", () => {
+  const replica = running((state, { caller }) =>
+    caller ? { state, effects: [setTimer('a', { at: 0 }, { type: 'run' })] } : { error: 'Closed' },
+  );
+  replica.call('run');
+  replica.nowUs += 1;
+  const apply = vi.spyOn(replica, 'apply');
+  expect(replica.propose().alerts).toEqual([]);
+  expect(apply.mock.results[0]?.value.effects).toEqual([
+    { type: 'TriggerAlert', alert: 'TimerDeclined', message: expect.stringMatching(/timer "a".*error "Closed"/) },
+  ]);
 });
 
 describe('messages', () => {

@@ -105,6 +105,11 @@ class Run {
     const run = this.attempt(type, fields, null);
     if (run.type === 'applied') this.commit(run);
     else if (run.type === 'invalid') this.alert(`timer ${JSON.stringify(timer.name)} is invalid: ${run.problem}`);
+    else if (run.type === 'declined') {
+      const error = (run.json ?? '').slice(0, rejectionLengthMax);
+      const message = `at position ${this.position}, timer ${JSON.stringify(timer.name)} was dropped, because ${type} returned the error ${error}`;
+      this.effects.push({ type: 'TriggerAlert', alert: 'TimerDeclined', message });
+    }
     return true;
   }
 

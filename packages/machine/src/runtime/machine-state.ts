@@ -38,10 +38,10 @@ export interface MachineState {
 export const sizeOfState = ({ installed, timers, history }: MachineState): number =>
   (installed?.held.size ?? 0) + timers.size + history.entries.size;
 
-/** Reports a mistake in the application's code. The primary logs it like an alert of the table kernel. */
+/** Reports a mistake in the application's code, or the error of a timer, which has no caller. The primary logs it like an alert of the table kernel. */
 export interface MachineAlert {
   readonly type: 'TriggerAlert';
-  readonly alert: 'MachineFailed';
+  readonly alert: 'MachineFailed' | 'TimerDeclined';
   readonly message: string;
 }
 
@@ -51,7 +51,7 @@ export const machineAlert = (message: string): MachineAlert => ({
   message,
 });
 
-/** The message of the first alert among a request's effects, or null. */
+/** The message of the first mistake among a request's effects, or null. */
 export const machineAlertIn = (effects: readonly unknown[]): string | null =>
   (effects as readonly Partial<MachineAlert>[]).find(({ alert }) => alert === 'MachineFailed')?.message ?? null;
 
