@@ -6,6 +6,8 @@ import { quote } from './quote.ts';
 export interface RoleRule {
   readonly value: string;
   readonly role: Role;
+  /** With `read`, also gives the rights of `call`. */
+  readonly alsoCalls?: true;
 }
 
 /** Gives a tenant to tokens whose tenant claim has this value. With `*`, the digits at the value's `*` are the id. */
@@ -40,6 +42,9 @@ function valuesOf(name: string, claim: unknown): readonly string[] {
 const tenantIdOf = (text: string): number | null =>
   /^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null;
 
+/** `read+call` lies between `read` and `write`. */
+const rankOf = ({ role, alsoCalls }: RoleRule): number => roles.indexOf(role) + (alsoCalls ? 0.5 : 0);
+
 const lowerRole = (a: Role, b: Role): Role => (roles.indexOf(a) < roles.indexOf(b) ? a : b);
 
 /** Reads a grant from a provider's tokens. A value that no rule names grants nothing. */
@@ -65,33 +70,40 @@ export class GrantReader {
     const { grantClaim = standardGrantClaim, roleClaim, tenantClaim } = this.mapping;
     const stated = findClaim(payload, grantClaim);
     if (roleClaim === undefined || tenantClaim === undefined) return parseGrant(grantClaim, stated);
-    const role = this.roleOf(roleClaim, findClaim(payload, roleClaim));
-    if (!role.ok) return role;
+    const rule = this.ruleOf(roleClaim, findClaim(payload, roleClaim));
+    if (!rule.ok) return rule;
+    const { role, alsoCalls } = rule.value;
     const tenant = this.tenantOf(tenantClaim, findClaim(payload, tenantClaim));
     if (!tenant.ok) return tenant;
-    if (stated === undefined) return ok({ role: role.value, tenantId: tenant.value, tables: null });
+    if (stated === undefined)
+      return ok({ role, tenantId: tenant.value, tables: null, ...(alsoCalls && { alsoCalls }) });
     // The token also states a grant. Each limits the other, so that neither restriction is lost.
     const limit = parseGrant(grantClaim, stated);
     if (!limit.ok) return limit;
     // `call` may run mutations and `read` may not, so neither is within the other.
-    if ([role.value, limit.value.role].sort().join() === 'call,read') {
-      return err(
-        `invalid claim ${grantClaim}: it has the role ${limit.value.role}, but ${roleClaim} gives ${role.value}`,
-      );
+    if (!alsoCalls && [role, limit.value.role].sort().join() === 'call,read') {
+      return err(`invalid claim ${grantClaim}: it has the role ${limit.value.role}, but ${roleClaim} gives ${role}`);
     }
     const tenantId = tenant.value === 'all' ? limit.value.tenantId : tenant.value;
     if (limit.value.tenantId === 'all' || limit.value.tenantId === tenantId) {
-      return ok({ role: lowerRole(role.value, limit.value.role), tenantId, tables: limit.value.tables });
+      const keepsBoth = alsoCalls && ['write', 'admin'].includes(limit.value.role);
+      return ok({
+        role: lowerRole(role, limit.value.role),
+        tenantId,
+        tables: limit.value.tables,
+        ...(keepsBoth && { alsoCalls }),
+      });
     }
     return err(
       `invalid claim ${grantClaim}: it names tenant ${limit.value.tenantId}, but ${tenantClaim} names ${tenantId}`,
     );
   }
 
-  private roleOf(name: string, claim: unknown): Result<Role, string> {
+  /** The matching rule that allows the most. */
+  private ruleOf(name: string, claim: unknown): Result<RoleRule, string> {
     const rules = this.mapping.roles ?? [];
     const values = new Set(valuesOf(name, claim));
-    const highest = roles.findLast((role) => rules.some((rule) => rule.role === role && values.has(rule.value)));
+    const [highest] = rules.filter(({ value }) => values.has(value)).sort((a, b) => rankOf(b) - rankOf(a));
     if (highest !== undefined) return ok(highest);
     const expected = quote(rules.map(({ value }) => value));
     return err(`invalid claim ${name}: it is ${quote(claim)}, but authRoles expects one of ${expected}`);

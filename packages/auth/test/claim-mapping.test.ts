@@ -173,3 +173,20 @@ it("keeps a provider's claims and session for handlers", async () => {
   const { signIn } = (await verifier.verify(await mock.token(claims))).value.caller;
   expect([signIn.tenantId, signIn.session, JSON.parse(signIn.claims)]).toMatchObject([7, 'tab', claims]);
 });
+
+it.each([
+  [['viewer', 'user'], undefined, { role: 'read' }],
+  [['viewer', 'agent'], undefined, { role: 'read', alsoCalls: true }],
+  [['agent', 'editor'], undefined, { role: 'write' }],
+  [['agent'], 'call', { role: 'call' }],
+  [['agent'], 'read', { role: 'read' }],
+  [['agent'], 'write', { role: 'read', alsoCalls: true }],
+])('with a rule for read+call, maps %j and the stated role %s to %j', (role, stated, expected) => {
+  const rules = [...roles, { value: 'user', role: 'call' }, { value: 'agent', role: 'read', alsoCalls: true }];
+  const claims = { role, tenant: 7, kimberlite: stated && { role: stated, tenantId: 7 } };
+  expect(new GrantReader({ ...plain, roles: rules }).read(claims).value).toEqual({
+    ...expected,
+    tenantId: 7,
+    tables: null,
+  });
+});

@@ -12,6 +12,11 @@ export interface Grant {
   readonly tables: readonly string[] | null;
   /** Allows `kimberlite deploy`, which runs code on the nodes. No role includes it. */
   readonly deploy?: true | undefined;
+  /**
+   * Lets the `read` role call mutations and actions too. Only a `read+call` entry of `authRoles` gives it.
+   * @internal
+   */
+  readonly alsoCalls?: true | undefined;
 }
 
 /** A token as handlers know it. It stays the same when a node or a run changes the rights of its `Caller`. */

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { action, defineFunctions, mutation, z } from '@kimberlite/functions';
 import { startNode } from '@kimberlite/node';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { MockProvider } from '../../../packages/auth/test/mock-provider.ts';
 import { cliInProcess } from '../../support/cli.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
@@ -88,6 +89,29 @@ test('the CLI lists, exports and imports with a mapped token', async () => {
   expect(await cli('import - --table notes --format csv', 'id,text\n99,imported\n')).toMatchObject({ code: 0 });
   expect(await cli('tables')).toMatchObject({ code: 0, out: expect.stringContaining('notes') });
   expect(await cli('export')).toMatchObject({ code: 0, out: expect.stringContaining('imported') });
+});
+
+test('`read+call` reads tables and calls functions, but writes no table', async () => {
+  const own = await SecureCluster.format(1);
+  onTestFinished(() => own.close());
+  const { token } = own;
+  own.token = (options) => token({ audience: own.id, ...options });
+  own.functions = defineFunctions({
+    add: mutation(z.int(), ({ tx }, id) => void tx.table('notes').insert({ id })),
+    addLater: action(z.int(), ({ call }, id) => call('add', id)),
+  });
+  await own.restart(0, { ...settings, authRoles: ['viewers=read', 'agents=read+call'] });
+  await own.settled();
+  await createNotes(await own.connect(), 1);
+  const as = async (group: string) =>
+    own.connect({ token: await tokenFor(1, { 'cognito:groups': [group, 'tenant-1'] }) });
+  const [viewer, agent] = [await as('viewers'), await as('agents')];
+  for (const [id, name] of ['add', 'addLater'].entries()) {
+    await expect(viewer.tenant(1).functions()[name](id)).rejects.toMatchObject({ code: 'PermissionDenied' });
+    await agent.tenant(1).functions()[name](id);
+    expect(await notes(agent, 1).get({ id })).toMatchObject({ id });
+  }
+  await expect(notes(agent, 1).insert({ id: 9 })).rejects.toMatchObject({ code: 'PermissionDenied' });
 });
 
 test('a reload ends the connections of a withdrawn key', async () => {

@@ -48,7 +48,7 @@ function denialFor(
   holder: Caller | undefined,
   definition: Action | Route,
 ): string | null {
-  if (holder?.role === 'read' && onlyReads !== true)
+  if (holder?.role === 'read' && holder.alsoCalls !== true && onlyReads !== true)
     return `the ${kind} "${name}" needs a token with the call or write role, but this one has the read role`;
   return denialOf(name, callerOf(holder), definition);
 }

@@ -226,9 +226,10 @@ export const roleRule = parsedText<RoleRule>((rule, refuse) => {
   const [value, target] = splitRule(rule);
   const role = roles.find((known) => known === target);
   if (value !== '' && role !== undefined) return { value, role };
+  if (value !== '' && target === 'read+call') return { value, role: 'read', alsoCalls: true };
   return refuse(
     `is not VALUE=ROLE (${quote(rule)})`,
-    'Write a value of the claim and call, read, write or admin, such as "editors=write".',
+    'Write a value of the claim and call, read, read+call, write or admin, such as "editors=write".',
   );
 });
 

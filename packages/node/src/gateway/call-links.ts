@@ -36,6 +36,7 @@ const callerSchema = z.object({
   tokenId: z.string().nullable(),
   issuedAtMs: z.number(),
   expiresAtMs: z.number(),
+  alsoCalls: z.literal(true).exactOptional(),
   account: z.string().exactOptional(),
   isVisitor: z.literal(true).exactOptional(),
   isPerCall: z.literal(true).exactOptional(),

@@ -92,7 +92,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
     (commands.length > 0 ? null : need({ ...grant, tables: null }, type, 'write', tenantId, all)),
   // A reader must not write through a mutation.
   Invoke: (grant, { tenantId, name }) =>
-    grant.role === 'read'
+    grant.role === 'read' && grant.alsoCalls !== true
       ? 'a mutation needs a token with the call or write role, but this one has the read role'
       : callDenial(grant, tenantId, name),
   // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
