@@ -66,7 +66,7 @@ test.for([
   await page.waitForSelector('.connected');
   await page.evaluate((given) => setToken(given), await token('ada'));
   await shows('ada 5 5,4,3');
-  await page.evaluate('add(6)');
+  expect(await page.evaluate('Promise.all([add(6).then(mayLeave), mayLeave()])')).toEqual([true, false]);
   await page.evaluate('add(-1)');
   await shows('ada 6 6,5,4,3', 'ada 7 -1,6,5,4,3', 'ada 6 6,5,4,3');
   await page.evaluate('loadMore()');

@@ -30,7 +30,7 @@ function Board() {
 
 const page = (props) => (
   <StrictMode>
-    <Provider {...props}>
+    <Provider confirmLeave {...props}>
       <Board />
     </Provider>
   </StrictMode>
@@ -39,6 +39,7 @@ const page = (props) => (
 Object.assign(window, {
   commits,
   version,
+  mayLeave: () => dispatchEvent(new Event('beforeunload', { cancelable: true })),
   render: (preloaded) => renderToString(page({ preloaded })),
   hydrate: async ({ options, preloaded }) => {
     const client = await connectFunctions({ ...options, waitForConnection: false });

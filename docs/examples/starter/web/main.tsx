@@ -56,7 +56,7 @@ function App() {
 
 createRoot(document.body.appendChild(document.createElement('main'))).render(
   <StrictMode>
-    <Provider client={client}>
+    <Provider client={client} confirmLeave>
       <App />
     </Provider>
   </StrictMode>,

@@ -3,6 +3,7 @@ import {
   createElement,
   useCallback,
   useContext,
+  useEffect,
   useInsertionEffect,
   useMemo,
   useRef,
@@ -53,6 +54,16 @@ function useStore<T>(
   return useSyncExternalStore(store?.subscribe ?? neverChanges, store?.getSnapshot ?? getFirst, getFirst);
 }
 
+/** Returns the function that stops it. React Native has no page, and so no such event. */
+function confirmWhilePending({ connection }: FunctionsClient): () => void {
+  const page = globalThis as Partial<EventTarget>;
+  const confirm = (event: Event): void => {
+    if (connection.getSnapshot().pending > 0) event.preventDefault();
+  };
+  page.addEventListener?.('beforeunload', confirm);
+  return () => page.removeEventListener?.('beforeunload', confirm);
+}
+
 /**
  * Creates the hooks for a module of functions. Call it once, outside any component, and import only the module's type.
  * @example
@@ -62,7 +73,8 @@ function useStore<T>(
 export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
   const context = createContext<Provided | null>(null);
 
-  function Provider({ client, preloaded, children }: ProviderProps<AnyFunctions>) {
+  function Provider({ client, preloaded, confirmLeave, children }: ProviderProps<AnyFunctions>) {
+    useEffect(() => (confirmLeave && client ? confirmWhilePending(client) : undefined), [client, confirmLeave]);
     const value = useMemo(() => {
       // The children read the client in this render, so an effect would be too late. A server's client serves many users.
       if (preloaded && typeof window !== 'undefined') client?.hydrate(preloaded);

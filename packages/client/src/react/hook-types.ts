@@ -24,6 +24,11 @@ export interface ProviderProps<App> {
   readonly client?: FunctionsClient<App> | undefined;
   /** The text from `preload`. Pass the same on the server and in the browser. */
   readonly preloaded?: string | undefined;
+  /**
+   * Makes the browser ask before it leaves the page while calls are pending, because unsent mutations would be lost.
+   * @default false
+   */
+  readonly confirmLeave?: boolean | undefined;
   /** The components that use the hooks. */
   readonly children?: ReactNode;
 }
