@@ -265,6 +265,32 @@ describe('an import', () => {
     );
   });
 
+  it('holds a backlog of overdue timers until all are set, and releases only its own hold', async () => {
+    await schedule('paid', { afterMs: hourMs }, { type: 'Cancel', timer: 'timeout' });
+    await Promise.all(range(300).map((i) => schedule(`t${i}`, { afterMs: 2 * hourMs }, count)));
+    await schedule('timeout', { afterMs: 3 * hourMs }, note('timeout'));
+    await exportTenant(overdue);
+    let saved = '';
+    beforeQueries(async ({ where }) => {
+      if (where?.['table'] !== '') return;
+      saved = readFileSync(path('t.jsonl.progress'), 'utf8');
+      await to.advanceTime(1);
+    });
+    await succeeds(to, 'import t.jsonl');
+    vi.restoreAllMocks();
+    await to.advanceTime(1);
+    expect([await runsOf(to), await countOf(to)]).toEqual([[], 300]);
+
+    const holdOf = async () => (await rowsOf(to, '$tenants', { select: ['heldAt'] }))[0]?.['heldAt'];
+    await exec(to, { type: 'HoldWork', held: true });
+    await succeeds(to, 'import t.jsonl');
+    expect(await holdOf()).not.toBeNull();
+    // This is what an import leaves if it is killed before its last batch.
+    writeFileSync(path('t.jsonl.progress'), saved);
+    await succeeds(to, 'import t.jsonl --resume');
+    expect(await holdOf()).toBeNull();
+  });
+
   it('resumes after a rejected batch, and runs each timer once', async () => {
     await Promise.all(range(600).map((i) => schedule(`t${i}`, { afterMs: hourMs }, count)));
     await exportTenant(overdue);

@@ -20,6 +20,8 @@ export interface CommandProgress {
   readonly ahead: readonly string[];
   /** The tables that those lines define, by tenant and name, and whether each already existed. */
   readonly tables: Readonly<Record<string, boolean>>;
+  /** Tenants whose work the import may still be holding. */
+  readonly paused?: readonly number[];
 }
 
 /** A file of commands, with its progress file. */

@@ -33,6 +33,7 @@ import { definitionConflict } from './definition-conflict.ts';
 import { FileTables } from './file-tables.ts';
 import { TimerImport } from './import-timers.ts';
 import { createWithPartialFolding, partialFoldingNote, rebuildWithPartialFolding } from './partial-folding.ts';
+import { WorkPause } from './work-pause.ts';
 
 /** Commands in flight. They still take effect in order. */
 const inFlightMax = 1_024;
@@ -46,6 +47,7 @@ const alreadyThere: ReadonlySet<string> = new Set([
   'ConstraintAlreadyExists',
 ]);
 const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
+const stillHeld = 'Warning: timers and actions may stay held until you resume, or run `kimberlite work release`.';
 const rowsFix = 'If the file holds plain rows, such as CSV, name their table with --table.';
 
 /** Identifies a line by its content, because a correction above it may change its number. */
@@ -169,6 +171,7 @@ class Import {
   private readonly source: CommandFile;
   private readonly reporter: Reporter;
   private readonly carried: CarryOverImport;
+  private readonly pause: WorkPause;
   private readonly tables: FileTables;
   private readonly tenantsThere: Set<unknown>;
   private readonly ahead: string[];
@@ -194,6 +197,7 @@ class Import {
     this.building = [...source.from.building];
     this.tables = new FileTables(source.from.tables);
     this.reporter = reporter;
+    this.pause = new WorkPause(source.from.paused ?? [], reporter, () => this.keep());
   }
 
   async run(
@@ -214,6 +218,8 @@ class Import {
       hold: flags.hold === true,
     };
     this.orphans = orphans;
+    // With --hold, the holds of an earlier run become the operator's.
+    if (session.hold) this.pause.tenants.clear();
     try {
       for await (const { number, bytes } of this.source.lines()) {
         this.commands += commandCount(bytes);
@@ -231,6 +237,11 @@ class Import {
       }
       await this.writeOrphans(session);
       await this.setDueTimers(session);
+      await this.pause.release(session);
+    } catch (error) {
+      // The import may never be resumed, and the tenant may be in use.
+      await this.pause.release(session).catch(() => this.reporter.note(stillHeld));
+      throw error;
     } finally {
       this.timers?.close();
       // Also after an unreadable line: a resume must know which of the commands before it were applied.
@@ -348,17 +359,19 @@ class Import {
     this.keep();
   }
 
-  private async setDueTimers({ signal }: Session): Promise<void> {
+  private async setDueTimers(session: Session): Promise<void> {
     this.isAmongTimers = false;
     if (!this.timers?.waiting) return;
     await this.settle(0);
+    if (!session.hold) for (const tenantId of this.timers.tenantsWithBacklog) await this.pause.hold(session, tenantId);
     for await (const { line, row } of this.timers.setWaiting()) {
       if (!row.ok && row.error.code === 'Aborted') throw this.interrupted();
       if (!row.ok) throw rejected({ line, place: null, command: undefined }, row, this.keep(), this.done);
       this.done = this.timers.firstWaitingLine === undefined ? this.settled : this.timers.firstWaitingLine - 1;
       this.keep();
-      if (signal.aborted) throw this.interrupted();
+      if (session.signal.aborted) throw this.interrupted();
     }
+    await this.pause.release(session);
   }
 
   /** Whether commands of settled lines have yet to be sent. */
@@ -396,6 +409,7 @@ class Import {
       building: this.building,
       ahead: [...this.partOfLine, ...this.ahead],
       tables: this.tables.saved(),
+      ...(this.pause.tenants.size > 0 && { paused: [...this.pause.tenants] }),
     });
     return isKept ? 'continue with --resume' : `import the lines after line ${this.done}`;
   }

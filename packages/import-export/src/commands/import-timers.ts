@@ -43,6 +43,8 @@ export class TimerImport {
   private readonly spool = new Spool();
   /** The batches that are due soon, with their places in the spool. */
   private readonly due: { readonly line: number; readonly from: number; readonly to: number }[] = [];
+  /** By tenant, how many of those hold timers. */
+  private readonly dueBatches = new Map<number, number>();
   private hasFunctions = false;
   private readonly reporter: Reporter;
   private readonly holds: boolean;
@@ -63,6 +65,11 @@ export class TimerImport {
     return this.due[0]?.line;
   }
 
+  /** The tenants whose waiting timers do not fit one batch. */
+  get tenantsWithBacklog(): readonly number[] {
+    return [...this.dueBatches].flatMap(([tenantId, batches]) => (batches > 1 ? tenantId : []));
+  }
+
   /** Sets a batch, or keeps it for `setWaiting` and returns null. */
   async add(line: number, batch: TimerBatch): Promise<ExecRow | null> {
     if (batch.commands.some((part) => 'call' in part && !hasEnded(part)))
@@ -75,6 +82,8 @@ export class TimerImport {
     }
     const soonUs = (Date.now() + dueSoonMs) * 1000;
     if (batch.commands.every(({ at }) => Number(at) > soonUs)) return this.send(prepared);
+    if (batch.commands[0]?.['type'] === 'Schedule')
+      this.dueBatches.set(batch.tenantId, (this.dueBatches.get(batch.tenantId) ?? 0) + 1);
     const from = this.due.at(-1)?.to ?? 0;
     this.due.push({ line, from, to: this.spool.write(JSON.stringify(prepared), from) });
     return null;
@@ -87,6 +96,7 @@ export class TimerImport {
       if (row.ok) this.due.shift();
       yield { line: next.line, row };
     }
+    this.dueBatches.clear();
   }
 
   close(): void {
