@@ -8,7 +8,7 @@ import { layoutOptions } from '../init/init-options.ts';
 import { machineFrom } from '../machine-option.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { type ClusterFlags, restoreCluster } from '../restore/restore-cluster.ts';
-import { restoreSummary } from '../restore/restore-summary.ts';
+import { restoreSummary, warningOfIdleRelease } from '../restore/restore-summary.ts';
 import { type TargetFlags, targetOf, withTarget } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
@@ -91,7 +91,7 @@ async function restoreOneNode(
   const { config } = configFrom(context, flags);
   const { dataDir, replica, clusterId } = config;
   const machine = await machineFrom(context, config.machine);
-  const restored = await restoreNodes(sources, [config], { ...options, machine });
+  const restored = await restoreNodes(sources, [config], warningOfIdleRelease([config], { ...options, machine }));
   for (const { severity, message } of checkSecurityFiles(config)) {
     if (severity !== 'error') continue;
     line(err, `warning: the node will not start: ${message}`);

@@ -26,7 +26,7 @@ import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
-import { restoreSummary } from './restore-summary.ts';
+import { restoreSummary, warningOfIdleRelease } from './restore-summary.ts';
 import { writeCluster } from './write-cluster.ts';
 
 export interface ClusterFlags extends Pick<ClusterPlan, 'hosts' | 'extraHosts' | 'zones'> {
@@ -106,7 +106,7 @@ export async function restoreCluster(
   const machine = await machineFrom(context, module === undefined ? undefined : resolve(oldDirectory, String(module)));
   const { restored, files } = await writeCluster(directory, newFiles, (data) => {
     const configs = plan.hosts.map((_, n) => ({ ...nodeConfig(plan, n), dataDir: join(data, `node-${n}`) }));
-    return restoreNodes(sources, configs, { ...options, machine });
+    return restoreNodes(sources, configs, warningOfIdleRelease(configs, { ...options, machine }));
   });
   if (flags.json === true) {
     const { clusterId, hosts } = plan;

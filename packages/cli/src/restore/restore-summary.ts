@@ -1,4 +1,6 @@
-import { type Candidate, describeWork, type Restored } from '@kimberlite/backup';
+import { type Candidate, describeWork, type Restored, type RestoreOptions } from '@kimberlite/backup';
+import { findReleaseRows, type KernelState } from '@kimberlite/kernel';
+import type { NodeConfig } from '@kimberlite/node';
 
 const flaws: Readonly<Record<NonNullable<Candidate['flaw']>, string>> = {
   running: 'its node is still running; stop it',
@@ -41,3 +43,19 @@ export function restoreSummary(restored: Restored, hasTarget: boolean): readonly
     ...(restored.work === undefined ? [] : describeWork(restored.work)),
   ];
 }
+
+/**
+ * Adds a warning for nodes that would hold a deployed application without serving it. A backup has no configuration, and a restore
+ * does not allow deploys on its own, because a copy for a rehearsal would then send real mail.
+ */
+export const warningOfIdleRelease = (configs: readonly NodeConfig[], options: RestoreOptions): RestoreOptions => ({
+  ...options,
+  afterFormat: async (replay) => {
+    if (options.machine || configs.every(({ deploys }) => deploys === 'allow')) return;
+    if (findReleaseRows(replay.state() as KernelState) === undefined) return;
+    options.reporter.note(
+      'Warning: the backup holds a deployed application, which the new nodes will not serve. To serve it, add `deploys: allow` ' +
+        "to each node's configuration, with the old cluster's `publicTenants` and `authSigningKey`.",
+    );
+  },
+});
