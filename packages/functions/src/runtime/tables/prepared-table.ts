@@ -57,7 +57,7 @@ export class PreparedTable {
   /** The latest result of `plainReader`. */
   private plain: { readonly moduleId: number; readonly reader: RowReader } | null = null;
 
-  constructor(table: string | TableDefinition, nulls: NullRule) {
+  constructor(table: string | TableDefinition, nulls: NullRule = 'lowest') {
     const isUntyped = typeof table === 'string';
     this.mapping = isUntyped ? untypedMappings[nulls] : schemaMapping(table, {}, { acceptsTypes: true });
     this.name = isUntyped ? table : table.name;
