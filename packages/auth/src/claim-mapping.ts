@@ -65,7 +65,7 @@ export class GrantReader {
     }
   }
 
-  /** The error completes "the token has an". */
+  /** Reads the grant from a token's claims. An error is a phrase that continues the words "the token has an". */
   read(payload: unknown): Result<Grant, string> {
     const { grantClaim = standardGrantClaim, roleClaim, tenantClaim } = this.mapping;
     const stated = findClaim(payload, grantClaim);

@@ -70,7 +70,10 @@ export interface Caller extends Grant {
 /** What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`. */
 export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: 9_007_199_254_740_991 } as const;
 
-/** The issuer keeps an address's limits apart from those of an equal subject. */
+/**
+ * The caller for a visitor at this address. Its special issuer keeps its limits apart from those of a token whose
+ * subject is the same text.
+ */
 export const visitorAt = (address: string): Caller => ({
   role: 'call',
   tenantId: 'all',

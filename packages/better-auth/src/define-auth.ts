@@ -97,7 +97,7 @@ export function defineAuth<Options extends AuthOptions>(
   const handler = createHandler(options);
   const handle: Route['handler'] = (context, request) =>
     serve(context, request, (auth) => handler(auth, context, request));
-  // Every visitor's page asks again and again, which must cost no query.
+  // A request without credentials must cost no query, because every visitor's page asks for a token again and again.
   const giveToken: Route['handler'] = (context, request) =>
     request.headers.has('cookie') || request.headers.has('authorization')
       ? serve(context, request, (auth) => exchange(auth, request, tokens as never))

@@ -15,7 +15,7 @@ import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
 const formats = { flat: 1, segmented: 3 } as const;
 /** Two copies, because every restore needs the catalog. The first is read unless it is damaged. */
 export const catalogFiles = ['archive.json', 'archive.copy.json'] as const;
-/** Exists from before the first file of a new archive until its catalog does. */
+/** Marks a new archive as unfinished. It is written before the first data file, and removed once the catalog exists. */
 export const unfinishedMarker = 'unfinished-backup';
 
 const { opMark, checkpointName, origin, firstOp } = backupProtocol;
@@ -30,7 +30,7 @@ const segments = z.object({
   bytes: count,
   /** Bases share packs. */
   packs: z.array(pack),
-  /** A base shares only fully used packs with one whose value differs. */
+  /** Changes with each erasure. Bases with different values share only packs that are fully used. */
   erasureId: z.string(),
   /** Identifies the keys with which a store's copies of the packs were encrypted. */
   keysId: z.string().nullable(),
@@ -113,7 +113,10 @@ export function filesOfBases(bases: readonly BaseFiles[]): Map<string, number> {
 }
 
 export const hasCatalog = (path: string): boolean => catalogFiles.some((name) => existsSync(join(path, name)));
-/** Also true for an interrupted one, so that its error names the cause. */
+/**
+ * Whether the directory holds an archive. An unfinished archive counts too, so that opening it reports the
+ * interruption.
+ */
 export const isArchive = (path: string): boolean => hasCatalog(path) || existsSync(join(path, unfinishedMarker));
 
 const checksumOf = (content: unknown): string => nodeHasher(Buffer.from(JSON.stringify(content) ?? ''));

@@ -94,12 +94,12 @@ export class LocalFiles implements ArchiveFiles {
       const cipher = cipherOf(path, startOf(path), this.keys);
       return packOnDisk(openSync(path, 'r'), cipher);
     } catch {
-      // `read` reports the cause.
+      // A later call of `read` reports why the file cannot be opened.
       return null;
     }
   }
 
-  /** Its content is durable only after its `sync`. */
+  /** Creates an empty pack. What is appended to it is durable only after a call of its `sync`. */
   createPack(file: string): PackFile {
     const path = join(this.path, file);
     const cipher = newCipher(this.keys);
@@ -123,7 +123,7 @@ export class LocalFiles implements ArchiveFiles {
   /** Extends the file that was cut last, which must have `offset` bytes. */
   append(file: string, offset: number, bytes: Uint8Array): void {
     assert(this.growing?.file === file, 'only the last log file grows');
-    // Not 'a', which would create a deleted file again and go on as if nothing were lost.
+    // Do not open with the flag 'a', which would create a deleted file again and go on as if nothing were lost.
     const descriptor = openSync(join(this.path, file), constants.O_WRONLY | constants.O_APPEND);
     try {
       writeFileSync(descriptor, this.growing.cipher.from(offset)(bytes));

@@ -6,7 +6,7 @@ import { syncPath } from '@kimberlite/tooling';
 import { catalogObject, isMissing, type ObjectStore, UnreadableObject } from './object-store.ts';
 
 const unfinished = 'unfinished-';
-/** A volume has `lost+found`, and some systems lock with a file. */
+/** Whether a directory entry is a stored object. A volume's `lost+found`, a lock file and unfinished writes are not. */
 const isObject = (name: string): boolean => name !== 'lost+found' && name !== 'lock' && !name.startsWith(unfinished);
 
 /** Keeps objects as files. A writer must hold the directory's lock, which makes replacing the catalog atomic. */

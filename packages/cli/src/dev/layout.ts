@@ -96,7 +96,10 @@ const ours = /^(cluster\.json(\.new)?|dev\.lock|node-\d+|node-\d+\.json)$/;
 const isCredential = (name: string): boolean =>
   /^node-\d+(-key)?\.pem$/.test(name) || Object.values<string>(fileNames).includes(name);
 
-/** A production cluster's keys have the same names, so the name alone is no reason to delete or replace a file. */
+/**
+ * Whether the keys in this directory belong to a development cluster. A production cluster's keys have the same names,
+ * so the name alone is no reason to delete or replace a file.
+ */
 function ownsCredentials(directory: string): boolean {
   try {
     return readCluster(directory)?.secure !== undefined;
@@ -236,7 +239,7 @@ export interface DevModules {
   readonly tenantId?: number | undefined;
 }
 
-/** The same keys an operator would write. */
+/** A development node's configuration, with the same keys that an operator would write. */
 export function nodeConfig(
   cluster: DevCluster,
   node: DevNode,

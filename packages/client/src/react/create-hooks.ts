@@ -32,7 +32,10 @@ const connecting: ConnectionState = { status: 'connecting', pending: 0 };
 const skipped: Provided = { client: undefined, results: readPreloaded() };
 const neverChanges = () => (): void => {};
 
-/** A component may take members of the client while it renders on a server, so only calling one throws. */
+/**
+ * Stands in for a missing client. A component may take members of the client while it renders on a server, so only
+ * calling one throws.
+ */
 const missingClient: FunctionsClient = new Proxy(() => {}, {
   get: (_target, name) => (typeof name === 'string' && name !== 'then' ? missingClient : undefined),
   apply: () => {

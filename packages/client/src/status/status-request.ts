@@ -9,7 +9,7 @@ export type StatusAnswer =
   | { readonly ok: true; readonly row: StatusRow }
   | { readonly ok: false; readonly trouble: string; readonly timedOut?: true };
 
-/** Starts the trouble of a node that refused the token. */
+/** The prefix of the problem that is reported for a node that has refused the token. */
 export const unauthenticatedPrefix = 'Unauthenticated: ';
 
 /** Interval between checks whether a dial is still waiting for DNS. */

@@ -7,7 +7,10 @@ import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
 // A backup starts from a volume snapshot while every other node with the latest writes is down.
 
-/** The handshake already refuses a copy from an earlier view, so a loaded machine must not cause a view change. */
+/**
+ * A long failure timeout keeps a loaded machine from causing a view change. The handshake refuses a copy from an
+ * earlier view, so the drill needs the view to stay the same.
+ */
 export const steadyView: Setup = { settings: { failureTimeoutMs: 1_000 } };
 
 /** Peers learn within this time how far a node has acknowledged. */

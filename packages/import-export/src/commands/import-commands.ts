@@ -290,7 +290,7 @@ class Import {
     return raised?.ok === false ? raised : (second ?? first);
   };
 
-  /** It goes alone, because an older cluster refuses the whole request that holds it. */
+  /** Sends the command in a request of its own, because an older cluster refuses the whole request that holds it. */
   private async carryOver({ client, options }: Session, item: Item): Promise<void> {
     await this.settle(0);
     const row = this.carried.send(client, item.command, options).then((sent) => sent ?? leftOut);

@@ -103,7 +103,10 @@ export class TimerImport {
     this.spool.close();
   }
 
-  /** Without a module, a timer that calls a mutation would fail, and not be retried. */
+  /**
+   * Throws unless the cluster has functions. Without a module, a timer that calls a mutation would fail, and not be
+   * retried.
+   */
   private async requireFunctions(line: number, tenantId: number): Promise<void> {
     if (this.hasFunctions) return;
     // Nodes do not list the mutations that only timers may call. No query has this name, and the refusal says if there is no module.
@@ -148,7 +151,10 @@ export class TimerImport {
     return row;
   }
 
-  /** The first hold keeps the batch from running. The second marks it as work from before the hold, which `work cancel` covers. */
+  /**
+   * Sends a batch of timers between two HoldWork commands. The first keeps the batch from running. The second marks it
+   * as work from before the hold, which `work cancel` covers.
+   */
   private async sendHeld(batch: Prepared): Promise<ExecRow> {
     if (!this.holds) return this.sendWithKeys(batch);
     const hold = (): Promise<ExecRow> =>
@@ -160,7 +166,10 @@ export class TimerImport {
     return after.ok ? row : after;
   }
 
-  /** For a cluster before protocol version 6. */
+  /**
+   * Sends a batch without ended timers and without the timers' past, which a cluster before protocol version 6 cannot
+   * store.
+   */
   private async sendWithoutPast(batch: Prepared): Promise<ExecRow> {
     const commands = batch.commands
       .filter((part) => !hasEnded(part))

@@ -10,7 +10,7 @@ import type { KernelState, TableState } from '../state/state.ts';
 const record = new RowRecord();
 const hash = new Digest();
 
-/** The bytes of their rows, which take disk space. */
+/** The bytes of the rows in the cluster's own tables, which take disk space. */
 export function clusterTableBytes({ tables }: Pick<KernelState, 'tables'>): number {
   const prefix = tenantKey(0);
   let bytes = 0;

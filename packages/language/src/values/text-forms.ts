@@ -24,7 +24,7 @@ export function parseInt64(text: string): number | bigint | undefined {
 
 const uuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
-/** A UUID of any version in lower case, in which its text sorts as its bytes do. */
+/** Parses a UUID of any version. The result is in lower case, so that its text sorts as its bytes do. */
 export const parseUuid = (text: string): string | undefined => (uuid.test(text) ? text.toLowerCase() : undefined);
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';

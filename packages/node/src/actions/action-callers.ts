@@ -36,7 +36,7 @@ export interface Arrival {
   readonly name: string;
   readonly tenantId: number;
   readonly credentials: Identity | undefined;
-  /** Those of the connection, if the call has a token of its own. They must cover the tenant. */
+  /** The connection's credentials, if the call has a token of its own. They must cover the tenant too. */
   readonly via?: Credentials | undefined;
   readonly address: string;
   /** Set for a route's `GET` and `HEAD`, which a `read` token may send. */

@@ -33,7 +33,7 @@ export interface RunHandle {
 
 export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'ended'> {
   readonly runsMax: number;
-  /** That of the first of `domains`. */
+  /** The origin of the first name in `domains`. */
   readonly origin?: string | undefined;
   /** The limit of each process. */
   readonly memoryBytes?: number | undefined;
@@ -119,7 +119,7 @@ export class ActionRuns {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run, mayHaveSignedOut(run));
     this.memory.age();
   }, tokenCheckMs).unref();
-  /** Time alone can admit a waiting run. */
+  /** Tries the waiting runs again, because one may become admissible merely as time passes. */
   private readonly retry = setTimeout(() => this.schedule(), paceMs.min).unref();
   private lastId = 0;
   private isScheduled = false;

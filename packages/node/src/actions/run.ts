@@ -62,7 +62,7 @@ export class Run implements RunRequest {
   hasHead = false;
   /** Whether its response's body has begun. A head alone does not show the size. */
   hasBody = false;
-  /** Its calls with the caller's token that have no reply yet. */
+  /** How many of the run's calls with its caller's token are waiting for a reply. */
   asking = 0;
   /** When its last mutation ended. */
   mutatedMs: number = -Infinity;

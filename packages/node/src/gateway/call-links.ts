@@ -81,7 +81,10 @@ function write({ socket, raw }: Wire, head: readonly unknown[], frame: Uint8Arra
   socket.send(Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), frame]));
 }
 
-/** If a bug ended the process here, the call would be sent to the next primary and end that too. */
+/**
+ * Encodes a reply, or an error if that throws. If a bug ended the process here, the call would be sent to the next
+ * primary and end that too.
+ */
 function encodeReply(codec: Codec, messages: readonly ServerMessage[]): Uint8Array {
   try {
     return codec.encodeServerFrame(messages, version);

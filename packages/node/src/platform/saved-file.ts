@@ -78,7 +78,7 @@ export class SavedFile {
     const { directory, name } = this.options;
     if (directory === null) return;
     await replacePrivateFile(join(directory, name), (file) => file.writeFile(text), { flush: 'datasync' });
-    // Otherwise a power cut could bring back the previous file.
+    // Sync the directory too, or a power cut could bring back the previous file.
     const parent = await open(directory, 'r');
     await parent.sync().finally(() => parent.close());
   }

@@ -33,7 +33,8 @@ const replayMsMax = 24 * 3_600_000;
 const workOf = (config: ConfigValues): string => posix.join(posix.dirname(dataDirOf(config)), 'unfinished-restore');
 const stagedOf = (config: ConfigValues): string => `${workOf(config)}/${config['clusterId']}`;
 
-// The input has three files in base64, and then the variables. Writing fails once the operator has gone, which ends the replay.
+// The script that replays the archive on a host. Its input has three files in base64, and then the variables. Its
+// output fails once the operator has disconnected, which ends the replay.
 const replay = `
 work=$1 private=/run/kimberlite-restore
 shift

@@ -29,7 +29,7 @@ export interface PrepareOptions {
 const adopted: Origin = { founders: 0, state: 'existing volumes' };
 const emptyState = 'no data';
 
-/** Beside the data directory. It holds the cluster id, and shows that the record has this volume. */
+/** A file beside the data directory. It holds the cluster id, and shows that this volume has been recorded. */
 const markerOf = ({ config }: PrepareOptions): string => `${config.dataDir}.recorded`;
 
 /**

@@ -32,7 +32,7 @@ function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: 
   return `${what} needs a token for ${wanted}, but this one is limited to other tables`;
 }
 
-/** For a table of the token's own tenant. */
+/** Why the token lacks this role on a table of its own tenant, or null. */
 export const tableDenial = (grant: Grant, what: string, role: Role, table: string): string | null =>
   need(grant, what, role, grant.tenantId, table);
 
@@ -67,7 +67,7 @@ const isLockTable = ({ table, columns, primaryKey, references, checks }: CreateT
     (column) => column.type === 'text' && !column.nullable && (column.default ?? column.values) === undefined,
   );
 
-/** A reference restricts what can be done to its parent. */
+/** Requires the admin role on each referenced table, because a reference restricts what can be done to that table. */
 const parentsDenial = (grant: Grant, references: CreateTable['references'] = {}): string | null =>
   firstDenial(Object.values(references), ({ table }) => tableDenial(grant, 'a reference', 'admin', table));
 
@@ -120,7 +120,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   CreateProjection: (grant, { type, tenantId, table, projection }) =>
     need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
   StoreRelease: (grant, { type }) => clusterDenial(grant, type, 'deploy'),
-  // A revocation can cover an operator's token.
+  // Revocations need an admin of all tenants, because one can cover an operator's token.
   CarryOver: (grant, { type, tenantId, revocations }) =>
     need(grant, type, 'admin', revocations.length > 0 ? all : tenantId, all),
   // Any writer of a tenant can take its idempotency keys.

@@ -54,7 +54,7 @@ export class Transaction {
 
   schedule(timer: string, timing: CallTiming, name: string, given?: unknown): unknown {
     return this.#session.step(() => {
-      // Nobody would see these mistakes when the timer fires.
+      // Check the mutation and its input now, because no caller would see the error when the timer fires.
       const target = this.#find(name);
       if (target?.kind !== 'mutation') throw new TypeError(`schedule: the module has no mutation named "${name}"`);
       const input = encodeValue(given);
@@ -109,7 +109,10 @@ export class Transaction {
     });
   }
 
-  /** Tokens have their issue time from the wall clock, which log time can leave, as after a test's `advanceTime`. */
+  /**
+   * The current time for comparing with tokens. Their issue time comes from the wall clock, from which log time can
+   * differ, as after a test's `advanceTime`.
+   */
   #tokenTime(): number {
     const wallMs = this.#sandbox.wallMs?.();
     const wallUs = wallMs === undefined ? this.#timestamp : wallMs * 1000;

@@ -55,7 +55,10 @@ function* loggedTables(log: TableState): Generator<string> {
   }
 }
 
-/** The log also has a row for each version of each table, so only the range of steps is read. */
+/**
+ * Reads a table's renames from the migration log. The log also has a row for each version of each table, so only the
+ * range of steps is read.
+ */
 function renamesOf(log: TableState, table: string): readonly RecordedRename[] {
   const prefix = keyPart('text', false, table) + keyPart('text', false, 'step');
   const entries: LogEntry[] = [];

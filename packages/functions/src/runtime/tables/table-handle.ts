@@ -125,7 +125,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return row && mapping.output(undefined, this.#checkLoose.bind(this))(renamed?.shown(row) ?? row);
   }
 
-  /** Undefined if the read takes a query. */
+  /** Reads the selected columns of one row directly by its key. Returns undefined if the read needs a full query. */
   #select(stored: TableState, key: PackedFields, select: unknown): Row | null | undefined {
     const session = this.#session;
     const { reader } = session;
@@ -186,7 +186,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return { rows: rows.map((row) => renamed.shown(row)), ...next };
   }
 
-  /** Null unless the call may use a former name. A search can also use those of related tables. */
+  /**
+   * The rewriter for a call that may use a column's former name, or else null. A search can also use the former names
+   * in related tables.
+   */
   #renamed(isSearch: boolean): RenamedCall | null {
     const { reader, tables } = this.#session;
     const { state } = reader;
@@ -208,7 +211,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return stored !== undefined && table.matches(stored) && !(isSearch && hasRelations(stored));
   }
 
-  /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
+  /**
+   * Throws if the columns lack the expected types. A read checks this only after reading, so that a live call which
+   * fails here runs again when the table is altered.
+   */
   #expect(types: ExpectedTypes | undefined, renamed: RenamedCall | null = null): void {
     if (types === undefined) return;
     const { reader, tables } = this.#session;
