@@ -24,7 +24,7 @@ export const gateway: readonly Canary[] = [
     ...inGateway,
     id: '104.2',
     name: 'a call that times out in flight is reported as not applied',
-    patches: [client('sent.has(call) ? unknown : problem', 'problem')],
+    patches: [client('withOutcome(problem, sent.has(call))', 'problem')],
     caughtBy: { kind: 'honest-outcomes', message: 'ended as not applied' },
   },
   {
