@@ -71,7 +71,7 @@ export async function prepareCarry(path: string, options: ReplayOptions): Promis
   await reader.read(path);
   return (replay, versionMax) => {
     const target = kernelOf(replay.state(), options);
-    // The nodes may run no newer release than the backup shows.
+    // The restored nodes may still run the release that made the backup, so stay within the protocol version at the backup's end.
     const limit = versionMax === undefined ? protocolVersion : Math.min(versionMax, reader.history.end?.version ?? 0);
     const carried = new WithLaterHistory(target, reader.history, replay.version(), limit);
     const notes = [...damageWarnings(path, reader, target.position), ...omissionWarnings(carried)];

@@ -36,7 +36,7 @@ function recordedHashes(replay: Replay, range: Range): HashComparison | null {
   if (state === undefined) return null;
   const recorded = { position: state.position, live: state.stateHash, source: 'archive' } as const;
   if (state.op === replay.op()) return { restored: replay.stateHash(), ...recorded };
-  // A replay fails unless it has the state of each log file that it passes.
+  // The replay has passed this state. If a log file records it, the hashes were equal, or the replay would have failed.
   return range.logs.some((log) => log.state === state) ? { restored: state.stateHash, ...recorded } : null;
 }
 

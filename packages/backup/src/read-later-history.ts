@@ -22,7 +22,7 @@ export const kernelOf = (state: unknown, { machine }: Pick<ReplayOptions, 'machi
  */
 const removals = ['DropTable', 'DeleteTenant', 'MoveTenant'];
 
-/** Spares most of a log from being decoded. */
+/** Whether the bytes contain the name of a removing command. This quick test saves decoding most of a log. */
 function mayRemove({ buffer, byteOffset, length }: Uint8Array): boolean {
   const bytes = Buffer.from(buffer, byteOffset, length);
   return removals.some((type) => bytes.includes(type));

@@ -72,7 +72,7 @@ export async function rehearseRestore(
     isRehearsal: true,
     // The timers of a custom state machine cannot reach outside.
     hold: !options.machine,
-    // By the end of a long restore, the nodes may have trimmed these ops.
+    // Fetch the ops that the archive lacks before the replay. By the end of a long restore, the nodes may have trimmed them.
     beforeArchive: async (archive) => {
       const [at, range] = [performance.now(), restoredRange(archive)];
       read = {

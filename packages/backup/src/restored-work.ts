@@ -27,7 +27,7 @@ export const prepareWork = (
   version: number,
   held = false,
 ): { readonly state: KernelState; readonly version: number; readonly work: RestoredWork } => ({
-  // The release of an earlier version could not read a hold.
+  // Holding work raises the protocol version, because older releases could not read the held state.
   version: held ? Math.max(version, features['held-work']) : version,
   work: { ...countWork(state, Math.max(Date.now() * 1000, state.timestamp)), held },
   state: held ? withWorkHeld(state) : state,

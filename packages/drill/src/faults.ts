@@ -188,7 +188,7 @@ const statusTimeoutMs = 100;
 /** Null if the node was no longer the primary, or answered too slowly. */
 async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: Probe): Promise<number | null> {
   try {
-    // The first answer follows a read of what the backups had sent, the second an iteration that read nothing.
+    // Ask twice. The first answer shows that the primary has read what the backups had sent, and the second that nothing more was waiting.
     await probe.status(statusTimeoutMs);
     const { role, status } = await probe.status(statusTimeoutMs);
     if (role !== 'primary' || status !== 'normal') return null;
@@ -198,7 +198,7 @@ async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: 
   const at = performance.now();
   await cluster.signal(primary, 'SIGSTOP');
   probe.askAll();
-  // Once more, in case the signal was slower than the queries.
+  // Let the probe's regular polling send further queries, in case the node answered these before the signal stopped it.
   await sleep(2 * probeEveryMs);
   return at;
 }

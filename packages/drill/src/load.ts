@@ -149,7 +149,7 @@ export class Load {
   /** Counts the registers with an acknowledged write that began after `at`, in milliseconds. */
   writtenSince(at: number): number {
     const names = new Set<string>();
-    // The history is in order of return, so this call and all earlier ones began before `at`.
+    // The history is in order of return, so stop at a call that returned before `at`: all earlier ones began before it too.
     for (let i = this.history.length - 1; i >= 0; i--) {
       const call = this.history[i];
       if (call === undefined || (call.outcome === 'ok' && call.returnedAt < at)) break;

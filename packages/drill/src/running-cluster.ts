@@ -52,7 +52,7 @@ export class RunningCluster implements StruckCluster {
   static async find(options: RunningClusterOptions): Promise<RunningCluster> {
     const { voters, access } = await findVoters(options);
     const members = voters.map((row) => strikable(row, access));
-    // Nodes of one machine can share neither; those of several, or of containers, often have both in common.
+    // Nodes on one machine cannot share a process id or a data directory. If they do, they run on other machines or in containers.
     if (new Set(members.map(({ pid }) => pid)).size < members.length)
       throw new Error(notHere('they share a process id'));
     if (new Set(members.map(({ dataDir }) => dataDir)).size < members.length) {

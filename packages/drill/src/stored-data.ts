@@ -5,7 +5,7 @@ import { Findings, type KindVerdict } from './mixed/findings.ts';
 import { Lanes } from './mixed/lanes.ts';
 import type { Rig } from './rig/rig.ts';
 
-/** The load's watchers follow their whole tenant, so these rows have their own. */
+/** The stored rows have a tenant of their own, because the load's watchers follow every change in the load's tenant. */
 const tenantId = 1_000_000;
 const rowBytes = 1024;
 const insertsInFlight = 512;

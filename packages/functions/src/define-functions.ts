@@ -17,7 +17,7 @@ import { callSite, composeSync, type Extended, middlewareFor, type Rejections } 
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 import { type AnyValue, asZodSchema, type Validator } from './standard-schema.ts';
 
-// Another library's validator does not fit `Schema`, which then becomes its constraint: a zod schema of the same input and output.
+// About the type parameter `Schema` below: another library's validator does not fit it, so the compiler falls back to its constraint, which is a zod schema of the same input and output.
 
 /** Makes the compiler refuse an async handler. */
 type Synchronous<Returned> = 0 extends 1 & Returned

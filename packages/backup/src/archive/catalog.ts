@@ -190,7 +190,7 @@ export function writeCatalog(path: string, content: Catalog): void {
     replace(first);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOSPC' || !readCopy(join(path, first)).ok) throw error;
-    // Pruning must write the catalog before it can free space, so the second copy makes way.
+    // The disk is full, so delete the second copy to make space. Pruning cannot free any until the catalog has been written.
     rmSync(join(path, second), { force: true });
     replace(first);
     replace(second);

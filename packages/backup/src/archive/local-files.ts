@@ -55,7 +55,7 @@ export const hasEncryptedFiles = (path: string): boolean =>
 export class LocalFiles implements ArchiveFiles {
   private readonly path: string;
   private readonly keys: BackupKeys | null;
-  /** The file that was cut last. It is the only one that grows. */
+  /** The log file that was last passed to `cut`. It is the only file that can be appended to. */
   private growing: { readonly file: string; readonly cipher: FileCipher } | undefined;
 
   constructor(path: string, keys: BackupKeys | null = null) {

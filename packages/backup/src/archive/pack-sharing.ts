@@ -1,7 +1,9 @@
 import { packBytesMax } from '../segments/pack-file.ts';
 import type { ArchivedBase, Pack } from './catalog.ts';
 
-// A new base shares the previous one's packs, or copies its segments out of them. Pruning therefore only deletes whole files.
+// Most segments are the same in successive bases, so storing each base in full would waste space. But a shared pack also keeps the segments that only older bases need. A new base therefore shares a pack while it needs two thirds of it, and otherwise copies its segments out. Pruning then only has to delete whole files.
+//
+// For example, a base that needs 200 MiB of a pack of 256 MiB shares it. One that needs 100 MiB copies those to a new pack.
 
 /**
  * A base keeps using a pack only if it needs this share of it. Its packs then take at most one and a half times its

@@ -31,7 +31,7 @@ export function basesFor({ bases }: Range, until: Until | undefined): readonly A
   const newestFirst = bases.toReversed();
   if (until === undefined) return newestFirst;
   if (until.type === 'timestamp') return newestFirst.filter(({ timestamp }) => timestamp <= until.timestamp);
-  // A position can last for several ops. An earlier base ends at the first of them, whichever bases are added later.
+  // Several ops can have the same position. Prefer an earlier base, from which the replay always ends at the first of them, whichever bases are added later.
   return [
     ...newestFirst.filter(({ position }) => position < until.position),
     ...bases.filter(({ position }) => position === until.position),

@@ -88,11 +88,11 @@ async function checkCopy(check: Check, path: string): Promise<CheckedCopy> {
   try {
     await repairCopy(path);
   } catch (error) {
-    // The log does not open, and the verification has reported why.
+    // The log does not open, so nothing can be repaired. The verification has already reported why.
     if (error instanceof CliFailure) return { repaired: 0, ...found };
     throw error;
   }
-  // The repair has erased the omitted ops from the copy.
+  // Carry the omitted ops over from the first check, because the repair has erased them from the copy.
   const { problems, omittedOps } = found.document;
   return checkAgain(check, problems.length, omittedOps);
 }
@@ -129,7 +129,7 @@ async function trimmedIn(path: string): Promise<(file: string) => boolean> {
 
 /** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
 function copyAll(from: string, to: string, isSkipped: (file: string) => boolean): boolean {
-  // Before any file is held: the superblock may record an erasure, which says that earlier packs are gone.
+  // Copy the superblock before opening any other file. A later one might record an erasure as complete, while the copy still held the erased packs.
   copyFileSync(join(from, 'superblock'), join(to, unfinishedSuperblock));
   const files = new HeldFiles(from);
   try {

@@ -44,7 +44,7 @@ async function removeUnnamedCheckpoints(path: string, inspect: InspectOptions): 
 
 async function repair(inspect: InspectOptions, onFatal: (error: Error) => void): Promise<void> {
   const { superblock, cutOff } = (await openWholeLog(inspect)).reader;
-  // Opening would give these prepares header records, and `restore` would take the gap before them for a loss.
+  // Zero the prepares that follow a torn write. Opening the log would give them header records, and `restore` would mistake the gap before them for lost ops.
   for (const { file, offset, lengthBytes } of cutOff) {
     await new Promise<void>((done) =>
       inspect.disk.writeDurable(file, offset, new Uint8Array(lengthBytes), (written) =>
@@ -55,7 +55,7 @@ async function repair(inspect: InspectOptions, onFatal: (error: Error) => void):
   const owner = { cluster: superblock.cluster, replica: replicaId(superblock.replica) };
   const { log } = await completed<OpenedLog>((done) => openLog({ onFatal, ...owner, ...inspect }, done));
   const { reader, durable, head } = await openWholeLog(inspect);
-  // A damaged slot right after the head may be an acknowledged op. After an empty one, nothing can be restored.
+  // Treat the slots above the head as unused, unless the next one is damaged and so may have held an acknowledged op. Nothing after an empty slot can be restored.
   const unusedAbove = reader.headers.get(head + 1)?.state === 'bad' ? Infinity : head;
   for (let hasEnded = false; !hasEnded; ) {
     const step = await new Promise<ScrubStep>((done) => log.scrub(durable.checkpoints, done, () => unusedAbove));

@@ -72,7 +72,7 @@ async function verifyOnce(
   const running = await isDirectoryLocked(path);
   const inspect = openDirectory(path, workspace);
   const { reader, durable, head, certain } = await openWholeLog(inspect);
-  // A node marks its directory on its first start.
+  // Skip the check for an empty log, because a node records its machine's name only at its first start.
   if (head > 0) expectMachine(path, machine);
   const report = await completed<VerifyReport>((done) => verifyLog({ ...inspect, running, chainTo: certain }, done));
   const to = Math.min(toOp ?? head, head);

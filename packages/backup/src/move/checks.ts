@@ -45,7 +45,7 @@ const tokens: Check = (from, to) => {
     differing.length > 0 &&
       `The clusters differ in ${differing.join(', ')}. Give the target the source's identity provider.`,
     from.signingKey !== null && to.signingKey === null && 'The target cannot sign users in. Set its authSigningKey.',
-    // A client logs in at the old endpoints to learn the new ones.
+    // The source must accept the target's tokens, because a client logs in at the old endpoints to learn the new ones.
     to.signingKey !== null &&
       !from.tokenKeys.includes(to.signingKey) &&
       "The source would refuse the tokens that the target's actions sign. Append the target's auth-keys.pem to the source's.",

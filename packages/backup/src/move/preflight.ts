@@ -86,7 +86,7 @@ async function clusterAt({ id, endpoints }: MoveCluster, url: string): Promise<'
     return (await statusOf({ ...endpoints, urls: [url] })).cluster === id ? 'target' : 'other';
   } catch (error) {
     const { code } = reportOf(error);
-    // The target has already accepted this token.
+    // The target has already accepted this token, so a node that refuses it belongs to another cluster.
     if (isAccessCode(code)) return 'other';
     if (code !== 'ConnectFailed') throw error;
     return null;
@@ -182,7 +182,7 @@ async function requireDueWork({ tenantId, source, target }: Preflight): Promise<
   );
 }
 
-/** Sign-in's default secret follows from the signing key. It only warns, because the mover cannot see whether the default is in use. */
+/** Warns that users may be signed out if the clusters have different signing keys, from which sign-in derives its default secret. It is no error, because the mover cannot see whether the default is in use. */
 export async function warnOfSignOut(
   { tenantId, source, reporter }: Preflight,
   nodes: readonly NodeFacts[],

@@ -31,7 +31,7 @@ export class TenantParts {
     if (!this.knowsNodes) await this.sources.refresh();
     this.knowsNodes = true;
     return this.sources.use(signal, async (node) => {
-      // A backup that hangs must not use up the fence.
+      // Skip backups without asking them. One that hangs would use up the time for which the tenant's writes are fenced.
       if (needsPrimary && node.replica !== this.sources.primary)
         throw new SourceError('Unavailable', 'it is not the primary');
       if (this.open?.cursor === cursor && this.open.node.replica === node.replica) {

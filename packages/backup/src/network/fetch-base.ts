@@ -85,7 +85,7 @@ async function download(
   return root === null || (await fetchSegments(fetching, packs, root)) === 0 ? { root } : null;
 }
 
-/** Opens the newest base's packs, but not after a change of keys: the old key must become needless within the retention. */
+/** Opens the newest base's packs, so that the next base can share them. None are shared after a change of keys, so that the old key is no longer needed once the retention has passed. */
 async function openReusable({ writer, signal }: Fetching, workspace: Workspace): Promise<ArchivePacks> {
   const { catalog, local, spool } = writer;
   const packs = new ArchivePacks(workspace);

@@ -94,8 +94,7 @@ export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<n
       const { catalog } = writer;
       const oldestId = catalog.firstOp === null ? await writer.oldestId(signal) : null;
       const doubt = (offer: backupProtocol.Offer): string | null => {
-        // This cluster has never known its first op, which is no reason for doubt. A cluster that was formatted again
-        // would know it by its first trim.
+        // If neither the archive nor the node knows the cluster's first op, assume that it is the same cluster. One that had been formatted again would know its first op before trimming it.
         if (offer.firstOp === null && catalog.firstOp === null && !catalog.hasMetOtherLog) return null;
         const reason = writer.isRestorable && last.op > 0 ? doubtAbout(catalog, offer, oldestId) : null;
         return reason && `it has trimmed op ${last.op + 1}, and ${reason}`;

@@ -109,7 +109,7 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
     return { ok: true };
   } catch (error) {
     if (fetched !== undefined && !signal.aborted && !isUnreadable(error)) writer.noteUnverified();
-    // An archive that has a base is still worth extending.
+    // Carry on after a failed base if the archive has an earlier one, because its log is still worth extending.
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
     reportProblem(following, 'base', `A new base failed. ${error.message}`);
     return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op, signal)) };
@@ -139,7 +139,7 @@ async function tryVerifying(following: Following): Promise<number> {
   const { writer, spool, metrics, signal, onEvent } = following;
   const state = writer.catalog.verification;
   if (state === undefined || !hasBase(writer.range) || !isVerificationDue(writer.catalog, Date.now())) return 0;
-  // After a gap, nothing new can be restored until there is a base.
+  // Interrupt the verification if a gap appears. A new base is more urgent, because nothing after the gap can be restored without one.
   const untilGap = async (stop: AbortSignal): Promise<null> => {
     while (hasBase(writer.range)) await sleep(pollMs, undefined, { signal: stop });
     return null;
@@ -159,7 +159,7 @@ async function tryVerifying(following: Following): Promise<number> {
   }
 }
 
-/** Needs a healthy node of the same history, so that no outage, wrong clock or new cluster deletes what a restore needs. */
+/** Prunes the archive to its retention. It first needs the time from a healthy node with the same history, so that no outage, wrong clock or new cluster deletes what a restore needs. */
 async function applyRetention(following: Following): Promise<void> {
   const { writer, retainMs, signal, onEvent } = following;
   const offer = await offerFrom(following, 0);
@@ -186,7 +186,7 @@ async function maintain(following: Following, waitMs: number): Promise<LogFile> 
   let pruneAtMs = performance.now() + pruneEveryMs;
   await sleep(waitMs, undefined, { signal });
   for (;;) {
-    // The distance, because the clock may have been set back.
+    // Take the absolute difference, because the clock may have been set back.
     const ageMs = Math.abs(Date.now() - (writer.range.bases.at(-1)?.verifiedAtMs ?? -Infinity));
     const isDue = writer.catalog.isUnverified || ageMs >= baseEveryMs;
     const outcome = isDue ? await tryBase(following) : null;
@@ -297,7 +297,7 @@ export async function follow(options: FollowOptions): Promise<never> {
   writer.catalog.retainMs = retainMs;
   schedule(writer.catalog, options.verifyEveryMs, Date.now());
   try {
-    // Before the first append, so that a shorter retention can free a full disk.
+    // Prune before the first append, so that a restart with a shorter retention can free a full disk.
     await firstOf(signal, [
       (stop) => applyRetention({ ...following, signal: stop }),
       (stop) => sleep(firstPruneWaitMs, undefined, { signal: stop }),

@@ -6,7 +6,7 @@ import type { ArchiveWriter } from './archive-writer.ts';
 
 const beatsPerTimeout = 4;
 const pollMs = 100;
-/** Without an answer by then, the standbys wait for the timeout. */
+/** How long to try to give up the lease. If the store has not answered by then, the standbys wait until the lease expires. */
 const resignMsMax = 2000;
 
 /** Renews the lease beside the uploads, which can take minutes, but only while a node sends its log. */

@@ -11,7 +11,7 @@ import { Sources, Trimmed } from './sources.ts';
  * about a second of ops.
  */
 const missingBytesMax = 134_217_728;
-/** Outlasts a failover. */
+/** How long to wait for any node to serve the ops. It outlasts a failover. */
 const stuckMsMax = 10_000;
 
 /** What a running cluster has committed after the end of an archive. */

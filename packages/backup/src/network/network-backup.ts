@@ -82,7 +82,7 @@ async function claimStore(
         { isFollowing, turn, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
         signal,
       );
-      // Not awaited, because the cluster may trim its log during a long download.
+      // Save the unsent ops of earlier spools in the background. That can need a long download, during which the cluster might trim the log that must be fetched.
       if (turn !== undefined) keeping = keepUnsentOncePassed(destination, released.signal).catch(() => {});
       else if (isFollowing) keeping = keepUnsentOnceStored(spool, released.signal, signal);
       return { path, spool, signal };

@@ -6,9 +6,9 @@ import type { Endpoints } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import { ByteQueue } from '../objects/byte-queue.ts';
 
-/** An idle log stream sends a note every second. */
+/** How long a node may send nothing before a request fails. Even an idle log stream sends a note every second. */
 const silenceMsMax = 5000;
-/** Far above any JSON answer. */
+/** The size limit of a JSON answer, which is far above any real one. */
 const answerBytesMax = 65_536;
 
 /** One node could not serve a request. Another may. */

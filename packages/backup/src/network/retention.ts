@@ -72,7 +72,7 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
     await readBase(files, base);
     await checkNewerPacks(writer, base, signal);
   }
-  // Whole files go first, because that needs no space.
+  // Delete whole files first. Unlike cutting the start off a log file, that needs no free space.
   const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
   catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
   range.bases = range.bases.filter(({ op }) => op >= base.op);

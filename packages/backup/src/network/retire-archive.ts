@@ -14,7 +14,7 @@ async function askAll(sources: Sources, retire?: string) {
       if (!(error instanceof SourceError)) throw error;
       const problem = `replica ${node.replica}: ${error.message}`;
       if (isAccessCode(error.code)) throw fail(error.code, `${problem}.`, 'Use an admin token for all tenants.');
-      // An earlier release holds no log.
+      // A node of an earlier release holds no log for archives, so it has nothing to retire.
       if (error.code !== 'OldRelease') problems.push(problem);
     }
   });

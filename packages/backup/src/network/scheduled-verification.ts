@@ -18,7 +18,7 @@ import type { ArchiveWriter } from './archive-writer.ts';
 // A *pass* verifies one base after another with its log, the newest first. The catalog records each step, so the schedule and an
 // unfinished pass outlast the archiver.
 
-/** Bounds the catalog. `kimberlite verify` lists the rest. */
+/** The most problems that the catalog records. `kimberlite verify` lists them all. */
 const problemsMax = 20;
 /** A pass is overdue after half of its period, but not sooner than this. */
 const graceMsMin = 600_000;
@@ -35,7 +35,7 @@ export function schedule(catalog: Catalog, everyMs: number | undefined, nowMs: n
 export function isVerificationDue(catalog: Catalog, nowMs: number): boolean {
   if (catalog.verification === undefined) return false;
   const { last, pass, everyMs } = catalog.verification;
-  // The distance, because the clock may have been set back.
+  // Take the absolute difference, because the clock may have been set back.
   if (last === null || pass !== null || Math.abs(nowMs - last.atMs) >= everyMs) return true;
   if (last.problems.length === 0) return false;
   // The warning should end once the damaged files are pruned.

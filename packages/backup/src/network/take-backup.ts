@@ -78,7 +78,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
       (stop) => fetchBase({ writer, sources, signal: stop }, workspace, commit),
       (stop) => fetchLog({ writer, sources, signal: stop }, { onCurrent: () => {}, onGap: () => {} }),
     ]);
-    // A gap in the last moment would leave a range without a base.
+    // Keep only the range of the fetched base. A gap at the last moment would have added a range without one.
     writer.catalog.ranges = [fetched.range];
     return verifyBase({ writer, sources, signal }, fetched, machine).catch(explainUnverified);
   });

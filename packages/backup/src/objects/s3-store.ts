@@ -136,7 +136,7 @@ async function write(s3: Bucket, name: string, parts: ReturnType<typeof partsOf>
       totalBytes += bytes.length;
     }
     const complete = new CompleteMultipartUploadCommand({ UploadId, MultipartUpload: { Parts }, ...object });
-    // Joining the parts can take minutes.
+    // Allow as much time as for uploading a part, because the store can take minutes to join the parts.
     const done = await request(signal, partBytes, (options) => client.send(complete, options).catch(unless(isGone)));
     // The upload is also gone if an attempt succeeded and its answer was lost.
     if (done === null && (await get(s3, name, totalBytes - 1, signal))?.totalBytes !== totalBytes)

@@ -60,7 +60,7 @@ export class Spool {
   private pieces: Files = {};
   /** Files whose stored pieces must be replaced. */
   private readonly outdated = new Set<string>();
-  /** Bases and packs from the start of their upload until `ship` takes them. */
+  /** The bases and packs that `storeAhead` is uploading or has uploaded, until `ship` lists them in the catalog. */
   private readonly ahead = new Map<string, { readonly piece: Piece; isStored: boolean }>();
   /** Bases and packs that are here although they are stored. Other local ones are being verified. */
   private readonly storedBases = new Set<string>();
@@ -137,7 +137,7 @@ export class Spool {
 
   /** Makes the next upload replace the store's copies of those log files among `files` that are still here. */
   resendLogs(files: readonly string[]): Promise<unknown> {
-    // Between two uploads, because one that is under way may delete the file.
+    // Wait for any upload in progress, because it may delete the local file.
     this.shipping = this.shipping.then(() => {
       for (const file of files)
         if (file.startsWith('log-') && existsSync(join(this.path, file))) this.outdated.add(file);

@@ -8,7 +8,7 @@ import type { Spool } from './spool.ts';
 
 // A spool keeps a copy of the newest base's packs, because the next base reads the shared ones to verify its state.
 
-/** A week. All later bases may depend on a stored pack, so it is read back this often. Its copy's modification time records when. */
+/** How often a stored pack is read back and checked, because all later bases may depend on it. The modification time of its local copy records the last check. */
 const checkEveryMs = 7 * 86_400_000;
 /** A new base may have grown by this factor, and may share nothing. */
 const growthMax = 1.25;

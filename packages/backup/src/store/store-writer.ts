@@ -5,7 +5,7 @@ import { catalogObject, type Chunks, type ObjectStore, parseObjectName } from '.
 import { rebuildStored } from './rebuild-catalog.ts';
 import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
 
-/** A writer that is still running can win a race for the catalog, but it writes at most a few times a second. */
+/** How often to try replacing the catalog. A writer that is still running can win the race, but it writes at most a few times a second. */
 const replaceAttemptsMax = 20;
 const removedAtOnceMax = 8;
 
@@ -172,7 +172,7 @@ export class StoreWriter {
     const names = [...this.garbage];
     for (let i = 0; i < names.length; i += removedAtOnceMax) {
       const some = names.slice(i, i + removedAtOnceMax);
-      // Each request listens while it runs, and Node would report more than ten as a leak.
+      // Each request adds a listener to the signal, and Node would report more than ten as a leak.
       setMaxListeners(0, signal);
       await Promise.all(some.map((name) => this.store.remove(name, signal)));
       for (const name of some) this.garbage.delete(name);

@@ -62,7 +62,7 @@ export type Piece = z.infer<typeof piece>;
 export type Files = z.infer<typeof files>;
 export type Head = z.infer<typeof head>;
 
-/** An archiver writes the catalog at least twice a minute. */
+/** A writer counts as running for this long after its last write. An archiver writes the catalog at least twice a minute. */
 export const activeMsMax = 75_000;
 
 /** Whether the catalog's last writer may still be running. */

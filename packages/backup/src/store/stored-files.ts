@@ -53,7 +53,7 @@ export function storedFiles(store: ObjectStore, files: Files, signal: AbortSigna
     const pieces = files[file] ?? [];
     listed ??= await listAll();
     if (pieces.every(({ object }) => listed?.has(object))) return bytesOf(pieces);
-    // Only a read shows whether the pieces were lost or merged.
+    // Some pieces are no longer listed. Only a read shows whether they were lost, or merged into a newer object.
     let bytes = 0;
     try {
       for await (const chunk of read(file, 0)) bytes += chunk.length;

@@ -29,7 +29,7 @@ interface Held extends Credential, TokenHints {
 
 /** The token that all connections of one client share. Decides when to call the token function, and when to give up. */
 export class TokenSource implements Credentials {
-  /** It must stay a `#` member, which `console.log` does not show. */
+  /** The token or its function. It must stay a `#` member, so that `console.log` does not show it. */
   #token: Token | SessionToken | undefined;
   readonly #listeners = new Set<() => void>();
   #held: Held | null = null;
@@ -40,7 +40,7 @@ export class TokenSource implements Credentials {
   #failures = 0;
   #isFetching = false;
   #fetchedMs = -Infinity;
-  /** For the next fetch, or the timeout of the running one. */
+  /** The timer that starts the next call of the token function, or times out the running one. */
   #timer: Timer | undefined;
   #isClosed = false;
   /** Set once the application uses `mutate` or changes the user with `setToken`. */
@@ -102,11 +102,11 @@ export class TokenSource implements Credentials {
   refused(credential: Credential, reason: string): void {
     if (credential !== this.current()) return;
     const nowMs = performance.now();
-    // After a long outage, the replacement may have expired before any node saw it.
+    // Count only a quick second refusal as a repeat. After a long outage, the replacement token may simply have expired before any node saw it.
     const isRepeat = this.#refusedMs !== null && nowMs - this.#refusedMs < 2 * fetchTimeoutMs;
     this.#refusedMs = nowMs;
     this.#isUsable = false;
-    // A cluster that admits no visitors may admit the function's next token.
+    // A refused visitor is only a temporary failure, because the cluster may admit the function's next token.
     if (this.mayVisit) return this.#fail(reason);
     this.isSignedOut = /revoked/.test(reason);
     if (this.canRefresh && (!isRepeat || this.#isFetching)) this.#renew();

@@ -64,7 +64,7 @@ export class Backfill {
   private readonly table: StepTable;
   private readonly fill: Fill;
   private readonly mapping: RowMapping;
-  /** The step's `where`, and those of its rows that need a value. */
+  /** The step's own condition. `selection` narrows it to the rows that still need a value. */
   private readonly where: Where;
   private readonly selection: Where;
   private batchRows = batchRowsMax;
@@ -134,7 +134,7 @@ export class Backfill {
     const commands: object[] = [];
     const guards: object[] = [];
     const show = this.mapping.output();
-    // The guards of a transaction share one limit.
+    // All guards of a transaction share one limit on their conditions, so count what is left of it.
     let conditionsLeft = isContended ? conditionsMax : 0;
     for (const { $version, ...row } of rows) {
       const key = keyFields(primaryKey, keyIn(primaryKey, row));

@@ -67,7 +67,7 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 
-/** Plans a query without searching for a match: beside an empty condition, the first row is one. */
+/** Validates and plans a query cheaply. An `or` with the empty condition makes the first row match, so the node need not search. */
 async function explain(ask: Ask, query: Query): Promise<QueryResult> {
   try {
     return await ask({ ...query, where: { or: [{}, query.where ?? {}] }, explain: true });

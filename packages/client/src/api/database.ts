@@ -100,7 +100,7 @@ export class Database implements Executor {
 
   private async execAll(commands: readonly CommandInput[], options: WriteOptions): Promise<readonly ExecResult[]> {
     if (options.idempotencyKey !== undefined) {
-      // All commands would share the key, and only the first would take effect.
+      // Refuse one key for a whole list: all commands would share it, and only the first would take effect.
       const rule = 'applies to a single command; in a list, give each command its own idempotencyId';
       throw new KimberliteError(invalidOption(`idempotencyKey: ${rule}`));
     }
@@ -129,7 +129,7 @@ export class Database implements Executor {
   ): Promise<QueryResult> {
     const converted = convertInput(query, conversion);
     let packed = this.driver.encodeShortQuery(converted);
-    // A query has a shape only if its `at` is in normal form.
+    // If the short encoding has succeeded, `at` is already in normal form. Otherwise validation normalizes it.
     let at = packed === null ? undefined : (converted as Query).at;
     if (packed === null) {
       const valid = validQuery(converted);
@@ -175,7 +175,7 @@ export class Database implements Executor {
       this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier, untyped);
     const begun = beginWatch(this.driver, ask, filter, from);
     const start = prepare === undefined ? begun : begun.then((ready) => prepare(ask).then(() => ready));
-    // An invalid signal is an error of the first query.
+    // Leave out an invalid signal here. The watch's first query reports it as an error.
     return new Watch(start, show, isSignal(signal) ? signal : undefined, altered);
   }
 
@@ -193,7 +193,7 @@ export class Database implements Executor {
         withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion)),
         filter.where && mapping?.writeTypes(filter),
       );
-    // A live query ignores the rows of its watch, and may select only columns that still exist.
+    // Do not convert rows for the watch of a live query. It ignores them, and the conversion could fail on a column that the query does not select.
     const typed = options[onAltered] === undefined ? mapping : undefined;
     let output: ConvertChange = (change) => {
       if (this.ints !== 'bigint') return change;

@@ -83,7 +83,7 @@ export class Lock {
   private readonly losing = new AbortController();
   private renewal: Timer | undefined;
   private expiry: Timer | undefined;
-  /** Certainly released, or lost. */
+  /** Whether the lock is known to be released, or is lost. */
   private isOver = false;
 
   /** Use {@link Tenant.lock} instead. `sinceMs` is the `performance.now()` value at which the lock was requested. */

@@ -68,7 +68,7 @@ const overtaken: readonly ErrorCode[] = [
   'RowNotFound',
 ];
 
-/** A lost race usually removes its stage from the plan. More attempts are needed only if another client undoes things. */
+/** The most attempts at one stage. Losing a race to another client usually removes the stage from the plan, so many are needed only if that client undoes changes. */
 const attemptsPerStageMax = 16;
 
 async function readAll({ database, tenantId, call }: Migrating, table: string, select?: string[]): Promise<Row[]> {
@@ -143,7 +143,7 @@ const needsConstraints = (work: Work): boolean =>
 async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
   const newer = plan.stages.filter(({ works }) => works.some(needsConstraints));
   const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
-  // A cluster that checks types has constraints too. It is not asked, because the tenant may have left it.
+  // A cluster that checks types is new enough for constraints. Do not ask it for its version, because the tenant may have moved away from it.
   const endpoint = driver?.acceptsTypes ? null : driver?.look().connectedTo;
   const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
   if (version === null || isInForce('constraints', version)) return plan;

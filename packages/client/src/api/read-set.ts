@@ -66,7 +66,7 @@ export class ReadSet {
     return [...this.beforeWrites, ...this.amongWrites.sort((a, b) => a.after - b.after)];
   }
 
-  /** Replaces a conflict with the transaction's own writes, which every run would repeat. */
+  /** Turns a conflict with the transaction's own writes into a final error, because every retry would meet it again. */
   explain(error: unknown): unknown {
     if (!(error instanceof KimberliteError) || error.code !== 'Conflict') return error;
     const index = Number(/^reads\[(\d+)/.exec(String(error.details['at']))?.[1]);

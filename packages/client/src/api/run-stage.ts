@@ -129,7 +129,7 @@ export class StageRunner {
   ): Promise<string> {
     const { database, tenantId, call } = this.migrating;
     const { claim = null, progress: recorded = null } = found?.state === 'started' ? found : {};
-    // A step that has failed may have been edited since.
+    // Keep a backfill's progress, but not an old note about renamed or dropped columns: a step that has failed may have been edited since.
     const progress = note ?? ((parseRenameNote(recorded) ?? parseDropNote(recorded)) === undefined ? recorded : null);
     const isSpent = (work: Work): boolean => work.kind === 'command' && this.spent.has(keyFor(claim, work.command));
     const joins = claim !== null && !works.some(isSpent);

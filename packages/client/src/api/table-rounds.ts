@@ -17,7 +17,7 @@ export function tableRounds<R>(
   const own = internals.get(database);
   if (own === undefined) return undefined;
   const query = { ...input, tenantId, table: name } as QueryInput;
-  /** The ids of the loose values that the cluster has been asked about in vain. */
+  /** The ids of the loose values (see `loose-values.ts`) that have turned out to come from an altered table, and so are errors. */
   const refused = new Set<string | undefined>();
   const show = (found: readonly Row[]): readonly Row[] => {
     if (mapping === undefined) return found;

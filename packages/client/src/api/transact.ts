@@ -57,7 +57,7 @@ async function send({ database, options, timeoutMs, leftMs }: Call, command: obj
   try {
     return await database.exec(command as CommandInput, { ...options, timeoutMs: allowedMs });
   } catch (error) {
-    // The refusal of an older cluster names a member of the command, which the caller has never seen.
+    // An older cluster's refusal names an internal member of the command. Name `transact` instead, which is what the caller used.
     if (error instanceof KimberliteError && error.details['neededRelease'] !== undefined) {
       error.message = error.message.replace(/^(reads|result|failure|fingerprint) uses a feature that/, 'transact');
     }
@@ -94,7 +94,7 @@ function storedValue(value: unknown, hasResults: boolean): string {
     throw refusal('idempotencyKey: cannot store the results of writes; return another value from the callback');
   }
   try {
-    // A callback without braces returns the handle of its last write.
+    // Store no value for a handle, which a callback without braces returns by accident.
     return encodeValue(value instanceof TransactionTable || value instanceof ReadingTransaction ? undefined : value);
   } catch (error) {
     throw refusal(`idempotencyKey: cannot store the callback's value, because ${(error as Error).message}`);

@@ -252,7 +252,7 @@ type Done = TransactionResult & { readonly returned?: unknown };
 class SentWrites {
   declare readonly targets: Recording['targets'];
   declare readonly pending: Recording['pending'];
-  /** Only their `returning` matters, and a command that has one also has a handle. */
+  /** The commands, kept only for their `returning`. Null if no write has a pending result. */
   declare readonly commands: readonly object[] | null;
 
   constructor({ targets, pending, commands }: Recording) {
@@ -272,7 +272,7 @@ export function runTransaction(
   try {
     const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
     const sent = new SentWrites(recording);
-    // A chain of writes ends with a handle, which refers to the recording.
+    // Drop a handle that a chain of writes has returned by accident, because it would keep the whole recording in memory.
     const wanted = sent.pending === null && built instanceof TransactionTable ? undefined : built;
     return database.exec(tx.close(tenantId), options).then((done) => withResults(done, wanted, sent, options));
   } catch (error) {

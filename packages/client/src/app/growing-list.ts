@@ -35,9 +35,9 @@ interface Page extends Source {
   readonly until: End | undefined;
 }
 
-/** Pages added for one burst of new rows, each of 50 rows or more. The other queries wait for them, so the list then ends early. */
+/** The most pages, of 50 rows or more, that are added for one burst of new rows. The client's other queries wait for those pages, so beyond this the list is cut short. */
 const splitsMax = 20;
-/** Fresh starts in a row. A query whose `where` differs on every run would start again forever. */
+/** How often in a row a list may restart because its cursors are outdated. A query whose `where` differs on every run would otherwise restart forever. */
 const restartsMax = 3;
 
 export const sourceOf = ({ subscribe, getSnapshot }: Store<Snapshot>, changed: () => void): Source => ({

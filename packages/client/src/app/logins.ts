@@ -115,7 +115,7 @@ export class Logins {
     return login;
   }
 
-  /** The `TokenSource` rejects a result that is no token, and ignores any once the login is retired. */
+  /** Calls the token function for a login, and notices a change of user. The result needs no check here: `TokenSource` rejects one that is no token, and ignores any once the login is retired. */
   async #fetch(login: Login, source: Exclude<Token, string>): Promise<string | null> {
     const { tokens, calls } = login;
     // Wait for a visitor's calls. Those that are refused are repeated, and must go before this login's own calls.
@@ -145,7 +145,7 @@ export class Logins {
     }
     login.owner = undefined;
     if (tokens.mayVisit) {
-      // `connectFunctions` and calls may be waiting for this login to connect.
+      // Turn this visitor's login into the user's instead of replacing it, because `connectFunctions` and calls may be waiting for it to connect.
       tokens.mayVisit = false;
       delete login.identity;
       this.#changed(login);

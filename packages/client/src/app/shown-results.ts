@@ -89,7 +89,7 @@ export class ShownResults {
       if (entry.sinks.size === 0 && (!isShared || !entry.source || entry.base.error)) {
         // After an error, the next subscriber tries again.
         entry.base = preloaded;
-        // The copy differs from every later snapshot, so that even `loading` replaces a kept result.
+        // Use a copy of `loading`. It is not identical to any later snapshot, so even a later `loading` counts as a change and replaces a kept result.
         entry.shown = isShared ? preloaded : { ...loading };
         entry.text = undefined;
         this.#start(entry, preloaded !== loading);
@@ -183,7 +183,7 @@ export class ShownResults {
     });
   }
 
-  /** A frame that waits is not replaced by later ones, so that a stream of mutations cannot hold back all results. */
+  /** Shows the next frame, unless it must wait for the outcome of a mutation. A waiting frame is not replaced by later ones, or a stream of mutations could hold back all results. */
   #advance(): void {
     const hasWaited = this.#frame !== undefined;
     let frame = (this.#frame ??= this.#capture());

@@ -7,7 +7,7 @@ type Members = Readonly<Record<string, unknown>>;
 
 const isMembers = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 
-/** An undefined guard, as from a `$version` that was not selected, would let the write overwrite any version. */
+/** Whether a guard is present but undefined, as when `$version` was not selected. Ignoring it would let the write overwrite any version. */
 const isUndefined = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
   guard === 'ifVersion'
     ? 'ifVersion' in given && given['ifVersion'] === undefined

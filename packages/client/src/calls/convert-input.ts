@@ -132,7 +132,7 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   if (!isRecord(input)) return input;
   const { value, conditions, omitsUndefined } = conversion;
   const isSql = conversion.isSql && input['nulls'] === undefined;
-  // Validation applies the null rule of a query to all of its conditions.
+  // These members can hold further conditions. The null rule is then left to validation, which applies it to all of them.
   const hasLevels = (input['with'] ?? input['having'] ?? input['computed'] ?? input['assign']) !== undefined;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));

@@ -43,7 +43,7 @@ export class Snapshot {
   }
 
   async read(query: Query): Promise<Observed> {
-    // Each further round follows a move by another read, or the discovery of a projection.
+    // Repeat only if another read has moved the snapshot meanwhile, or the table has turned out to be a projection.
     for (;;) {
       while (this.moving !== undefined) await this.moving;
       const { position } = this;
@@ -71,7 +71,7 @@ export class Snapshot {
 
   /** Runs the query on the state at `position`. Returns null if it reads a projection. */
   private async askAt(query: Query, position: number): Promise<TypedAnswer | null> {
-    // A cursor belongs to its query's `at`. With that position as a prefix, it stays valid at any other.
+    // A cursor is valid only with the `at` of its query. Prefixing it with that position keeps it valid after the snapshot has moved.
     const prefix = `${position}.`;
     const own = query.cursor?.startsWith(prefix) ? { ...query, cursor: query.cursor.slice(prefix.length) } : query;
     try {
@@ -93,7 +93,7 @@ export class Snapshot {
 
   private async move(query: Query): Promise<Observed> {
     const { observed } = this;
-    // Queries that are sent together nearly always read one position, which earlier reads of projections need.
+    // Earlier reads of projections must be checked at the new position, but cannot use `at`. So send them along with this query: queries that are sent together nearly always read one position.
     const [answer, ...present] = await Promise.all([
       this.ask(query),
       ...observed.map((read) => (read.hasPast ? null : this.ask(read.query))),

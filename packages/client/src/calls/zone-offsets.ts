@@ -9,7 +9,7 @@ import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 const minuteMs = 60_000;
 /** The starts of 1900 and 2100. Other times take the offset of the nearer one. */
 const [fromMs, untilMs] = [-2_208_988_800_000, 4_102_444_800_000];
-/** No offset in the IANA database lasts less long. */
+/** The interval at which a zone's offset is sampled. Every offset in the IANA database lasts at least this long, so none is missed. */
 const stepMs = 6 * dayMs;
 /** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
 export const zonesMax = 4;

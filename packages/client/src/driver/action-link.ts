@@ -94,7 +94,7 @@ export class ActionLink {
       const { id, result } = JSON.parse(head, (name, value) => (name === 'json' ? json : value));
       if (this.#calls.delete(id)) this.#settle(id, result);
     } catch {
-      // A node ends any connection with an error in the binary protocol, and repeats it as the reason of the close.
+      // Ignore a frame that is not JSON. A node sends its last error in the binary protocol, and repeats it as the reason of the close.
       return;
     }
     if (!this.#isWelcomed) for (const [id, request] of this.#calls) this.#send(id, request);

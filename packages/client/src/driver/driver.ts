@@ -65,7 +65,7 @@ export class Driver {
     this.#input({ type: 'abort', call });
     this.#scheduleFlush();
   });
-  /** By endpoint and token. */
+  /** The connections for actions, by endpoint and token. */
   readonly #actionLinks = new Map<string, ActionLink>();
   #nextCall = 1;
   readonly #ticker: Ticker;

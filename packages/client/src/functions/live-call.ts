@@ -89,7 +89,7 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
   const signal = signalOf(options);
   const { driver, tenantId } = calls;
   const body = calls.queryBody(name, input);
-  // This query runs no handler.
+  // A query without a name runs no handler, and only gives the position to start at.
   const startBody = calls.queryBody(null, '');
   const source: RoundSource<EncodedResult> = {
     driver,
@@ -136,7 +136,7 @@ function storeOf<T>(follow: Follow<EncodedResult>, signal: AbortSignal | undefin
     signal,
     loading,
     ready: ({ json, position }, last) => {
-      // After a reconnect, the replica does not know the last result.
+      // Ignore an unchanged result, which a replica sends after a reconnect because it does not know the last one.
       if (last.status === 'ready' && json === lastJson) return last;
       lastJson = json;
       return { status: 'ready', value: decodeValue(json) as T, position };

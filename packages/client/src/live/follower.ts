@@ -10,7 +10,7 @@ import { checkOnePage } from './one-page.ts';
 import { restarting } from './restarting.ts';
 import { fingerprint } from './stable-rows.ts';
 
-/** Outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive` and is not retried. */
+/** The timeout of a read. It outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive` and is not retried. */
 const readTimeoutMs = 90_000;
 /** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
 const catchUpMs = 1_000;

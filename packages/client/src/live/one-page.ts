@@ -5,7 +5,7 @@ import type { LiveQueryInput } from './live-types.ts';
 /** The `limit` of a query that has none. */
 const limitDefault = 1_000;
 
-/** Later pages would come from other states, so a live result must fit in the first. */
+/** Throws if a live result was cut short by the size limit of a page. Further pages cannot be added, because they would come from other states. */
 export function checkOnePage({ limit }: LiveQueryInput, { rows, cursor }: QueryResult<unknown>): void {
   if (cursor === undefined || rows.length >= (limit ?? limitDefault)) return;
   throw new KimberliteError({

@@ -51,7 +51,7 @@ function join<Result>(
   });
 }
 
-/** The node runs a query again that failed with a retryable error, so that is not shown. */
+/** Passes a round's result to the sink. A retryable error shows as loading, because the node runs the query again. */
 const showIn =
   <Result>(sink: Sink<Result>, { resultOf, errorOf }: RoundSource<Result>): LiveListener['show'] =>
   (result, position) => {

@@ -40,7 +40,7 @@ function jsonOf(input: unknown): string | null {
   }
 }
 
-/** A node refuses a whole request for one malformed name, and with it the other calls in that request. */
+/** Checks a name before it is sent. A node refuses a whole request for one malformed name, including the other calls in it. */
 function checkName(what: string, name: unknown): void {
   if (typeof name === 'string' && name !== '' && isWellFormed(name)) return;
   throw new KimberliteError(invalidOption(`${what}: must be non-empty, well-formed text`));

@@ -71,7 +71,7 @@ export class Output {
     const { select, groupBy = [], aggregates } = shape;
     const isGrouped = groupBy.length > 0 || aggregates !== undefined;
     const steps = isGrouped ? this.stepsOf(layout.groupTypes(shape), undefined, shape) : this.rowSteps(shape, onLoose);
-    // The cluster checks the columns that a query names.
+    // Look for missing columns only if the query returns whole rows. The cluster has checked those that a query names.
     let isChecked = isGrouped || (select !== undefined && !select.includes('*'));
     return (row) => {
       if (!isChecked) {
@@ -120,7 +120,7 @@ export class Output {
       let looseNull: LooseValue | undefined;
       let looseOther: LooseValue | undefined;
       const convert = (value: unknown, onLoose: OnLoose): unknown => {
-        // A row without a column called "constructor" inherits a function.
+        // A function means that the column is absent: a row without a column called "constructor" inherits one.
         if (value === undefined || typeof value === 'function' || (value === null && !isRequired)) return value;
         const exact = value === null ? undefined : read(value as Value);
         if (exact !== undefined) return exact;

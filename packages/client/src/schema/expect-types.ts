@@ -34,7 +34,7 @@ function expectColumn(into: Expected, layout: TableLayout, path: unknown, use: U
 
 type Columns = Record<string, number>;
 
-/** A table or a column may be called "constructor", so these two test the type of what they find. */
+/** Returns a table's entry in `into`, and creates it if necessary. It tests the type of what it finds, because a name such as "constructor" is inherited. */
 function columnsOf(into: Expected, { definition: { name } }: TableLayout): Columns {
   const columns = into[name];
   return typeof columns === 'object' && name !== '__proto__' ? columns : (into[name] = {});

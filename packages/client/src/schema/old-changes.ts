@@ -46,7 +46,7 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     }
     return whole;
   };
-  // A column that is altered while the watch runs was not loose when it began.
+  // Accept a loose value only if its column allowed it when the watch began. Otherwise it comes from a later alteration.
   const isUnaltered = Object.keys(now.replaced).length === 0;
   const firstType = (name: string): string | undefined => now.columns.get(name)?.replace('?', '');
   const onLoose: OnLoose = ({ column, isNull, error }) => {
@@ -62,7 +62,7 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     const confused = layout.confusedColumn(types, isRetyped);
     if (confused !== undefined) throw unreadable(table, confused, String(layout.types.get(confused)), 'another type');
     const rows = {
-      // A backfill replaces the nulls of a column that the definition already requires.
+      // Accept nulls in `before`, because a backfill replaces the nulls of a column that the definition already requires.
       before: before && applySteps(ownOrNull, completed(before, position), onLoose),
       after: after && applySteps(own, completed(after, position), onLoose),
     };

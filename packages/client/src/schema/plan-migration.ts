@@ -71,7 +71,7 @@ function pendingSteps(planning: Planning, shape: TableShape, steps: readonly Ste
   return steps.filter((step) => {
     const entry = findEntry(planning.log, stepKey(step));
     if (entry?.state !== 'creating') return entry?.state !== 'done';
-    // The verdict is recorded at once, because steps can lead an older table to the same columns.
+    // The step is needless if the table was created in the form that the entry announced. Record that decision now, because later steps could give an older table the same columns.
     const isFinal = entry.$version < shape.created && entry.claim === columnsFingerprint(shape.columns);
     record(
       planning,
@@ -122,7 +122,7 @@ function replacedLater(planning: Planning, table: string, steps: readonly Step[]
   return new Set(positions.flatMap(([id, position]) => (position > since ? Number(id) : [])));
 }
 
-/** A newer application shows in a higher version on any of the caller's tables, or in a step that came after the caller's version. */
+/** Whether no newer application has migrated these tables. One would have left a higher version on any of them, or an unknown step after the caller's version. */
 function isLatestVersion(planning: Planning, table: string, steps: readonly Step[]): boolean {
   const { log, version, wanted } = planning;
   if (version === undefined) return false;

@@ -96,7 +96,7 @@ export function changeProblem({ shape }: TablePlanning, current: ColumnShape, wa
   if (current.generated !== wanted.generated || (current.type !== wanted.type && !isConvertible)) {
     return 'add a new column instead, and fill it with a backfill step';
   }
-  // Parsing text loses its spelling, such as leading zeros.
+  // Never convert from text automatically, because parsing loses the spelling, such as leading zeros.
   return current.type === 'text' && wanted.type !== 'text'
     ? 'no type is wider than text; convert it with alterTable'
     : null;

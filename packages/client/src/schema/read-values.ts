@@ -26,7 +26,7 @@ const readFloat: ReadValue = (value) => {
 const readers: Readonly<Record<string, ReadValue>> = {
   int: readInt,
   float: readFloat,
-  // A sum may have more digits than a column takes.
+  // Accept canonical text of any length, because a sum may have more digits than a column allows.
   decimal: (value) =>
     typeof value !== 'string' ? columnRules.decimal.toCell(value) : isCanonicalDecimal(value) ? value : undefined,
   text: (value) => (typeof value === 'string' ? value : isNumeric(value) ? String(value) : undefined),

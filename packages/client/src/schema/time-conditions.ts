@@ -8,7 +8,7 @@ import { KimberliteError } from '../session/failure.ts';
 
 // Converts the Dates of a typed table to timestamps.
 
-/** A number is refused because `Date.now()` would be stored as a time in 1970. */
+/** Converts a Date to microseconds. A number is refused, because `Date.now()` would be stored as a time in 1970. */
 export function timestampOf(value: unknown, column: string, restUs?: number): unknown {
   if (value instanceof Date) return toMicros(value, column, restUs);
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
@@ -16,7 +16,7 @@ export function timestampOf(value: unknown, column: string, restUs?: number): un
 }
 
 const lastUs = 999;
-/** Each range counts towards the conditions of a `where`, so a longer list of Dates is compared by the microsecond. */
+/** The most Dates in a list that each become a range of one millisecond. Ranges count towards the limit on conditions, so a longer list is compared by the microsecond. */
 const rangesMax = 254;
 
 /**

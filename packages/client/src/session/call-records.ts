@@ -33,7 +33,7 @@ export class Call {
   declare readonly ordinaryShare: number;
   /** Identifies the table whose rows it returns. */
   declare readonly returnsFrom: string | undefined;
-  /** Scaled when the call is batched. */
+  /** The fraction of a request's limit on returned rows to reserve for the call. Batching scales it by what its table has returned before. */
   declare replyShare: number;
   /** The request or query that carries it; null while it is in the queue. */
   at: Request | QueryInFlight | null = null;

@@ -138,10 +138,7 @@ export class Connections {
     link.sinceMs = nowMs;
   }
 
-  /**
-   * A client that returns to an earlier identity must not get that identity's old session, whose request numbers are
-   * used.
-   */
+  /** The client id to use, which differs after each change of identity. A client that returns to an earlier identity must not get its old session, whose request numbers are used up. */
   #clientFor(identityChanges: number): ClientId {
     const { client, hasher } = this.#options;
     return identityChanges === 0 ? client : clientId(hasher(encodeUtf8(`${client}/${identityChanges}`)));
@@ -334,7 +331,7 @@ export class Connections {
     this.active?.send(this.active.askStatus(nowMs));
   }
 
-  /** A connection preserves order, so whatever was sent before the status request has arrived too. */
+  /** Handles a status reply. A connection preserves order, so it also shows that everything sent before the status request has arrived. */
   onStatus(link: Link, row: StatusRow, nowMs: number): void {
     link.onStatus(row, nowMs);
     this.#flight.noteArrived(link.askedMs, nowMs);

@@ -126,7 +126,7 @@ export class MeasuredLink {
     this.roundTripMs = Math.min(...this.samplesMs);
     const { length } = this.samplesMs;
     const medianMs = [...this.samplesMs].sort((a, b) => a - b)[length >> 1] as number;
-    // On a busy cluster, the first round trip may be quick by chance.
+    // Do not fix the usual time on the first few samples, because on a busy cluster they may be quick by chance.
     const isEarly = length <= samplesMin && this.roundTripMs > marginMs;
     this.usualMs = isEarly ? medianMs : Math.min(this.usualMs, medianMs);
     const limitMs = slowFactor * this.usualMs + slowMarginMs;

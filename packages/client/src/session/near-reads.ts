@@ -73,12 +73,12 @@ export class NearReads {
       const { op, staleForUs = null } = reply;
       return calls.settle(query.call, { type: 'answer', answer: answer.value.value, op, staleForUs });
     }
-    // The replica may not have the client's latest write or the table yet, or may run an older release.
+    // Repeat the query on the active link. This replica may not have the client's latest write or the table yet, or may run an older release.
     query.near = null;
     flight.resendWanted = true;
   }
 
-  /** A deposed primary that is cut off never tells the client of its successor. */
+  /** Learns of a new view from the nearer replica too, because a deposed primary that is cut off never tells the client of its successor. */
   #learn({ view, primary }: Extract<ServerMessage, { type: 'view' | 'welcome' }>): void {
     if (this.#state.links.learn(view, primary)) restartSending(this.#state);
   }

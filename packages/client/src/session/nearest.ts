@@ -49,7 +49,7 @@ export function check(link: MeasuredLink, checkMs: number, nowMs: number): void 
 export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
   other.strikes === 0 && other.roundTripMs < (link.roundTripMs * (1 + marginFactor) + marginMs) / 2;
 
-/** A node replies to a client id on one connection, and a further link may reach a node that the session is using. */
+/** A separate client id for an additional connection. That may reach a node which the session is using, and a node replies to each id on only one connection. */
 export const sideClient = (link: MeasuredLink, client: ClientId): ClientId =>
   clientId(link.number.toString(16).padStart(8, '0').slice(-8) + client.slice(8));
 

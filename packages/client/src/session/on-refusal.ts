@@ -40,7 +40,7 @@ export function onDenied(
   const request = session === state.sender.session ? state.flight.requests.get(number) : undefined;
   if (request === undefined || link !== state.links.active) return;
   if (request.lost > request.lostElsewhere) {
-    // A second copy on this connection would be denied too, with indexes into a body that has changed by then.
+    // Drop the connection, because it carries another copy of this request. That would be denied too, with indexes into a body that has changed by then.
     state.links.drop(link, null, nowMs);
     return state.sender.loseWire();
   }

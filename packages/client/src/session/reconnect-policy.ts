@@ -234,7 +234,7 @@ export class ReconnectPolicy {
     return this.#rotation(nowMs).filter((entry) => entry !== undefined).length;
   }
 
-  /** Has a slot for every member, so that positions stay put when forwarded routes come and go. */
+  /** The endpoints and forwarded routes that `next` goes through. Every member has a slot, so that indexes stay the same when routes come and go. */
   #rotation(nowMs: number): readonly (Entry | undefined)[] {
     if (!this.#forwarding) return this.#entries;
     return [...this.#entries, ...this.#members.map(({ replica }) => this.#forwardedRoute(replica, nowMs))];
@@ -274,7 +274,7 @@ export class ReconnectPolicy {
     this.#entries.push(newEntry(endpoint, replica, isGiven, null));
   }
 
-  /** No member advertises it any more. A given endpoint stays while it works, because it may be an alias. */
+  /** Whether no member advertises the endpoint any more. One that the application has given stays while it works, because it may be an alias. */
   #isObsolete({ endpoint, isGiven, failures }: Entry): boolean {
     return (!isGiven || failures > 0) && !this.#members.some((member) => member.endpoint === endpoint);
   }

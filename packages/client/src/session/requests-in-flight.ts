@@ -7,7 +7,7 @@ import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebui
 
 /** Slow replies are forgotten after this multiple of `deadLinkMs` without any. */
 const keptPauses = 10;
-/** The part of `silenceMs` that a single slow reply counts for, and that remains of the usual reply time after a pause. */
+/** A fraction of `silenceMs`. It limits how far one slow reply can raise the usual reply time, and how much of that time is remembered after a pause. */
 const slowShare = 0.7;
 
 export const noRequest = requestNumber(0);
@@ -36,7 +36,7 @@ export class RequestsInFlight {
   #lastIssued: RequestNumber = noRequest;
   /** Abandoned requests sent since the active connection last replied. They count towards its limits. */
   #givenUp = { requests: 0, bytes: 0, largest: 0 };
-  /** The lowest request number that can count as such. */
+  /** The lowest request number that can count towards `#givenUp`. */
   #unansweredFrom = 0;
   /** When to check for overdue requests next. There may be thousands, so not every step does. */
   #nextCheckMs = 0;
@@ -180,7 +180,7 @@ export class RequestsInFlight {
     this.#repliedMs = nowMs;
   }
 
-  /** A pause leaves a little of it for a while. Otherwise each burst of many clients would start with their status requests. */
+  /** The usual time of a reply. After a pause it is capped at first, and forgotten only later. Otherwise each burst of many clients would seem slow, and start with their status requests. */
   #recentUsualMs(nowMs: number): number {
     const pauses = (nowMs - this.#repliedMs) / this.#timing.deadLinkMs;
     if (pauses <= 1) return this.#usualMs;

@@ -78,7 +78,7 @@ export class Router {
     this.#follows = follows;
     this.#open = (cluster) =>
       this.#sessions.add((firstConnection) => {
-        // A spread would give the options of each session a shape of their own.
+        // Use `Object.assign`, because with a spread each session's options would get another hidden class in V8.
         const session = new Session(Object.assign({}, options, cluster, { firstConnection }), dialect, sizes);
         session.state.calls.intercept = (call, result, isOldest) => this.#intercept(session, call, result, isOldest);
         return session;
@@ -162,7 +162,7 @@ export class Router {
     return id < (this.#ahead.get(tenantId) ?? 0);
   }
 
-  /** Every cluster on the way is asked again: two may point at each other, and the move may yet be aborted. */
+  /** Handles a cluster's answer to whether it serves the tenant. One that points elsewhere is asked again later, because two may point at each other, and the move may yet be aborted. */
   #onProbe(search: Search, session: Session, result: CallResult): void {
     const { dueMs, startedMs } = search;
     const { code, retryable, details } = result.type === 'failure' ? result.failure : {};
@@ -244,7 +244,7 @@ export class Router {
     for (const each of this.#sessions.all) each.isSpare = each !== serving;
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
     this.routes.set(tenantId, session);
-    // Calls are encoded for the first cluster, which may never get enough of them to be asked for its version.
+    // A cluster that can move tenants has at least this version. Record that, because calls are encoded for the first cluster, which may now get too few of them to be asked.
     this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();
     const message = `tenant ${tenantId} has moved to ${endpoints}`;

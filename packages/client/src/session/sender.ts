@@ -27,7 +27,7 @@ export class Sender {
   session: SessionNumber = noSession;
   /** Null if no registration is in flight. */
   registrationSentMs: number | null = null;
-  /** Sees each call at its turn. */
+  /** Decides where each call goes when it reaches the front of the queue. Set only if reads may go to a backup. */
   declare route?: (call: Call, nowMs: number) => Route;
   #lastSession = 0;
   #outbox: ClientMessage[] = [];

@@ -41,7 +41,7 @@ export class TunnelPolicy extends ReconnectPolicy {
 
   override next(except: string | null, nowMs: number): string | null {
     const tunnels = this.#tunnels();
-    // Any majority has a node that knows the current view.
+    // Rotate among the tunnels alone if they reach a majority, because any majority has a node that knows the current view.
     const isMajority = 2 * new Set(tunnels.map((given) => given.replica ?? given)).size > this.known().length;
     const others = isMajority ? tunnels.filter(({ endpoint }) => endpoint !== except) : [];
     return others[this.#turn++ % others.length]?.endpoint ?? super.next(except, nowMs);

@@ -13,7 +13,7 @@ const askDoublingsMax = 6;
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
-  /** A welcome sets it too. The short forms of calls can wait for a status, but the first typed call needs its check. */
+  /** Whether calls may carry `types`. The handshake already sets this: the short encodings can wait for a status, but even the first typed call must be checked. */
   acceptsTypes = false;
 
   learn(version: number): void {

@@ -12,7 +12,7 @@ interface HeldCall {
   readonly tenantId: number | undefined;
   readonly written: Written | undefined;
   readonly untilMs: number;
-  /** Whether it may wait for `stuckMs`. */
+  /** Whether the call may wait for at least `stuckMs`. Only then does the end of its wait show that the live queries are stuck. */
   readonly isPatient: boolean;
 }
 

@@ -1,6 +1,6 @@
 import { MeasuredLink } from './measured-link.ts';
 
-/** What each answered ping leaves of an earlier, longer delay. It halves in about a quarter of a minute. */
+/** Each answered ping multiplies the longest remembered delay by this, which halves it in about a quarter of a minute. */
 const fading = 0.95;
 
 /** A connection for watches and live queries. */

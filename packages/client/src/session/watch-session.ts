@@ -137,7 +137,7 @@ export class Watches {
         this.#fail(number, result.failure);
         continue;
       }
-      // That replica may lag, and its earlier messages for these watches may still arrive.
+      // If the watches return to a connection that they have left, replace it. Its replica may lag, and its earlier messages for them may still arrive.
       if (to.#link?.left.has(tenantId)) to.#drop(to.#link, movingText, nowMs);
       link?.left.add(tenantId);
       if (link?.welcome) this.#outbox.push({ type: 'unwatch', watch: number });
@@ -266,7 +266,7 @@ export class Watches {
     // Only a tick finds silence, because it comes after the sockets were read.
     if (isTick && link.version >= clientPingsVersion && link.ping(timeoutMs, nowMs)) this.#probe(link, nowMs);
     if (link.probes > 0) this.#leaveIfLost(link, nowMs);
-    // A replica that runs new live queries seems far away, and a move would start them all again.
+    // Do not look for a nearer replica while live queries are loading. Their work makes this one seem far away, and a move would start them all again.
     else if (!this.#live.isLoading) this.#moveNearer(link, nowMs);
   }
 
@@ -306,7 +306,7 @@ export class Watches {
   }
 
   #move(link: Link, better: Link, nowMs: number): void {
-    // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.
+    // Stay if another replica has failed to serve a watch. A move might return to that one and count it twice, so the watch would fail before it had tried all.
     if ([...this.#watches.values()].some(({ misses }) => misses > 0)) return better.close();
     this.#drop(link, null, nowMs);
     this.#link = better;

@@ -85,10 +85,7 @@ export type WatchInput =
   | { readonly type: 'live-start'; readonly watch: WatchId; readonly after: number }
   /** Ends a watch or a live query. */
   | { readonly type: 'unwatch'; readonly watch: WatchId }
-  /**
-   * Holds back the result of a call until the calls held before it are released, and the live queries include what it has `written`.
-   * It is released after `waitMs` at the latest, and after 2 s if that is sooner.
-   */
+  /** Holds back the result of a call until the calls held before it are released, and the live queries include what it has `written`. It is released after `waitMs` at the latest, and after 30 s if that is sooner. */
   | {
       readonly type: 'hold';
       readonly call: CallId;

@@ -3,7 +3,7 @@ import { redactTokens } from '@kimberlite/base';
 
 const name = String.raw`(?:pass(?:word|wd|phrase|code)(?:[-_]?(?:hash|confirm(?:ation)?))?|secret|token|cookies?|authorization|credentials?|(?:api|access|private|secret)[-_]?key|otp|cvc|cvv|card[-_]?number|backup[-_]?codes?)`;
 
-/** The first group stays, and the second is a secret. Quoted JSON may be cut short, so no closing quote is needed. */
+/** Patterns that find secrets. Each one's first group is kept, and its second is redacted. Quoted JSON may be cut short, so no closing quote is needed. */
 const patterns = [
   String.raw`(${name}"\s?:\s?")((?:[^"\\]|\\.)+)`,
   String.raw`(${name}"\s?:\s?)(\d+|\[[^\]]*\]?|\{[^}]*\}?)`,
@@ -17,7 +17,7 @@ const patterns = [
   String.raw`(://[^\s/:@"]{0,200}:)([^\s/@"]{1,200})(?=@)`,
 ].map((source) => new RegExp(source, 'gi'));
 
-/** A shorter value would also match ordinary words and ids. */
+/** The shortest secret that is redacted wherever it appears. A shorter value would also match ordinary words and ids. */
 const secretCharactersMin = 8;
 const hidden = '[hidden]';
 

@@ -5,7 +5,7 @@ import { type Trace, traceOf } from './trace.ts';
 
 export interface CallReport extends CallTotals {
   readonly calls: number;
-  /** Those that were not applied, or whose outcome is unknown. */
+  /** The number of calls that were not applied, or whose outcome is unknown. */
   readonly failed: number;
   readonly longestWaitMs: number;
 }

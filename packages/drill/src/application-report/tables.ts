@@ -183,7 +183,7 @@ function stepsOf({ calls, repeats, failedBy }: Traced, events: readonly ClusterE
     notes: '',
     mark: isRelated ? ('related' as const) : ('none' as const),
   }));
-  // Events after the last call are the least likely to explain it.
+  // Prefer the events up to the last call. Later ones are the least likely to explain the violation.
   const lastAt = calls.at(-1)?.endedAt ?? failedBy;
   const end = Math.max(eventsShownMax, events.findLastIndex(({ at }) => at <= lastAt + sightingDelayMs) + 1);
   const ofEvents = events

@@ -3,9 +3,9 @@ import type { InvariantRecord, UserCall, Violation } from '../application/record
 import type { ForcedRepeat } from '../application/stage.ts';
 
 export interface TracedCall extends UserCall {
-  /** Its position is the one at which the invariant was first seen to fail. */
+  /** Whether the call has the position at which the invariant was first seen to fail. */
   readonly isAtViolation: boolean;
-  /** It shares uncommon values, such as an id, with the invariant's message or with the call at that position. */
+  /** Whether the call shares uncommon values, such as an id, with the invariant's message or with the call at the violation. */
   readonly isRelated: boolean;
   /** The other calls of the trace that were in flight with it, by their index. */
   readonly overlaps: readonly number[];
@@ -19,7 +19,7 @@ export interface Trace {
   readonly repeats: readonly (ForcedRepeat & { readonly isRelated: boolean })[];
 }
 
-/** Together, these keep a trace within one screen. */
+/** The most related calls, and the most latest calls, in a trace. These limits keep it within one screen. */
 const relatedMax = 6;
 const latestMax = 3;
 /** A weaker match than this share of the best is usually a coincidence of small numbers. */

@@ -62,7 +62,7 @@ export class ApplicationLoad {
     await workload.ask('startUsers', this.count, options.seed);
     ledger.isStepping = true;
     await workload.ask('run');
-    // A step that hangs is reported first, with a better message.
+    // Wait for longer than a step may hang, so that a hanging step is reported first, with its more precise message.
     await this.answers(
       options.hangMs === undefined ? silenceMsMax : 2 * options.hangMs,
       () => ledger.answered + ledger.failed,

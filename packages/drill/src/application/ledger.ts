@@ -12,7 +12,7 @@ import type {
 
 /** These bound the record, however long the drill runs. */
 export const kept = { recentCalls: 5000, failedCalls: 1000, routes: 200, codes: 50 } as const;
-/** Fewer calls may all have met a fault. */
+/** The failed calls that show a function or route to be broken. Fewer may all be due to the drill's faults. */
 const conclusiveCalls = 10;
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -91,7 +91,7 @@ export class Ledger {
     if (hasFailed) totals.firstFailure ??= call;
     if (hasFailed && this.failedCalls.length < kept.failedCalls) this.failedCalls.push(call);
     if (this.recent.push(call) > kept.recentCalls) this.recent.shift();
-    // The call that broke an invariant may end after the check.
+    // Add the call to any violation that was seen while it ran, because the call that broke an invariant may end after the check.
     for (const { at, calls } of this.evidence.values()) if (call.startedAt < at) calls.push(call);
     if (!this.isStepping) return;
     this[hasFailed ? 'failed' : 'answered']++;

@@ -23,7 +23,7 @@ export interface UserCall {
   readonly kind: 'function' | 'route';
   /** For a route, the method and the path, with `:id` in place of each id. */
   readonly name: string;
-  /** The beginning of its JSON. The requests of sign-in have neither input nor result. */
+  /** The beginning of the input's JSON. The requests of sign-in have neither input nor result. */
   readonly input: string;
   /** The beginning of the result's JSON, or of the error's message. */
   readonly result: string;
@@ -99,7 +99,7 @@ export interface ApplicationRecord {
   readonly users: number;
   readonly seed: number;
   readonly totals: readonly CallTotals[];
-  /** The first thousand. */
+  /** The first thousand calls that failed. */
   readonly failedCalls: readonly UserCall[];
   readonly live: readonly LiveTotals[];
   readonly invariants: readonly InvariantRecord[];

@@ -95,7 +95,7 @@ export interface ForcedRepeat {
   readonly at: number;
   readonly name: string;
   readonly runId: string;
-  /** The beginning of its JSON. */
+  /** The beginning of the input's JSON. */
   readonly input: string;
   readonly attempt: number;
   /** The mutation that the attempt was about to call. Null if it had succeeded, and only the record of that was lost. */
@@ -104,7 +104,7 @@ export interface ForcedRepeat {
 
 export interface WorkRecord {
   readonly totals: readonly WorkTotals[];
-  /** The first few thousand. */
+  /** The first few thousand repeats that the drill forced. */
   readonly repeats: readonly ForcedRepeat[];
   /** Each names failed, stuck or lost work, and fails the drill. */
   readonly problems: readonly string[];

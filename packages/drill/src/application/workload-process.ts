@@ -37,7 +37,7 @@ export interface TenantAccess extends Partial<Pick<ApplicationStage, 'headers' |
 
 /** Holds the million rows that an invariant may read. */
 const heapMibMax = 2048;
-/** A process that the module has started may keep the pipe open. */
+/** How long to wait for the module's error after its process has ended. A process that the module has started may keep the pipe open. */
 const faultReadMsMax = 1000;
 
 /** A workload module in a process of its own, where it can neither stall the drill's measurements nor choose its exit code. */
@@ -60,7 +60,7 @@ export class WorkloadProcess {
     const child = fork(program, [JSON.stringify(settings)], {
       cwd: directory,
       execArgv: [`--max-old-space-size=${heapMibMax}`],
-      // The drill's standard output may be JSON.
+      // Send the module's output to stderr, because the drill's stdout may be JSON.
       stdio: ['ignore', 2, 2, 'ipc', 'pipe'],
     });
     const ended = new AbortController();

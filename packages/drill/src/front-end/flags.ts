@@ -229,9 +229,9 @@ function checkObserve(flags: DrillFlags): void {
   );
 }
 
-/** A third of the calls are reads, and a drill that waits two minutes for them counts as stalled. */
+/** The most acknowledgements that a round may wait for, as a multiple of the rate per second. A third of the calls are reads, and a drill that waits two minutes for them counts as stalled. */
 const acknowledgedPerRateMax = 20;
-/** A host ends a fault after a minute. */
+/** The lower limit for a drill on real hosts, which end a fault by themselves after a minute. */
 const acknowledgedPerRateOnHostsMax = 8;
 
 function checkRate(rate: number | undefined, { acknowledged = 0, hostsDirectory }: DrillFlags): void {

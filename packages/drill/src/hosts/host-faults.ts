@@ -25,7 +25,7 @@ import { type HostScenario, type HostScenarioName, hostScenarios, minorityOf, ta
 
 /** Time for a node to start and catch up. */
 const recoverMsMax = 300_000;
-/** The primary may move while a fault is armed, as when it returns to its preferred zone. */
+/** The attempts at preparing a fault. The primary may change during one, as when the role returns to its preferred zone. */
 const armingsMax = 5;
 
 /** Waits until the cluster is healthy, and otherwise rejects with what is wrong. */
@@ -91,7 +91,7 @@ export class HostFaults implements CustomScenario {
       dropped = await armed.end();
       await awaitHealth(this.hosts, 'after the fault', stage);
     };
-    // A round waits for writes before it repairs, and an outage allows none.
+    // Undo an outage here. The round would wait for writes before its repair, and an outage allows none.
     if (isOutage) await undo();
     const evidence = async () => `on ${struck.hostNames}, ${await this.evidence(stage, struck, isOutage, dropped)}`;
     return { replicas, at, repair: isOutage ? async () => {} : undo, evidence };

@@ -12,7 +12,7 @@ export async function runDrillOnHosts(
   options: RunningDrillOptions,
 ): Promise<RunningDrillResult> {
   const faults = new HostFaults(name, hosts);
-  // Deleting the tenants of an aborted drill may need the struck nodes.
+  // End the fault as soon as the drill is aborted, because deleting its tenants may need the affected nodes.
   const end = (): void => void faults.end();
   options.signal?.addEventListener('abort', end);
   try {

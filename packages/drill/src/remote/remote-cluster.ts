@@ -10,7 +10,7 @@ export interface RemoteClusterOptions extends RunningClusterOptions, Pick<Struck
   readonly mayLoseNodes?: boolean;
 }
 
-/** The nodes were not started by the drill, so they have only a backlog to apply. */
+/** How long the nodes may take to catch up. The drill has not started them, so they have only a backlog to apply. */
 const settleMsMax = 60_000;
 
 /** A cluster of which only client endpoints are reachable, possibly one balancer. The drill cannot signal its nodes. */

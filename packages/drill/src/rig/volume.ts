@@ -10,7 +10,7 @@ import { waitFor } from '../wait.ts';
 export const fileSystems = ['ext4', 'xfs', 'btrfs'] as const;
 export type FileSystem = (typeof fileSystems)[number];
 
-/** These keep the image sparse, and postpone the periodic commit, which could hide a missing sync. */
+/** Options for making and mounting each file system. They keep the image sparse, and postpone the periodic commit, which could hide a missing sync. */
 const settings: Readonly<Record<FileSystem, { readonly make: readonly string[]; readonly mount: string }>> = {
   ext4: { make: ['-E', 'lazy_journal_init=1'], mount: 'loop,commit=300,noinit_itable' },
   xfs: { make: [], mount: 'loop' },
@@ -39,7 +39,7 @@ function run(program: string, ...args: string[]): Promise<string> {
 function unmountAtExit(path: string): ChildProcess {
   const script = 'read -r _; umount --lazy "$1"';
   const shell = spawn('sh', ['-c', script, 'sh', path], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-  // The drill can continue without it.
+  // Ignore a failure to start the shell, because the drill can continue without this cleanup.
   shell.on('error', () => {}).unref();
   return shell;
 }

@@ -46,7 +46,7 @@ export const reconnectStorm: RiggedInject = async (stage) => {
   return { replicas: before.map(({ replica }) => replica), at, repair, evidence };
 };
 
-/** Together they send four times what the primary queues. */
+/** The number of flooding sessions. Together they send four times as many requests as the primary can queue. */
 const flooders = (4 * requestQueueMax) / sessionWindowMax;
 const burstsMin = 3;
 /** Bounds the history, which the verdict holds in memory. */

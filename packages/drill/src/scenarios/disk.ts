@@ -68,7 +68,7 @@ async function freshCheckpoint(stage: RiggedStage, dataDir: string): Promise<str
   return waitFor('a checkpoint', look, { timeoutMs: answerMsMax, ...stage });
 }
 
-/** A node takes a change to a file that it has written within this time for its own. */
+/** How long to wait before corrupting a file. A node mistakes a change for its own if it has written to the file this recently. */
 const settleMs = 1_500;
 
 /** Flips a bit in the log, a pack and a checkpoint. The node notices the last write, and scrubs all its files. */

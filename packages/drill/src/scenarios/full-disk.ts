@@ -96,7 +96,7 @@ export const fullDisk: RiggedInject = async (stage) => {
   const capacityBytes = addedBytes + Math.max(...(await answering(stage)).map((row) => row.diskUsedBytes ?? 0));
   for (const replica of replicas) machines.set(replica, { capacityBytes });
   const rows = await fillAll(stage, events);
-  // A round waits for the load's writes before its repair, and full disks refuse those.
+  // Free the space here and not in the repair. The round waits for the load's writes before it repairs, and full disks refuse those.
   const deleted = await deleteScattered(events);
   const grows = async () => (await unlessFull(events.upsert({ id: -1, kind: -1, text }, patient))) || undefined;
   await awaitSign(stage, 'inserts to resume after the deletes', grows);

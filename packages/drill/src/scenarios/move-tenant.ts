@@ -74,7 +74,7 @@ class Mover {
   }
 }
 
-/** Writes with an idempotency key. The result repeats the call, and throws if that takes effect too. */
+/** Writes with an idempotency key. Returns a function that repeats the write, and throws if that takes effect too. */
 async function keyedWrite(table: Table): Promise<() => Promise<void>> {
   const idempotencyKey = randomUUID();
   const write = async () => (await table.upsert({ id: -1, text: idempotencyKey }, { idempotencyKey })).position;

@@ -51,7 +51,7 @@ export async function scratchTable({ rig, tenantId }: RiggedStage): Promise<Tabl
   return tenant.table('scratch');
 }
 
-/** Repeats `action` in the background. The result ends that, after at least `timesMin` runs, and returns their number. */
+/** Repeats `action` in the background. Returns a function that stops it after at least `timesMin` runs, and resolves with their number. */
 export function repeat(rig: Rig, timesMin: number, action: (time: number) => Promise<void>): () => Promise<number> {
   let isWanted = true;
   const loop = async (): Promise<number> => {
@@ -60,7 +60,7 @@ export function repeat(rig: Rig, timesMin: number, action: (time: number) => Pro
     return times;
   };
   const done = loop();
-  // A failure is reported by the result, which a failed round never calls.
+  // Avoid an unhandled rejection. The returned function reports a failure, but a failed round never calls it.
   done.catch(() => {});
   return () => {
     isWanted = false;

@@ -7,7 +7,7 @@ export const account = { name: 'Ada', email: 'ada@example.com', password: 'corre
 
 const options = { emailAndPassword: { enabled: true } };
 
-/** In a checkout, or in the installed package. */
+/** Finds the root of a build in the CLI's path, for a checkout and for the installed package. */
 const binInBuild = /^(.*)\/(packages|dist\/node_modules\/@kimberlite)\/cli\//;
 
 export interface SignIn {

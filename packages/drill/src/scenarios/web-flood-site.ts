@@ -9,7 +9,7 @@ import { type SignIn, signInOf } from './web-flood-sign-in.ts';
 // The application of `web-flood`, and how its callers reach it.
 
 export const mebibyte = 1_048_576;
-/** Visitors share the first. */
+/** The tenants of the signed-in users. Visitors use the first one too. */
 export const tenants = [2, 3] as const;
 export const downloadBytes = 4_000_000;
 /** A node that takes more resident memory fails the drill. */

@@ -7,7 +7,7 @@ import { account } from './web-flood-sign-in.ts';
 import { type Sent, send } from './web-flood-site.ts';
 
 const pauseMs = 100;
-/** Each sign-in computes a password's hash. */
+/** The pause between two sign-ins, each of which computes a password's hash. */
 const signInPauseMs = 500;
 
 interface Reply {
@@ -36,7 +36,7 @@ export class Users {
     this.rig = rig;
   }
 
-  /** Starts one user for each token and node. The result stops them. */
+  /** Starts one user for each token and node, and returns a function that stops them. */
   start(tokens: readonly string[]): () => Promise<unknown> {
     const { rig } = this;
     const agent = new Agent({ keepAlive: true });
@@ -58,7 +58,7 @@ export class Users {
     return () => Promise.all(stops.map((stop) => stop())).finally(() => agent.destroy());
   }
 
-  /** Signs up, and then signs in at the nodes in turn. The result stops that. */
+  /** Signs up, and then keeps signing in at the nodes in turn. Returns a function that stops that. */
   async startSignIns(): Promise<() => Promise<unknown>> {
     const enter = (how: 'up' | 'in', replica: number): Promise<boolean> =>
       this.succeeds(
@@ -73,7 +73,7 @@ export class Users {
     });
   }
 
-  /** Orders have no idempotency key, so one that a node has applied before the user moved on fails as a duplicate. */
+  /** Sends a user's request, and returns whether it succeeded. Orders have no idempotency key, so one that is resent after a node has applied it fails as a duplicate. */
   private async succeeds(replica: number, sent: Sent, id: number | string): Promise<boolean> {
     const startMs = performance.now();
     const wasRestarting = this.restarting === replica;

@@ -65,7 +65,7 @@ const createVisits = (): Record<string, Visit> => ({
 });
 
 const signInLine = 'POST /api/auth/sign-in/email';
-/** If they were parsed, they would take most of the memory of the routes' process. */
+/** The oversized sign-in requests that are sent at once. If they were parsed, they would take most of the memory of the routes' process. */
 const signInsAtOnce = 4;
 /** Only Linux has further loopback addresses by default. */
 const hasAddresses = process.platform === 'linux';
@@ -99,7 +99,7 @@ export class Visitors {
     this.restarting = restarting;
   }
 
-  /** The result stops them. */
+  /** Starts the visitors, and returns a function that stops them. */
   start(rig: Rig): () => Promise<unknown> {
     const stops = this.visits.map((each, place) => {
       const address = `127.0.0.${hasAddresses ? place + 2 : 1}`;

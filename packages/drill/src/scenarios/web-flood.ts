@@ -14,10 +14,10 @@ export interface Flooded {
   /** The acknowledged orders, and the order of each run of their actions. */
   readonly orders: readonly number[];
   readonly mails: readonly number[];
-  /** Before the primary was stopped, and from then on. */
+  /** The number of view changes before the primary was stopped, and from then on. */
   readonly viewChanges: { readonly before: number; readonly after: number };
   readonly endedProcesses: number;
-  /** The most of each node, or 0 if it never answered. */
+  /** The peak resident memory of each node, or 0 if it never answered. */
   readonly residentBytes: readonly number[];
   /** What visitors got from a running node in place of their answer or a refusal for load. */
   readonly wrongAnswers: readonly string[];

@@ -144,7 +144,7 @@ function stageOf(installed: Installed, client: Database, options: StageOptions):
     work,
     async close() {
       watch.stop();
-      // It would wait for a node that is still paused.
+      // Do not await the close, which would wait for a node that is still paused.
       void client.close().catch(() => {});
       await installed.remove();
     },

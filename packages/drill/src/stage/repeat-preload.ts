@@ -76,7 +76,7 @@ function runLog(fs: typeof FileSystem, crypto: typeof Crypto, directory: string)
 
 /** Decides where each attempt runs, and where it ends. */
 export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode: Send; fromHandlers: Send } {
-  /** Each interruption delays a run by half a second. */
+  /** The most times that a run is interrupted before a mutation. Each interruption delays it by half a second. */
   const mutationsMax = 6;
   const inputLengthMax = 500;
   const attempts = new Map<number, { job: Job; send: Send; points: (string | null)[] }>();
@@ -93,7 +93,7 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
     }
     const points = log.read(given).flatMap((event) => (event.type === 'interrupted' ? [event.before] : []));
     const other = second();
-    // A repeat must not find the first attempt's variables.
+    // Run a repeat in the second process, so that it cannot find the first attempt's variables.
     const send = points.length === 0 ? own : other;
     if (send === null) return giveBack(run);
     // The cluster does not count an attempt that was given back.
@@ -150,7 +150,7 @@ function interpose(pipe: Stream.Duplex, { spawn, Duplex, Channel, route }: Parts
   const env = { ...process.env };
   const startSecond = (): Send => {
     const [, main = '', , memoryBytes = ''] = process.argv;
-    // It ends by itself once its parent has gone. If it crashes, the node must see a crash.
+    // The second process ends by itself once this one has gone. If it crashes, this one exits too, so that the node sees a crash.
     const args = [...process.execArgv, main, String(process.pid), memoryBytes, 'repeats'];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 1, 2, 'pipe', 4], detached: true });
     child.on('error', () => process.exit(1)).on('exit', (code) => process.exit(code ?? 1));

@@ -52,7 +52,7 @@ function unguardedRequest(run: readonly RunEvent[]): Sent | undefined {
   return undefined;
 }
 
-/** One for each action. They are no verdict, because the key may be in the body, or the request may be harmless. */
+/** Describes each action whose repeat resent a request without the same idempotency key. That does not fail the drill, because the key may be in the body, or the request may be harmless. */
 export function leadsOf(runs: Runs): string[] {
   const byAction = new Map<string, { readonly sent: Sent; readonly count: number }>();
   for (const sent of runs.flatMap((run) => unguardedRequest(run) ?? []))

@@ -34,7 +34,7 @@ export function withApplication(setup: Setup, env: Readonly<Record<string, strin
   const isolate = (directory: string): NodeJS.ProcessEnv => {
     const preload = join(directory, 'application.cjs');
     mkdirSync(runsDirectory(directory), { recursive: true });
-    // The messages that the preload reads may differ in an older build.
+    // Force no repeats with an older build, in which the messages that the preload reads may differ.
     writeFileSync(
       preload,
       applicationPreload(hostsIn(env), setup.startsOlder === true ? null : runsDirectory(directory)),

@@ -33,7 +33,7 @@ interface Work {
   readonly id: string;
   /** `gone` if its row disappeared while it was pending or running. */
   state: 'pending' | 'running' | 'done' | 'failed' | 'gone';
-  /** A retry does not postpone it. */
+  /** When the work was first due. A retry does not change this. */
   readonly dueAt: number;
   readonly error: string | null;
   /** The successful runs of a timer that repeats. */
@@ -100,7 +100,7 @@ export class WorkLedger {
     }
     for (const row of timers) {
       const key = `timer ${row.timer}`;
-      // The next run of a repeating timer clears its error.
+      // Keep a failure that has been seen, because the next run of a repeating timer clears the error in its row.
       const keepsFailure = this.all.get(key)?.state === 'failed' && row.state === 'pending' && row.failures > 0;
       if (!keepsFailure) this.all.set(key, timerWork(row));
     }
@@ -165,7 +165,7 @@ function fateOf({ kind, state, dueAt }: Work, dueByUs: number, insight: Insight 
   if (state === 'done') return 'finished';
   if (state === 'failed') return state;
   if (state !== 'gone') return dueAt <= dueByUs ? 'stuck' : 'later';
-  // A success also removes an action's row.
+  // An action's row is removed on success too, so without further insight a missing action counts as finished.
   if (insight === null) return kind === 'action' ? 'finished' : 'cancelled';
   return insight.mayCancel[kind] ? 'cancelled' : 'lost';
 }

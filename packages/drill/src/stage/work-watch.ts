@@ -74,7 +74,7 @@ export class WorkWatch {
   private async keepPolling(): Promise<void> {
     for (const { signal } = this.stopped; !signal.aborted; ) {
       const beganMs = performance.now();
-      // A fault can outlast a query's timeout.
+      // Ignore a failed poll, because the drill's fault can outlast a query's timeout.
       await this.poll().catch(() => {});
       const restMs = Math.min(rest.factor * (performance.now() - beganMs), rest.msMax);
       await sleep(Math.max(pollMs, restMs), undefined, { signal }).catch(() => {});

@@ -9,7 +9,7 @@ const pollMs = 250;
 const restMs = 5;
 /** A proposal that has not been applied after this time is made again. */
 const resendUs = 1_000_000;
-/** A lease is extended once only this part of it is left. */
+/** A lease is extended when less than this fraction of its duration remains. */
 const leaseLeftMin = 0.7;
 
 export interface DispatcherOptions<State> extends Omit<RotationOptions<State>, 'leases'> {
@@ -150,7 +150,7 @@ export class Dispatcher<State> {
     for (const lease of this.leases.all) {
       if (proposal.space === 0) break;
       const hasStep = lease.end !== null || lease.expiresAt <= extendBeforeUs;
-      // A tenant that is held may have moved away, and its attempts then stop at once.
+      // Check the leases of a held tenant even before they are due. It may have moved away, and its attempts must then stop at once.
       if (!hasStep && this.options.queue.heldUntil(state, lease.tenantId) <= nowUs) continue;
       const action = this.find(state, lease);
       if (action?.row.holder !== lease.holder) this.drop(lease);

@@ -79,7 +79,7 @@ export class HostActions<State> {
     const mayRecover = refusal === null || refusal === 'unavailable' || refusal === 'recovering';
     if (this.view !== null && (this.view !== replica.view || !mayRecover)) this.stop();
     if (refusal !== null || !replica.execution.stateLoaded) this.isServing = false;
-    // A restored cluster must move to its own positions before any other command.
+    // Wait for any command that must come first, such as the one with which a restored cluster skips to new positions.
     else if (!this.isServing && (replica.machine.firstCommand?.(replica.state) ?? null) === null) {
       this.isServing = true;
       this.view = replica.view;

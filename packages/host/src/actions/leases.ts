@@ -1,3 +1,7 @@
+// A started action holds a slot on the primary until it ends, so one that hangs on a slow service could take them all. A tenant, and each of its actions, therefore gets another slot only while a proportion of them stays free.
+//
+// For example, of 300 slots one action alone takes about 200, and all actions of one tenant about 240.
+
 import { fitsShare, Share } from '@kimberlite/base/internal';
 import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/wire';
 

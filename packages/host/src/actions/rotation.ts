@@ -32,7 +32,7 @@ interface DispatchPass<State> {
 /** Chooses the ready actions to lease: in rotation between tenants, and between the actions of each. */
 export class Rotation<State> {
   private readonly options: RotationOptions<State>;
-  /** One lane for each tenant, and for each throttle that is due. A paused one had nothing that could begin. */
+  /** The round-robin queue: one lane for each tenant, and one for each throttle that is due. A lane is paused when none of its actions can begin. */
   private readonly backlogs = new FairQueue<Backlog['work'], Backlog['account']>(() => ({
     lastName: '',
     hasWarned: false,
@@ -155,7 +155,7 @@ export class Rotation<State> {
     const { queue, leases, nonce } = this.options;
     if (!leases.admits(tenantId, name, round.free)) return false;
     for (let runId = runs.next().value; runId !== undefined; runId = runs.next().value) {
-      // The run may be in this proposal, or an attempt of this primary may have outlasted its lease.
+      // Skip a run that this primary already holds a lease for. It can still look ready if that lease is only proposed, or if its attempt has outlasted the lease.
       const action = leases.has(tenantId, runId) ? undefined : queue.find(round.state, tenantId, runId);
       if (action === undefined) continue;
       round.proposal.add(leases.add(action, `${nonce}:${++this.holders}`));

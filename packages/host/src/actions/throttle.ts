@@ -8,7 +8,7 @@
 import type { ActionPort } from '../context/action-port.ts';
 import type { Leases } from './leases.ts';
 
-/** How much of a delay is made up for. Without it, an action could begin only one attempt in each op. */
+/** How far an action may catch up after falling behind its rate. Without catching up, it could begin only one attempt in each op. */
 const catchUpUsMax = 100_000;
 
 /** Holds one action to its `concurrency` and `perSecond`. It reads them each time, because a reload may change them. */

@@ -13,7 +13,7 @@ const silenceUs = 3_000_000;
 
 /** Follows the voters through their answers to heartbeats, and gives the replica the limit that `PacePolicy` chooses. */
 export class CatchUpPacer {
-  /** A backup records this too, because it may become the primary. */
+  /** The sizes and times of applied ops. A backup records them too, because it may become the primary. */
   private readonly growth = new LogGrowth();
   /** Null unless the replica is a serving primary. */
   private policy: PacePolicy | null = null;

@@ -44,7 +44,7 @@ export class LogGrowth {
     return from.bytes + ((to.bytes - from.bytes) * (op - from.op)) / (to.op - from.op);
   }
 
-  /** By when this replica had applied a later op. Infinity if it has not. */
+  /** The time of the first sample after `op`, by which this replica had moved past it. Infinity if there is none. */
   passedUs(op: number): number {
     return this.samples[this.indexAfter(op)]?.atUs ?? Number.POSITIVE_INFINITY;
   }

@@ -50,10 +50,7 @@ const unchecked: CallDenial = {
   message: "this node cannot read the tenant's revocations now; try again shortly",
 };
 
-/**
- * Stays the same when a token is refreshed. Tokens without a subject are distinguished by what they allow. A mapped
- * tenant is left out: the client must know when its identity changes, and it cannot read the mapping.
- */
+/** The identity to which a client's session belongs. It stays the same when the token is refreshed. Tokens without a subject are distinguished by what they allow. A tenant that the node has mapped from a provider's claims is left out: the client must know when its identity changes, and it cannot read the mapping. */
 const identityOf = ({ caller: { issuer, subject, tenantId, role, tables }, isMapped }: Credentials): string =>
   JSON.stringify([issuer, isMapped ? null : tenantId, subject ?? [role, tables?.toSorted()]]);
 
@@ -67,7 +64,7 @@ export class AccessGuard<State> {
   private readonly callers = new YoungMap<ConnectionId, Caller>();
   private readonly unverified = new YoungMap<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
-  /** The `callers` of the unanswered requests that have any, by request number. */
+  /** For each unanswered request whose calls have their own tokens, the holders of those tokens. The keys are the connection, the request number and the index of the call. */
   private readonly awaiting = new Map<ConnectionId, Map<number, ReadonlyMap<number, Caller>>>();
   readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
@@ -125,7 +122,7 @@ export class AccessGuard<State> {
    * id reaches neither that client's session nor its replies.
    */
   ownClientId(connection: ConnectionId, claimed: ClientId): ClientId {
-    // A visitor keeps its session when its address changes.
+    // A visitor's id does not depend on its address, so it keeps its session when that changes.
     if (this.callers.get(connection)?.isVisitor === true)
       return asVisitorClient(clientId(this.options.hasher(encodeUtf8(claimed))));
     const identity = this.identities.get(connection);
@@ -172,7 +169,7 @@ export class AccessGuard<State> {
 
   /** Remembers whose calls a request holds, because a server may show each user the error of its call. */
   expectReply(connection: ConnectionId, { number, floor, caller, callers }: ClientRequest): void {
-    // Such a connection sees no more than any of its callers would.
+    // A connection with only the role `call` sees no more than any of its callers would, so its replies need no filtering per caller.
     if (callers === undefined || (caller?.role === 'call' && caller.internalRole === undefined)) return;
     const requests = this.awaiting.get(connection) ?? new Map<number, ReadonlyMap<number, Caller>>();
     this.awaiting.set(connection, requests.set(number, callers));

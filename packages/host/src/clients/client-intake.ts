@@ -82,7 +82,7 @@ export class ClientIntake<State> {
   private readonly connections: Connections;
   private readonly effects: AppliedEffectsOptions;
   private readonly longQueries = new LongQueries({
-    // Every release of the client accepts a repeated view, and counts it as a reply.
+    // The keep-alive is a `view` message, because every release of the client accepts a repeated view and counts it as a reply.
     keepAlive: (client) => {
       const connection = this.connections.connectionOf(client);
       if (connection !== undefined) this.responses.send(connection, { type: 'view', ...this.responses.currentView() });
@@ -92,7 +92,7 @@ export class ClientIntake<State> {
   });
   private arrived: Arrival[] = [];
   private queries: ClientQuery[] = [];
-  /** Shared until the next flush. It costs more than a write, and all clients ask for it at once when the node is slow. */
+  /** The status row, cached until the next flush. Building it costs more than a write, and all clients ask for it at once when the node is slow. */
   private statusRow: StatusRow | null = null;
 
   constructor(options: ClientIntakeOptions<State>) {
@@ -183,7 +183,7 @@ export class ClientIntake<State> {
     this.close(connection);
   }
 
-  /** Sends the last replies. The nodes take their unanswered calls elsewhere. */
+  /** Sends the last replies, and ends unanswered single calls so that the nodes which made them retry elsewhere. */
   stop(): void {
     this.flush();
     this.responses.endSingleCalls();
@@ -250,7 +250,7 @@ export class ClientIntake<State> {
         continue;
       }
       if (check === undefined || !covers(check, calls)) {
-        // A visitor has only the tokens checked that its rate has paid for.
+        // Do not check a visitor's later tokens ahead of time: those messages have not yet counted against its rate limit.
         const ahead = this.access.callerOf(connection)?.isVisitor === true ? 0 : queriesAheadMax;
         yield (check = tokenCheckOf(calls, messages.slice(next, next + ahead)));
         if (!this.connections.isOpen(connection)) return;
@@ -430,7 +430,7 @@ export class ClientIntake<State> {
       this.intake.post({ type: 'client-queries', queries });
     }
     this.longQueries.postCancelled();
-    // Before anything is sent, so that a token never sees data that committed after its revocation.
+    // Close revoked connections before anything is sent, so that a token never sees data that committed after its revocation.
     if (this.access.hasUncheckedRevocations) this.endNewlyRevoked();
     this.watches.runSlice();
     this.responses.flush();

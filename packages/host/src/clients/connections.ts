@@ -32,7 +32,7 @@ export class Connections {
   private readonly byClient = new YoungMap<ClientId, ConnectionId[]>();
   private readonly waiting = new Set<ConnectionId>();
   private readonly answerBytesMax: number;
-  /** Messages arrive and leave in runs for one connection. */
+  /** Caches the latest lookup, because consecutive messages usually belong to the same connection. */
   private last: Connection | undefined = undefined;
 
   constructor(answerBytesMax = answerBytesMaxDefault) {

@@ -4,7 +4,7 @@ import type { ConnectionId } from '../context/ports.ts';
 import type { Connections } from './connections.ts';
 import type { Responses } from './responses.ts';
 
-/** The clients that are notified. The handshakes of more would still occupy the successor when its view starts. */
+/** The most clients that are notified. With more, the next primary would still be busy with their handshakes when its view starts. */
 export const notifiedClientsMax = 64;
 
 /**

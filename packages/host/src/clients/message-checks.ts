@@ -84,7 +84,7 @@ export class MessageChecks<State> {
     );
   }
 
-  /** The calls of a message that `refusal` has passed, if any has a token of its own. `callersOf` must then pass it too. */
+  /** Returns the message's calls if any has a token of its own, and otherwise null. Call it after `refusal`. A message with such calls must also pass `callersOf`. */
   callsWithTokens(message: ClientMessage): readonly (FunctionCall | null)[] | null {
     const calls = this.options.host.stateMachine.access?.calls;
     return calls?.hasTokens(message) === true ? calls.of(message) : null;
@@ -105,7 +105,7 @@ export class MessageChecks<State> {
     // user over its limit would use up the rate that all share.
     const own = this.options.access.callerOf(connection);
     if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, holders.filter(Boolean).length);
-    // The replica would refuse it anyway, and may not know the version in force yet.
+    // Refuse early if the replica is not serving. It would refuse the request anyway, and the checks below need the protocol version in force, which it may not know yet.
     if (message.type === 'request' && this.options.replica()?.intake.serving !== true)
       return err({ reason: 'recovering', retryAfterMs: 5 });
     const callers = gatherVerdicts(
@@ -119,7 +119,7 @@ export class MessageChecks<State> {
     return callers.ok ? callers : err(denied(callers.error));
   }
 
-  /** A caller over its limit is denied, because a pause would hold up all users of the connection. */
+  /** Decides on one call that has its own token. A caller over its rate gets an error instead of a pause, which would hold up all users of the connection. */
   private verdictOn(message: ClientMessage, call: FunctionCall, verdict: TokenVerdict): TokenVerdict {
     const replica = this.options.replica();
     if (replica === undefined) return unchecked;
@@ -130,7 +130,7 @@ export class MessageChecks<State> {
     const caller = verdict.value;
     const denial = this.options.access.authorizeCall(caller, call);
     if (denial !== null) return err(denial);
-    // The address of such a visitor is unknown, so its call counts as the connection's.
+    // An empty token stands for a visitor whose address is unknown, so the call counts against the connection's limits.
     if (call.token === '') return verdict;
     if (caller.isVisitor === true && !this.hasSpaceForVisitor(message, replica))
       return err({ code: 'Overloaded', message: crowdedMessage });
@@ -165,7 +165,7 @@ export class MessageChecks<State> {
   private visitorDenial(visitor: Caller, message: ClientMessage): RefusalCause | null {
     const { access, host } = this.options;
     const verdicts = (host.stateMachine.access?.calls?.of(message) ?? [null]).map((call) => {
-      // A call with its own token needs only a public tenant of its connection.
+      // A call with its own token is authorized by that token later. Here, check only that its tenant is open to visitors.
       const asked = call?.token === undefined ? call : { tenantId: call.tenantId, name: null, input: '' };
       const denial = access.authorizeCall(visitor, asked);
       return denial === null ? ok(visitor) : err(denial);
@@ -186,7 +186,7 @@ export class MessageChecks<State> {
   replied(connection: ConnectionId, body: Uint8Array): void {
     const caller = this.options.access.callerOf(connection);
     const notRun = caller !== undefined && isLimited(this.limits(), caller) ? countNotRun(body) : 0;
-    // One always counts, so that no request is free.
+    // Refund all but one of the calls that did not run, so that no request is free.
     if (caller !== undefined && notRun > 1) this.rates.refund(caller, notRun - 1);
   }
 
@@ -214,7 +214,7 @@ export class MessageChecks<State> {
     const { body, checksum, number } = request;
     const denial = access.screen(connection, body);
     if (denial !== null) return { reason: 'denied', retryAfterMs: 0, message: denial };
-    // Not `invalid`: the client may have learned of an upgrade that this replica has yet to apply.
+    // Ask for a retry instead of rejecting the request: the client may have learned of an upgrade that this replica has yet to apply.
     if (this.premature.includes(body, replica))
       return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
     if (number === 0) return null;
@@ -233,7 +233,7 @@ export class MessageChecks<State> {
     return null;
   }
 
-  /** A watch counts towards the rate. Only a live query in a set is refused for it, because released clients would not send theirs again. */
+  /** Why a new watch is refused, or null. Every watch counts towards the caller's rate, but only a live query in a set is refused for exceeding it, because released clients would not send the others again. */
   private watchRefusal({ body, set }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
     if (body.length > requestBodyBytesMax) {
       return invalid(
@@ -257,7 +257,7 @@ export class MessageChecks<State> {
   }
 
   private denial(connection: ConnectionId, message: ClientMessage, caller: Caller | undefined): RefusalCause | null {
-    // This comes first, because only the module tells which functions are public.
+    // Check that the module is ready before checking permissions, because only the module tells which functions are public.
     const { callsProblem, stateMachine } = this.options.host;
     const problem = callsProblem?.() ?? null;
     if (problem !== null && stateMachine.access?.calls?.of(message).some(Boolean) === true)

@@ -25,7 +25,7 @@ export class PrematureRequests<State> {
     const { inForce, said } = versions;
     if (this.machine.isPremature?.(body, inForce) === true) return true;
     if (inForce >= offeredVersion(versions) || now >= (this.untilUs ?? Number.POSITIVE_INFINITY)) return false;
-    // No upgrade is near while a member runs an older release, or holds the version.
+    // Do not wait for an upgrade while a member runs an older release or has `protocolVersionMax` set, since none is coming.
     for (const { newest } of said.values()) if (newest <= inForce) return false;
     if (this.machine.needsUpgrade?.(body, inForce) !== true) return false;
     if (this.untilUs === undefined) this.logger.write('info', upgradeWaitMessage, { version: inForce });

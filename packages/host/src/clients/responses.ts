@@ -55,7 +55,7 @@ export class Responses<State> {
     } else if (message.type === 'query') {
       this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
     } else if (reason === 'recovering') {
-      // A client does not reopen a watch that has ended, but takes those of a closed connection to another node.
+      // Close the connection instead of ending the watch. A client does not reopen an ended watch, but moves those of a closed connection to another node.
       this.disconnect(connection, 'stopping', text);
     } else if (message.type === 'watch') {
       this.send(connection, {

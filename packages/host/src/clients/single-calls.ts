@@ -42,7 +42,7 @@ export function withoutWaiting(refusal: RefusalCause, caller: Caller | undefined
   return fails ? { ...refusal, reason: 'denied', code: 'Overloaded' } : refusal;
 }
 
-/** The messages that end the call. A late reply to an earlier request of its session may be another caller's. */
+/** Picks the messages that answer this call. Replies to other requests of the session are dropped, because they may belong to another caller. */
 export function endOf({ message: asked }: SingleCall, messages: readonly ServerMessage[]): readonly ServerMessage[] {
   const own = messages.filter((message) => {
     if (asked.type === 'query') return message.type === 'reply';
@@ -54,7 +54,7 @@ export function endOf({ message: asked }: SingleCall, messages: readonly ServerM
   if (own.length < 2) return own;
   const find = (type: string) => own.find((message) => message.type === 'reply' && message.reply.type === type);
   const success = find('outcome') ?? find('registered');
-  // A refusal before an eviction shows that the request has not run.
+  // If the session was evicted, pass on any refusal too, because it proves that the request has not run.
   const failures = [find('refused'), find('evicted')].filter((message) => message !== undefined);
   return success === undefined ? (failures.length > 0 ? failures : own.slice(0, 1)) : [success];
 }

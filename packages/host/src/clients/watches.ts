@@ -19,11 +19,7 @@ import { WatchMemory } from '../watches/watch-memory.ts';
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
 const sliceWork = 6_144;
 const slotWork = 1_024;
-/**
- * Work that an iteration left over gets half as long as the other work took meanwhile, up to this limit. Otherwise long iterations
- * of writes would starve the live queries that those writes wait for. After the slowest handler, the limit still fits the
- * heartbeat timeout.
- */
+/** The most work in one iteration. When watches have a backlog, their next slice grows to half of the time that they had to wait, up to this limit. Otherwise long iterations of writes would starve the live queries that those writes wait for. Even after the slowest handler, the limit fits the heartbeat timeout. */
 const sliceWorkMax = 20_480;
 const waitedShare = 0.5;
 /** Work to end one watch. */
@@ -32,7 +28,7 @@ const endWork = 8;
 const reviewedMax = 4_096;
 /** Unread bytes of a connection above which its watches wait. */
 const waitingBytesMax = 1_048_576;
-/** The interval at which such a connection is checked, and a topic that waits for a lost segment. */
+/** How often to retry the watches that wait for their connection to drain, or for a lost segment. */
 const drainMs = 25;
 /** The interval of reviews, which report progress and schema changes. */
 const reviewIntervalMs = 1_000;
@@ -232,7 +228,7 @@ export class Watches<State> {
     watch.sweep?.delete(watch);
     watch.status = 'closed';
     this.live.delete(watch);
-    // The topic removes a sweep that has become empty.
+    // Wake the topic, so that it removes the sweep if this was its last watch.
     this.wake(watch.reader.topic);
   }
 
@@ -267,7 +263,7 @@ export class Watches<State> {
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
   }
 
-  /** Ends a slot's share of the watches of a topic that has moved, and returns the work. */
+  /** Ends watches of a tenant that has moved, as many as fit one round-robin slot. Returns the units of work done. */
   private endMoved(members: ReadonlySet<Watch<State>>, message: string): number {
     let work = 0;
     for (const watch of members) {
@@ -368,7 +364,7 @@ export class Watches<State> {
     this.codeVersion = codeVersion;
     if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {
-      // No effect announces a deleted tenant or a state that came from another replica.
+      // Wake every topic, because no effect announces a deleted tenant or a state that came from another replica.
       for (const topic of this.members.keys()) this.wake(topic);
       this.review ??= this.reviewAll();
     }
@@ -408,13 +404,13 @@ export class Watches<State> {
     }
   }
 
-  /** Returns the work. */
+  /** Checks one watch for progress and schema changes to report. Returns the units of work done. */
   private reviewWatch(state: State, watch: Watch<State>, report: ProgressReport<State>): number {
     if (watch.call !== null) return this.live.review(watch, state);
     if (watch.sweep === null || this.options.feed.movedTo?.(state, watch.reader.topic) !== undefined) return 0.1;
     const { through } = watch.sweep.placeOf(watch);
     const position = this.options.feed.position(state);
-    // A replica that lags behind the watcher has an older table.
+    // Skip a watcher that is ahead of this replica, whose schema may be older than the one the watcher knows.
     if (through > position) return 0.1;
     const schemaVersion = watch.reader.schemaVersion(state);
     const isAltered = schemaVersion !== watch.schemaVersion;

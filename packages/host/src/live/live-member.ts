@@ -40,9 +40,9 @@ export interface LivePorts<State> {
   readonly activate: (topic: string) => void;
   /** Makes a topic's sweeps read up to the applied state. */
   readonly wake: (topic: string) => void;
-  /** Whether they have all reached the position, and no watch waits to join one. */
+  /** Whether all of a topic's sweeps have reached the position, and no watch waits to join one. */
   readonly isSwept: (topic: string, position: number) => boolean;
-  /** Whether they wait for a lost segment. */
+  /** Whether a topic's sweeps are waiting for a lost segment. */
   readonly isStalled: (topic: string) => boolean;
   /** Requests the next review, even if nothing is committed until then. */
   readonly needReview: () => void;

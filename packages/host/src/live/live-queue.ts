@@ -138,7 +138,7 @@ export class LiveQueue<State> {
     const position = this.ports.position(state);
     const [set] = lane.work;
     if (set === undefined) return checkWork;
-    // A repair can take the replica back to an earlier state, which no sweep would leave soon.
+    // A repair can take the replica back to an earlier state. Abandon a round that is now ahead of it, because the sweeps would not reach its position soon.
     if (set.round !== null && set.round.position > position) set.abandonRound();
     if (!this.mayRun(lane.account, nowMs)) {
       this.queue.pause(lane);

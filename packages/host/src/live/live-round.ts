@@ -48,7 +48,7 @@ export class LiveRound<State> {
       const { watch, call } = member;
       if (watch.status === 'closed') continue;
       if (!member.mustRun && call.isOutdated(this.state)) invalidate(member);
-      // A change that made the member stale may be later than this round.
+      // Even a stale member's result may hold for this round, if the change that made it stale came after the round's position.
       const isKnown = (watch.sweep?.placeOf(watch) ?? watch.place).through >= this.position;
       if (!member.mustRun && (isKnown || watch.status === 'resting')) continue;
       if (watch.status !== 'stale') break;

@@ -92,7 +92,7 @@ export class LiveSet<State> {
     return this.round === null ? this.floor : 0;
   }
 
-  /** A client that waits for a round or for a first result skips the pause. */
+  /** Whether the set can do work now. The pause between rounds does not apply while its client waits for a round or a first result. */
   canStep(nowMs: number, position: number): boolean {
     if (nowMs < this.stalledUntilMs) return false;
     if (position < this.neededPosition || this.ports.isCongested(this.identity.connection)) return false;

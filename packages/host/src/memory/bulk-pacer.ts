@@ -70,7 +70,7 @@ export class BulkPacer<State> {
   }
 
   private isPaced(replica: Replica<State>, request: ClientRequest): boolean {
-    // A request that the replica already has is left to it: a refusal would hide the outcome.
+    // Never hold back a resent request that the replica already has: a refusal would hide its outcome.
     if (request.number === 0 || !isNewRequest(replica, request)) return false;
     if (this.options.model.hasBulkWrite?.(request) !== true) return false;
     return (replica.machine.weigh?.(replica.state, request).work ?? 0) >= pacedWorkMin;
@@ -81,7 +81,7 @@ export class BulkPacer<State> {
     const { model, allocatedBytes, collector } = this.options;
     const usedBytes = allocatedBytes();
     const isWriting = replica.checkpointing.writing !== null;
-    // What a finished checkpoint held has become garbage.
+    // When a checkpoint ends, the rows that it held become garbage. Resetting the baseline starts a collection.
     this.lowestBytes = this.wasWriting && !isWriting ? 0 : Math.min(this.lowestBytes, usedBytes);
     this.wasWriting = isWriting;
     const { budgetBytes } = model.budget(replica.state);

@@ -54,7 +54,7 @@ export class GrowthGuard<State> {
     }
     this.releaseApplied(replica, usedBytes);
     return requests.filter((request) => {
-      // A request that the replica already has is left to it: a refusal would hide the outcome.
+      // Always pass on a resent request that the replica already has: a refusal would hide its outcome.
       if (request.number === 0 || !isNewRequest(replica, request)) return true;
       const verdict = this.decideOrWait(replica, request, usedBytes);
       if (verdict === null) return true;
@@ -126,7 +126,7 @@ export class GrowthGuard<State> {
     this.reservedBytes = 0;
     this.reservations = this.reservations.filter((reservation) => {
       const stage = requestStage(replica, reservation);
-      // A waiting request does not count: it could keep out the predecessor that it waits for.
+      // Count only requests in flight. One that waits for an earlier request of its session could otherwise reserve the space which that request needs.
       if (stage === 'in-flight') this.reservedBytes += reservation.bytes;
       return stage !== null;
     });

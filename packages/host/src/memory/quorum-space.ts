@@ -43,7 +43,7 @@ export class QuorumSpace<State> {
    * much has changed since then.
    */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
-  /** Each busy voter's limit, and when it counts as stuck. Freeing lowers it first, so any change is progress. */
+  /** For each voter that is freeing space or lagging: its latest limit, and when it will count as stuck. Freeing takes space before it gives any back, so any change of the limit counts as progress. */
   private readonly busy = new Map<number, Readonly<Record<'limitBytes' | 'firstUs' | 'stuckUs', number>>>();
   private readonly lackingSinceUs = new Map<number, number>();
 
@@ -60,7 +60,7 @@ export class QuorumSpace<State> {
     this.limitBytes = Number.POSITIVE_INFINITY;
     this.isFreeing = false;
     if (own === undefined) return;
-    // All voters store the same data, so this one stands in for those that do not report.
+    // Assume this replica's space for a voter that reports none, since all voters store the same data.
     const peers = this.peers(replica).map(([peer, vitals]) => [peer, vitals?.checkpointSpace ?? own] as const);
     const voters = [[replica.self, own] as const, ...peers]
       .map(([voter, space]): VoterSpace => {

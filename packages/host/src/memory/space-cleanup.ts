@@ -109,7 +109,7 @@ export class SpaceCleanup<State> {
     const { shrinking } = this;
     const oldest = oldestKept(replica);
     if (shrinking === null || shrinking.reclaimedFrom === oldest || replica.segments.retired.length > 0) return;
-    // A backup may notice the shrinking only after the primary's checkpoints, so each new one gets a round.
+    // Reclaim the packs again whenever the oldest kept checkpoint changes. A backup may notice the shrinking only after the primary's extra checkpoints, so any of them may already have freed the data.
     shrinking.reclaimedFrom = oldest;
     own.packs?.reclaim();
     if (oldest >= shrinking.op) this.shrinking = null;
@@ -120,7 +120,7 @@ export class SpaceCleanup<State> {
     const { state, now, checkpointing, space } = replica;
     const pauseUs = space.wantedBytes === null ? freeing.intervalUs : 0;
     if (now < this.freedUs + pauseUs || (checkpointing.writing ?? checkpointing.written) !== null) return;
-    // A slower quorum would skip a checkpoint, and so keep an old one.
+    // Wait until a quorum has the latest checkpoint. Slower replicas would otherwise skip one, and so keep an old one.
     if ((checkpointing.stable?.op ?? 0) < replica.checkpoint) return;
     this.freedUs = now;
     if (checkpointing.waiting === null && this.needsCheckpoint(replica, isLow)) this.checkpointsOwed ||= 1;

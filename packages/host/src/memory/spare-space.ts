@@ -46,7 +46,7 @@ export class SpareSpace {
   bytes: number | undefined;
   /** The space left for further checkpoints. Its `bytes` are negative if even the changes so far may not fit. */
   forCheckpoints: CheckpointSpace | undefined;
-  /** Whether checkpoints have less space than they must leave free. */
+  /** Whether the disk is so full that the working space, which checkpoints must leave free, is over half of the free space. */
   isLogInTheWay = false;
   /** The spare space below which a disk of this size is about to run out. */
   lowBytes = 0;
@@ -74,7 +74,7 @@ export class SpareSpace {
     if (log === undefined || this.isReading || isCurrent) return;
     this.isReading = true;
     this.last = { applied, atUs: nowUs };
-    // These are taken before the free space is read, because a checkpoint that ends meanwhile lowers both.
+    // Read the pending bytes before the free space. A checkpoint that ends in between lowers both, and this order errs towards less space.
     const pendingBytes = checkpointBytes(replica) - storedCheckpointBytes(replica);
     const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
     log.packSpace.expect(isPaged(replica) ? pendingBytes * copies(replica) : Number.POSITIVE_INFINITY);
@@ -96,7 +96,7 @@ export class SpareSpace {
       const marginBytes = Math.min(margin.bytesMax, margin.share * (freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);
-      // Storing the changes raises the log's reserve. Repeated writes to one row count each time, so the state's size is a limit.
+      // The log's reserve grows with the size of the next checkpoint. The estimate of the changes counts repeated writes to one row each time, so cap it at the state's size.
       const stateBytes = (replica.machine.sizeBytes?.(replica.state) ?? changedBytes) * copies(replica);
       const reservedBytes = log.reservedBytes(Math.min(changedBytes, stateBytes));
       this.bytes = Math.max(0, Math.floor(freeBytes - reservedBytes - changedBytes - marginBytes));

@@ -3,7 +3,11 @@ import type { LogHold, TrimmedRead } from '@kimberlite/log';
 import type { HostContext } from '../context/host-context.ts';
 import { copies, type SpareSpace } from '../memory/spare-space.ts';
 
-/** Keeps the trimmed log that archivers have yet to fetch, in the space that nothing else needs. */
+/**
+ * Keeps the trimmed log that archivers have yet to fetch. Without it, an archiver that was down would get a gap, but it must never cost the cluster a write. It therefore takes only disk space that nothing else needs.
+ *
+ * For example, with 3 GiB spare on a disk that counts as low at 512 MiB, at most 2 GiB are held.
+ */
 export class ArchiveHold<State> implements LogHold {
   private readonly context: HostContext<State>;
   private readonly space: SpareSpace;

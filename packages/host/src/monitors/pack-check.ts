@@ -27,7 +27,7 @@ export class PackCheck {
   private readonly options: PackCheckOptions;
   private isReadingSizes = false;
   private isWantedAgain = false;
-  /** Nothing lists the packs that a directory had before the boot, so the first check follows the checkpoints in any case. */
+  /** Whether this is the first check since the boot. It has no earlier list of packs to compare with, so it always looks up the segments that the checkpoints need. */
   private isFirst = true;
   /** A pack has vanished or shrunk while the replica ran, and the state has not been found complete since. */
   private isChanged = false;
@@ -72,7 +72,7 @@ export class PackCheck {
     });
   }
 
-  /** Counts what a walk of the base has found as damage. Call it before the replica handles the event. */
+  /** Counts the missing segments of the replica's own checkpoint as damage, when an event lists them. Call it before the replica handles the event. */
   observe<State>(replica: Replica<State>, event: Event): void {
     const { fetch } = replica.segments;
     if (this.postponedUntilUs !== null) this.startIfDue(replica, this.postponedUntilUs);

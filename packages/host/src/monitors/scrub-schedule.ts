@@ -30,10 +30,7 @@ const segmentsMax = 1_024;
 /** The pause before the first step, unless a whole pass is due sooner. */
 const firstPauseMs = 10_000;
 
-/**
- * A normal replica whose log view is durable nacks every op above its head, whatever the slot holds. In any other
- * state, damage up there may be the only sign of an op that it acknowledged.
- */
+/** The op above which the scrub may treat log slots as unused. A normal replica whose log view is durable nacks every op above its head, whatever the slot holds. In any other state, damage up there may be the only sign of an op that it acknowledged. */
 function unusedAbove<State>(replica: Replica<State> | undefined): number {
   return replica?.status === 'normal' && replica.durable.logView === replica.view ? replica.head : Infinity;
 }
@@ -86,7 +83,7 @@ export class ScrubSchedule<State> {
   hurry(file: string): void {
     if (this.stopped) return;
     this.note('warn', 'another process modified a data file; checking and repairing the directory now', { file });
-    // The pass under way may be past the damage already.
+    // Hurry two passes, because the one under way may be past the damage already.
     this.hurriedPasses = 2;
     if (this.isWaiting) this.wait(pauseMinMs);
   }
@@ -156,7 +153,7 @@ export class ScrubSchedule<State> {
         return post({ type: 'damage-found', op: toOp(op), id });
       }
       case 'checkpoint':
-        // It may have been replaced and removed during the step.
+        // Ignore a checkpoint that was replaced and removed while the scrub was reading it.
         if (!this.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
         // Not counted here: `sawCheckpoints` counts it, whichever reader found the damage.
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });

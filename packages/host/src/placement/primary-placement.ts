@@ -43,7 +43,7 @@ interface Voter {
   isFit: boolean;
   /** When `isFit` last changed, or the voter last held or was offered the role. */
   sinceMs: number;
-  /** This replica's recent hand-overs towards it. Another one is needed only if that one failed or did not last. */
+  /** How often this replica has recently handed its role towards this voter. Each repeat means that the last one failed or did not last, and doubles the wait. */
   handOvers: number;
   handOverMs: number;
 }
@@ -160,10 +160,10 @@ export class PrimaryPlacement {
     const best = Math.min(...stable.map((replica) => this.rank(now, replica)));
     const target = stable.find((replica) => this.rank(now, replica) === best);
     if (target === undefined || best === Number.POSITIVE_INFINITY) return null;
-    // An unfit primary also yields to its own zone, because the role may have reached it on the way there.
+    // A primary that has been unfit for a while also yields to a voter of equal rank, because the role may only have been passing through on its way there.
     const own = this.rank(now, self);
     if (best > own || (best === own && !hasLasted(self, false))) return null;
-    // The role visits each voter before the target. Wait for one that has just failed, or that would keep the role.
+    // Views rotate in order, so the primary role passes through each voter before the target. Wait if one of those has only just failed, or ranks well enough to keep the role.
     const letsPass = (replica: number): boolean =>
       hasLasted(replica, false) || (this.voter(replica, nowMs).isFit && this.rank(now, replica) > best);
     return order.slice(0, order.indexOf(target)).every(letsPass) ? target : null;

@@ -10,11 +10,11 @@ const cacheBytesDefault = 268_435_456;
 const slowReadUs = 150;
 /** Reads count as slow once slow ones lead fast ones by this many. Fewer may only have met a garbage collection. */
 const slowLeadMin = 4;
-/** What a fast read takes from that lead. A disk is slow even if the system's page cache answers most reads. */
+/** How much a fast read subtracts from the lead of slow reads. It is below 1, because a disk is slow even if the system's page cache answers most reads. */
 const fastReadLead = 1 / 4;
 /** Background reads are not timed, so one read blocks this often to show whether the disk is still slow. */
 const sampleEveryUs = 100_000;
-/** How long reads then count as slow. Reading ahead hides the delay that it was started for. */
+/** How long the disk counts as slow after slow reads. It must last a while, because reading ahead then hides the very delay that triggered it. */
 const slowForUs = 10_000_000;
 /** How long after a read further misses are expected. */
 const coldForUs = 10_000_000;
@@ -42,7 +42,7 @@ export class HostSegments<State> implements SegmentSource {
   private cacheBytes: number;
   private readBytes = 0;
   private counted = { readUs: 0, reads: 0, readBytes: 0 };
-  /** The start of the first read or dry run in this iteration of the event loop, or the last sign of life since. */
+  /** Since when the peers have had no sign of life: the first read or dry run of this event-loop iteration, or the last keep-alive after it. */
   private silentSinceUs: number | null = null;
   private awaitsIterationEnd = false;
   private slowLead = 0;
@@ -105,7 +105,7 @@ export class HostSegments<State> implements SegmentSource {
       throw new SegmentUnavailable(name, 'slow');
     }
     const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
-    // A segment that was kept for an earlier write must now last until this one is applied.
+    // Extend the time for which segments are kept. One that was read for an earlier write must now last until this write is applied.
     if (this.isKeeping) this.slowUntilUs = Math.max(this.slowUntilUs, (this.options.replica()?.now ?? 0) + slowForUs);
     if (this.untilReadUs !== null) this.ahead.renew(name);
     this.reads += 1;
@@ -132,7 +132,7 @@ export class HostSegments<State> implements SegmentSource {
     this.afterReads();
   }
 
-  /** Whether this primary has prepared an op after `head` that may have thousands of misses. */
+  /** Whether this primary has prepared a bulk op after `head`, which may have to read thousands of uncached segments. */
   expectsLongOp({ now, intake }: ReplicaState<State>, head: number): boolean {
     return (
       now < this.lastReadUs + coldForUs &&

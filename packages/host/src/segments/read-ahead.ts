@@ -8,7 +8,11 @@ const queuedMax = 4_096;
 /** Bytes of segments that are kept for the writes that will need them. The system's page cache still holds the ones that are dropped. */
 const keptBytesMax = 67_108_864;
 
-/** Reads announced segments in the background. `add`, `take` and `keep` stay correct if their caller is terminated. */
+/**
+ * Reads segments in the background before a command needs them, because a read during the command blocks the whole replica. For example, if 100 segments are announced, eight are read at a time, and each is kept until newer ones displace it.
+ *
+ * `add`, `take` and `keep` stay correct if the sandbox terminates their caller.
+ */
 export class ReadAhead {
   private readonly read: SegmentReader['read'];
   private readonly queued = new Set<Checksum>();

@@ -16,7 +16,7 @@ export class ProgressReport<State> {
     this.outlet = outlet;
   }
 
-  /** Returns the work. */
+  /** Notes a watch's position and any schema change for the report. Returns the units of work done. */
   add(watch: Watch<State>, through: number, isAltered: boolean): number {
     const hasAdvanced = through > watch.reported;
     if (!this.isShared) {

@@ -115,14 +115,14 @@ export class Sweep<State> implements WatchHolder<State> {
     this.outlet.send(watch, body, isComplete ? next.through : null);
   }
 
-  /** Returns the work. */
+  /** Sends a watch its position if it is waiting for that. Returns the units of work done. */
   private report(watch: Watch<State>, more: boolean): number {
     const { through } = this.placeOf(watch);
     const isHeldBack = watch.lastSent > watch.reported;
     if (isHeldBack ? through < watch.lastSent : more) return 0.1;
     this.unreported.delete(watch);
     if (watch.misfit !== null && !isHeldBack) {
-      // Progress would tell the client that this replica can serve the watch, and it would never give up.
+      // Report no progress for a filter that does not fit its table. The client would conclude that this replica can serve the watch, and would never give up.
       if (through >= watch.misfit.position) this.outlet.endUnfit(watch, watch.misfit.message);
       return sendWork;
     }

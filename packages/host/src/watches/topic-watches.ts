@@ -3,7 +3,7 @@ import type { ChangeFeed, ChangePlace, Working } from '@kimberlite/wire';
 import { Sweep } from './sweep.ts';
 import { comparePlaces, type Watch, type WatchOutlet } from './watch.ts';
 
-/** Positions that a sweep may always be behind a watch that joins it. */
+/** A watch may always join a sweep that is at most this many positions behind it. */
 const nearPositions = 1_024;
 /** Work to move a watch into a sweep, and to start a sweep's read. */
 const joinWork = 8;
@@ -118,7 +118,7 @@ export class TopicWatches<State> {
     if (sweep.watches.size === 0) this.remove(sweep);
   }
 
-  /** Returns the work. */
+  /** Puts a watch into a nearby sweep or a new one, unless its place is no longer in the history. Returns the units of work done. */
   private join(state: State, watch: Watch<State>): number {
     const { feed, outlet, position } = this.options;
     const place = watch.reader.resume(state, watch.place);
@@ -128,7 +128,7 @@ export class TopicWatches<State> {
       return joinWork;
     }
     watch.place = place;
-    // A replica that lags behind the watcher has an older table.
+    // Do not check the filter if the watcher is ahead of this replica, whose schema may be older than the one the watcher knows.
     const message = place.through > position(state) ? null : watch.reader.misfit(state);
     watch.misfit = message === null ? null : { position: position(state), message };
     const sweep = this.sweepFor(place, position(state)) ?? new Sweep(place, feed.routing(watch.reader), outlet);

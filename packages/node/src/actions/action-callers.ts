@@ -201,7 +201,7 @@ export class AdmittedCall {
     this.reservedBytes = 0;
   }
 
-  /** Has the form of a mutation's, so that the SDK and the HTTP API convert both alike. */
+  /** Gives the end of a run the form of a mutation's result, so that the SDK and the HTTP API convert both alike. */
   resultOf(end: RunEnd): CallResult {
     if (end.type !== 'ok') return { type: 'failure', failure: this.failureOf(end) };
     const outcome = { ok: true, result: { row: { json: end.json } }, ...end.seen };

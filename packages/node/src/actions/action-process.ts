@@ -79,12 +79,12 @@ export class ActionChild implements ActionProcess {
     this.events = events;
     const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
     try {
-      // With a larger heap, garbage alone could pass the limit of the process.
+      // Limit the heap to half of the process's memory. With a larger one, garbage alone could pass the limit.
       const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'];
       this.child = spawn(process.execPath, [...flags, mainPath(), String(process.pid), String(memoryBytes)], {
         env,
         stdio: ['ignore', 'inherit', 'inherit', 'pipe', 'pipe'],
-        // In a group of its own, it is spared a terminal's signals, and the programs that it starts end with it.
+        // Give the child its own process group. It then gets no signals from the terminal, and the programs that it starts can be ended with it.
         detached: hasGroups,
       })
         .on('error', failed)

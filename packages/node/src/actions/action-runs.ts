@@ -37,7 +37,7 @@ export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'end
   readonly origin?: string | undefined;
   /** The limit of each process. */
   readonly memoryBytes?: number | undefined;
-  /** Never rejects. */
+  /** Handles a handler's request for a call, a token or a secret. Never rejects. */
   readonly answer: (request: RunRequest, question: Question) => Promise<Reply>;
   readonly observe: (request: RunRequest, end: RunEnd, tookMs: number) => void;
 }
@@ -57,7 +57,7 @@ const beginsPerIteration = 64;
 const bytesOf = ({ job: { input }, route }: RunRequest): number =>
   runBytes + (typeof input === 'string' ? input.length : (route?.body?.length ?? 0));
 
-/** Whether a sign-out may be the run's own work. It may then finish its answer, but not call, sign or read its request. */
+/** Whether the run's own mutation may have signed its caller out. The run may then finish its response, but not make calls, sign tokens or read its request. */
 const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
   asking > 0 || performance.now() - mutatedMs < signOutGraceMs;
 
@@ -225,10 +225,10 @@ export class ActionRuns {
     if (!this.keepsAccess(run, run.finishesSignOut || (message.type === 'part' && mayHaveSignedOut(run)))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
-    // A stream of events could otherwise follow the data long after its token has expired.
+    // Once the response has begun, allow no calls after the token's expiry. A stream of events could otherwise follow the data indefinitely.
     if (run.hasHead && hasExpired(run)) return this.abort(run.id, tokenExpired);
     const { question, asked } = message;
-    // The primary refuses these once the token is revoked, so they cannot return later data.
+    // Count only calls made with the caller's own token. The primary refuses those once the token is revoked, so they cannot return later data.
     const own = Number(asked.type === 'call' && asked.token === undefined);
     run.asking += own;
     void this.options.answer(run, asked).then((reply) => {

@@ -24,11 +24,11 @@ export interface NodeActionsOptions {
   readonly metrics: NodeMetrics;
   /** Where unread responses wait. Absent if the node has no disk. */
   readonly spoolDirectory?: string | undefined;
-  /** Backoffs are then exact, so that a test can skip to a retry. */
+  /** Whether a test controls the clock. Backoffs then have no jitter, so that the test can skip to a retry. */
   readonly hasTestClock?: boolean;
 }
 
-/** Of the memory beside the first process, the most to set aside for the second. A small node thus keeps most of its cache. */
+/** Started actions may get a second child process. At most this share of the memory that the first child leaves is set aside for it, so a small node keeps most of its cache. */
 const startedMemoryShareMax = 0.25;
 
 const definitionsOf = ({ functions = {} }: FunctionSource): [string, Action | Route][] =>

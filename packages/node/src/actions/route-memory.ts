@@ -80,7 +80,7 @@ export class RouteMemory {
     const { held } = this;
     const { account } = run;
     const route = this.routeOf(run);
-    // The end of a response comes back from disk as one small chunk, which is no growth.
+    // One chunk does not count as growth, because the end of a spooled response returns to memory as one.
     const grows = bytes > Math.max(chunkBytesMax, isFirst ? 0 : (this.charges.get(run) ?? 0));
     const size = bytes + spooledBytes;
     if (isFirst || grows) route.bytes = Math.max(size, route.bytes / 2);

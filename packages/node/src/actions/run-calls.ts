@@ -22,7 +22,7 @@ type Call = Omit<Extract<Question, { type: 'call' }>, 'type'>;
 /** Reads nothing, but is admitted and ordered like any query. */
 const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined, token: undefined };
 
-/** Queries that a run has in flight. Each is a flight of its own, so this bounds what a node's runs send to the primary at once. */
+/** The most queries that one run has in flight. Each is sent separately, so this bounds what a node's runs send to the primary at once. */
 const queriesMax = 32;
 
 function senderOf(run: RunRequest, token: string | undefined, ignoresSignOut: boolean): Sender {
@@ -49,7 +49,7 @@ export class RunCalls {
     this.options = options;
   }
 
-  /** Never rejects. */
+  /** Handles a handler's request for a call, a token or a secret. Never rejects. */
   answer(run: RunRequest, question: Question): Promise<Reply> {
     try {
       if (question.type === 'sign') return this.sign(run, question.options, question.seenUs).catch(invalid);
@@ -96,10 +96,7 @@ export class RunCalls {
     return stage;
   }
 
-  /**
-   * A revoked token must not get a new one from a lagging node, so a linearizable read checks it. The check comes last: a later revocation
-   * of the subject then covers the new token too.
-   */
+  /** Signs a token for a handler. A linearizable read then checks the caller's own token, so that a revoked one cannot get a successor from a lagging node. The check comes last, so any later revocation of the subject covers the new token too. */
   private async sign(run: RunRequest, options: SignTokenOptions, seenUs: number): Promise<Reply> {
     const token = await this.options.signer.sign(run.job.tenantId, options, seenUs);
     if (run.holder?.isPerCall !== true) return ok(token);

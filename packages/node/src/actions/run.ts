@@ -36,7 +36,7 @@ export interface RunRequest {
   /** When the caller's token expires. The run goes on, because ending it could leave its work half done. */
   readonly expiresAtMs?: number | undefined;
   readonly route?: RouteCaller | undefined;
-  /** `RunCalls` keeps it here, because a `WeakMap` would carry each result through a collection. */
+  /** The run's latest group of calls. `RunCalls` stores it here and not in a `WeakMap`, which would make each result survive a garbage collection. */
   lastStage?: Stage | undefined;
   /** Set while the run's calls are exempt from a sign-out of its token. An operator's revocation still ends them. */
   readonly finishesSignOut?: boolean;

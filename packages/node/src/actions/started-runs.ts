@@ -14,7 +14,7 @@ const idleMsMax = 600_000;
 /** Jitter spreads the retries of a batch. It only adds, so that the attempts still span the outage that they were chosen for. */
 const jitterPermilleMax = 500;
 
-/** The dispatcher divides this share between the tenants. */
+/** All started actions count as one account for a node's slots. The dispatcher divides that share between the tenants. */
 const started: Account = { tenant: 'started', caller: 'started' };
 
 function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
@@ -41,7 +41,7 @@ function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
 
 /** Runs the attempts of started actions. A process of their own exists only while there is such work. */
 export class StartedRuns implements ActionPort {
-  /** The attempts in a process of their own. They can outlast a change to a module that shares its process. */
+  /** The attempts that run in the separate process for started actions. Some may remain after a reload to a module that uses no such process. */
   readonly own: ActionRuns;
   private shared: ActionRuns | null;
   private readonly reruns: Reruns;
@@ -107,7 +107,7 @@ export class StartedRuns implements ActionPort {
       done({ type: 'notRun' });
       return () => {};
     }
-    // A reload may have retired the process while the lease was replicating.
+    // Make sure that there is a process: a reload may have retired it while the lease was replicating.
     this.keepProcess();
     const job = { mayRepeat: true, ...attempt, caller: attempt.caller as FunctionCaller };
     const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) =>

@@ -40,7 +40,7 @@ export class TokenSigner {
         'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
       );
     const key = await this.key();
-    // If log time is far from the wall clock, a revocation has the wall time, which may be this very millisecond.
+    // Wait until this node's clock has passed the log time that the run has seen. If that is too far ahead, revocations carry the wall time instead, so it is enough to let the current millisecond pass.
     const behindMs = Math.max(0, seenUs / 1000 - Date.now());
     if (seenUs > 0) await sleep((behindMs <= clockWaitMsMax ? behindMs : 0) + 2);
     const token = await createToken({
@@ -66,7 +66,7 @@ export class TokenSigner {
     const { config } = this.options;
     if (authModeOf(config) === null || config.authSigningKey === undefined) return '';
     const pem = await this.key();
-    // Copies of the file may differ, as in their line ends.
+    // Derive the secret from the parsed key, because the nodes' copies of the file may differ, as in their line ends.
     if (this.parsed?.pem !== pem)
       this.parsed = { pem, privatePart: createPrivateKey(pem).export({ format: 'jwk' }).d as string };
     return createHmac('sha256', this.parsed.privatePart).update(`kimberlite sign-in ${tenantId}`).digest('base64url');

@@ -68,7 +68,7 @@ export class AdminHttp {
         });
       },
     );
-    // A queue of its own, so that health checks do not wait for clients.
+    // The admin port gets its own input scheduler, so that health checks do not wait behind clients.
     void new HttpIntake(this.server, { inputs: new InputScheduler(), callerOf: (socket) => socket.remoteAddress });
     options.tls?.protect(this.server, 'admin', options.budget);
     options.budget.guard(this.server);
@@ -111,7 +111,7 @@ export class AdminHttp {
         return reply(response, 403, 'text/plain', why);
       }
       response.setHeader('access-control-allow-origin', origin);
-      // A dashboard sends its token to the other nodes. The action header stays forbidden to web pages.
+      // Allow only the Authorization header across origins, which the dashboard needs to ask the other nodes. Web pages must not send the action header.
       if (request.method === 'OPTIONS' && request.headers['access-control-request-headers'] === 'authorization') {
         const allowed = { 'access-control-allow-headers': 'authorization', 'access-control-max-age': '600' };
         return void response.writeHead(204, allowed).end();

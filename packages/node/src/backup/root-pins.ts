@@ -1,6 +1,6 @@
 import type { Checksum } from '@kimberlite/base';
 
-/** Outlasts a stream, so that the next request renews it. */
+/** How long a checkpoint stays pinned. That is longer than a stream lasts, so the next request renews the pin in time. */
 const pinMs = 60_000;
 /**
  * The most roots that can be pinned, since each can keep a whole state on disk. Two allow a single backup beside an

@@ -8,9 +8,9 @@ import type { Progress, Refusal } from './protocol.ts';
 
 /** Reads share the disk's threads with log writes, so only a few run at once. */
 const batchOpsMax = 32;
-/** With one prepare more, this bounds the memory of a stream. */
+/** A batch ends with the prepare that reaches this size, which bounds the memory of a stream. */
 const batchBytesMax = 1_048_576;
-/** A replica counts as caught up for three seconds after it last was. The rest allows for clock differences. */
+/** How far behind the cluster a replica may be while it counts as caught up: three seconds, plus a margin for clock differences. */
 const stalenessUsMax = 5_000_000;
 
 export interface Source {
@@ -46,7 +46,7 @@ export function currentSource(host: Host<unknown>): Result<Source, Refusal> {
 export function stableCheckpoint({ replica }: Source): Result<CheckpointRef | null, Refusal> {
   const { stable, damaged, trimmed, erasure } = replica.checkpointing;
   const ref = replica.durable.checkpoints.find(({ checksum }) => checksum === stable?.checksum);
-  // An earlier start would put erased data into a new backup.
+  // A checkpoint from before the latest erasure would put erased data into a new backup.
   if ((ref?.header.op ?? 0) < erasure.requested.op) return err(refuse('Unavailable', 'it is completing an erasure'));
   if (ref !== undefined && !damaged.has(ref.checksum)) return ok(ref);
   if (trimmed === 0 && erasure.requested.op === 0) return ok(null);

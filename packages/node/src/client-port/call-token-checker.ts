@@ -44,7 +44,7 @@ export class CallTokenChecker {
       else if (started.push(verdict.then((settled) => verdicts.set(token, settled))) % signaturesMax === 0)
         yield Promise.race([Promise.all(started.slice(-signaturesMax)), expire(signaturesMs)]);
     }
-    // Short waits, so that a stall of the process does not use up the time.
+    // Wait in short steps and count those, so that a stall of the process does not use up the time.
     for (let waitedMs = 0; verdicts.size < tokens.size && waitedMs < waitMsMax; waitedMs += 5 * signaturesMs)
       yield Promise.race([Promise.all(started), expire(5 * signaturesMs)]);
   }

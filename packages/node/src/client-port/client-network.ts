@@ -231,7 +231,7 @@ export class ClientNetwork implements Clients {
   }
 
   private enqueue(socket: Duplex, handle: () => void): void {
-    // The client may leave while it waits, and the socket has no other listener yet.
+    // Handle errors now: the client may disconnect while it is queued, and the socket has no other listener yet.
     socket.on('error', () => socket.destroy());
     this.pendingUpgrades.add(() => {
       if (!socket.destroyed) handle();
@@ -241,7 +241,7 @@ export class ClientNetwork implements Clients {
   private route(upgrade: Upgrade): void {
     const { headers, socket, url = '/' } = upgrade.request;
     const { access, replica } = this.options;
-    // The HTTP API has checked the request for which it opens a local connection.
+    // Skip the check of host and origin for a local connection, because the HTTP API has checked the request behind it.
     const untrusted = isLocal(socket) ? null : access.problem(headers, socket.localAddress, isEncrypted(socket));
     if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
@@ -255,7 +255,7 @@ export class ClientNetwork implements Clients {
     if (isLocalRelay(request.socket)) return relaySource(ownRelayKey);
     const node = this.options.fleet.senderOf(request);
     if (node?.relayKey !== undefined) return relaySource(node.relayKey, node.cluster);
-    // `route` has checked the host.
+    // The Host header is safe to use, because `route` has checked it.
     const publicEndpoint = isPublic(request.socket) ? publicEndpointOf(request.headers.host) : undefined;
     return { address: this.options.visitors.addressOf(request), publicEndpoint };
   }
@@ -273,7 +273,7 @@ export class ClientNetwork implements Clients {
     if (this.countRefusal(reason, `${why} ${origin} ${host}`))
       this.options.logger.write('warn', 'refused a client connection', { why, origin, host });
     if (reason !== 'too-many' || origin === undefined) return refuseUpgrade(socket, status, why);
-    // A browser hides the response to a refused upgrade from its page.
+    // A browser hides the response to a refused upgrade from its page. So accept the WebSocket, and send the reason over it.
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => socket.destroy());
       limitUntilLogin(request.socket);
@@ -427,7 +427,7 @@ export class ClientNetwork implements Clients {
         ended: (from) => this.onEnded(from),
       },
     });
-    // A proxy may leave its prefix in the path.
+    // Compare only the end of the path, because a proxy may leave its prefix in it.
     if (url?.endsWith(actionsPath) === true) link.actions = this.actionsOf(link);
     this.links.set(link.id, link);
     metrics.gauge('client_connections', this.links.size);
@@ -455,7 +455,7 @@ export class ClientNetwork implements Clients {
     for (const frame of frames) this.schedule(link, frame);
   }
 
-  /** Returns why there is none, or null. A visitor takes no slot of `connectionsMax`. */
+  /** Reserves capacity for a connection that has logged in. Returns why there is none, or null. A visitor takes no slot of `connectionsMax`. */
   private takeCapacity({ raw, socket, source }: ClientLink, { credentials }: Login): string | null {
     const { visitors, budget } = this.options;
     if (this.served.has(raw)) return null;
@@ -491,7 +491,7 @@ export class ClientNetwork implements Clients {
 
   /** Closes the connection and returns false if its token has expired or its signing key was removed. */
   private keepsLogin(link: ClientLink): boolean {
-    // A running action still delivers its result.
+    // Keep the connection while an action is running, so that its result is still delivered.
     if (link.actions?.isIdle === false) return true;
     const reason = link.login?.lapsed?.() ?? null;
     if (reason !== null && !link.isClosing) this.disconnect(link, 'unauthenticated', reason);
@@ -518,7 +518,7 @@ export class ClientNetwork implements Clients {
   private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {
     const { logger } = this.options;
     const isNew = this.countRefusal(code, link.isUser ? `${link.id}` : '');
-    // The authenticator logs failed logins.
+    // Do not log failed logins here, because the authenticator already has.
     const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
     if (!isRoutine && isNew) logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
     for (const frame of this.lastFrames(code, message, link.actions !== null)) link.send(frame);

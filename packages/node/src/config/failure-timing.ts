@@ -20,7 +20,7 @@ export function failureTiming(timeoutMs: number): Timing {
     abdicateMs: defaultTiming.abdicateMs + extraMs,
     forfeitMs: defaultTiming.forfeitMs + extraMs,
     diskLagMs: defaultTiming.diskLagMs + extraMs,
-    // A longer wait would only delay repairs after a lost message.
+    // Cap this timeout, because a longer one would only delay repairs after a lost message.
     repairTimeoutMs: Math.min(scaled(defaultTiming.repairTimeoutMs), 1000),
     queryTimeoutMs: defaultTiming.queryTimeoutMs + extraMs,
     stopMs: defaultTiming.stopMs + extraMs,

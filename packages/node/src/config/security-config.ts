@@ -45,7 +45,7 @@ export function securityErrors(config: NodeConfig): readonly ConfigProblem[] {
   if (authModeOf(config) === null && (config.authMode ?? config.authAudience) !== undefined) {
     fail('authKeys', 'is missing, so no token could be verified', 'Set it, or `authJwksUrl`.');
   }
-  // The ports are public, and the members send each other the certificate's key.
+  // `domains` needs tokens because its ports are public, and TLS because the members send each other the certificate's key.
   if (config.domains !== undefined && (tlsModeOf(config) === null || authModeOf(config) !== 'require')) {
     fail('domains', 'needs TLS and required tokens', 'Set `tlsCert` and `authKeys`, as `kimberlite init` does.');
   }

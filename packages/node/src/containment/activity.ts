@@ -9,7 +9,7 @@ export const words = {
   owner: 1,
   /** Changes whenever the main thread makes progress in the application's code. */
   serial: 2,
-  /** How long it may take to do so. */
+  /** How long the main thread may go without changing `serial`. */
   limitMs: 3,
   /** 1 while the watchdog waits to be woken. */
   isAsleep: 4,

@@ -55,13 +55,13 @@ function catchErrors({ report, end }: ContainOptions): void {
   const handle = (owner: Owner | undefined, error: unknown): void => {
     const fault = { owner, ...describeThrown(error) };
     if (owner === undefined && !wasThrownByApplication(fault.stack)) runAs(null, () => end(error));
-    // A termination may have interrupted a write to the stream of the log.
+    // Report a termination in a later iteration, because it may have interrupted a write to the logger's stream.
     else if (isTermination(error)) runAs(null, () => setImmediate(terminated, fault, error));
     else runAs(null, () => report(fault, error));
   };
   process.on('uncaughtException', (error) => handle(currentTask()?.owner, error));
   process.on('unhandledRejection', (error, promise) => {
-    // The hook cannot run at the very end of the stack. The promises further out have owners, and report the overflow.
+    // A promise that was created on a full stack has no owner, because the async hook could not run. Ignore it: the promises of its callers have owners, and report the overflow.
     if (!(taskKey in promise) && describeThrown(error).message === stackOverflow) return;
     handle((promise as Resource)[taskKey]?.owner, error);
   });

@@ -8,7 +8,7 @@
 const timeShare = 0.25;
 /** They may exceed the share by this much, which bounds a burst of timers. */
 const debtMsMax = 25;
-/** One callback that could not be interrupted must not hold the others back for long. */
+/** The highest debt, so that one long callback that could not be interrupted does not hold the others back for long. */
 const chargeMsMax = 1_000;
 /** Callbacks that may wait. Each holds a closure and a timer, so they take some tens of megabytes. */
 export const waitingMax = 100_000;

@@ -47,7 +47,7 @@ interface Usage {
   readonly rssBytesMax: number;
 }
 
-/** The first interrupt follows the watchdog's second sample. */
+/** Starts a task's usage at its first interrupt. That follows the watchdog's second sample, so the task has already run for one interval. */
 const newUsage = (): Usage => ({
   runningMs: sampleMs,
   loadingMs: 0,
@@ -141,7 +141,7 @@ export class LateCallbacks {
   }
 }
 
-/** A termination that overflowed the stack halfway would let the callback go on without its owner. */
+/** Whether enough stack is left to terminate a callback. If the termination overflowed the stack halfway, the callback would go on without its owner. */
 function hasStackLeft(): boolean {
   try {
     Reflect.apply(() => {}, undefined, stackProbe);

@@ -25,11 +25,11 @@ export class Refusals {
   /** Null for a node in memory. */
   private readonly path: string | null;
   private readonly logger: Logger;
-  /** The line of each function of the current module. */
+  /** For each function of the current module, the line that identifies it in the file of crashes. */
   private lines: ReadonlyMap<Owner, string> = new Map();
-  /** The lines of those in which this node has died. */
+  /** The lines of the functions in which an earlier process of this node has died. */
   private died: readonly string[] = [];
-  /** With the replica that has died, or null for this node. */
+  /** The refused functions, each with the peer that has died in it, or null if this node has. */
   private refused: ReadonlyMap<Owner, number | null> = new Map();
   private held: ReadonlySet<Owner> = new Set();
 

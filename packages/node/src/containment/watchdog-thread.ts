@@ -44,7 +44,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     workerData as WatchdogData;
   /** A run that has computed for this long beyond its limit is inside V8, which would otherwise have terminated it. */
   const overrunMs = 200;
-  /** A run that lasts this long may cause a failover, so the peers learn of it at a part of that growth. */
+  /** A run that lasts `afterMs` may cause a failover, so the peers are told about it at a smaller growth of memory than usual. */
   const early = { afterMs: 100, growthBytes: growthBytesMax / 4 };
   /** The thread sleeps after this many samples without the application's code. */
   const idleSamplesMax = 100;
@@ -67,7 +67,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   function judgeDanger(): void {
     const grownBytes = process.memoryUsage.rss() - run.rssBytes;
     if (grownBytes > growthBytesMax) return name(true);
-    // This run may only be slow because V8 collects what the blamed one has left.
+    // Do not replace a run that is already blamed. This one may only be slow because V8 is collecting the other's garbage.
     if (named?.isBlamed === true) return;
     const { user, system } = process.cpuUsage(run.cpu);
     const [tookMs, limitMs] = [run.samples * sampleMs, read(words.limitMs)];
@@ -136,7 +136,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     run = { serial, samples: 0, cpu: process.cpuUsage(), rssBytes: isRunning ? process.memoryUsage.rss() : Infinity };
   }
 
-  /** A session that stayed connected would make Node wait for it at the exit. */
+  /** Sends one inspector command to the main thread. It disconnects afterwards, because Node would wait for an open session at its exit. */
   function send(method: string, params?: object): void {
     const session = new (process.getBuiltinModule('node:inspector').Session)();
     session.connectToMainThread();
@@ -145,7 +145,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   }
 
   function interrupt(): void {
-    // An interrupt that followed a termination at once would be terminated in place of the callback.
+    // Send no interrupt right after a termination, which would then hit the interrupt instead of the callback.
     if (!process.features.inspector || read(words.serial) === terminatedSerial) return;
     if (Atomics.exchange(activity, words.isInterrupting, 1) === 1 && ++unanswered < unansweredMax) return;
     unanswered = 0;
@@ -167,7 +167,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   function enforceDeadline(): number {
     const id = read(words.entry);
     if (id <= entryStates.none) return Infinity;
-    // If this is already the deadline of a later entry, the claim fails.
+    // The deadline may already belong to a later entry. That is harmless, because the exchange below then fails.
     const leftMs = (entryDeadlineMs[0] ?? 0) - Number(process.hrtime.bigint()) / 1e6;
     if (leftMs > 0) return leftMs;
     if (Atomics.compareExchange(activity, words.entry, id, entryStates.claimed) !== id) return Infinity;
@@ -192,7 +192,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     try {
       judgeRun(kind !== kinds.node);
     } catch {
-      // Reading the size of the process needs a free file descriptor.
+      // Skip this sample: reading the size of the process fails without a free file descriptor.
     }
     const isUrgent = read(words.isUrgent) === 1;
     if (kind === kinds.late && (wasLate || isUrgent)) interrupt();
@@ -203,7 +203,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       const sleep = read(words.serial) === run.serial ? Atomics.waitAsync(activity, words.isAsleep, 1) : null;
       if (sleep?.async === true) return void sleep.value.then(sample);
     } else if (unpublished !== null) {
-      // Each step of the marker's write needs the event loop, which a pause would block.
+      // Use a timer instead of a blocking pause, because writing the crash marker needs this thread's event loop.
       pause(0);
       return void setTimeout(sample, isUrgent ? 1 : sampleMs);
     } else pause(isUrgent ? 1 : sampleMs);

@@ -43,7 +43,7 @@ export class Watchdog {
       // Without the process's options and environment, the thread runs no preloaded module.
       this.worker = new Worker(source, { eval: true, workerData, execArgv: [], env: {} });
       this.worker.on('message', (report: WatchdogReport) => this.onReport(report));
-      // A thread that runs out of memory cannot report its own end.
+      // Clear the flag from here, because a thread that runs out of memory cannot do so itself.
       this.worker.on('exit', () => Atomics.store(activity, words.isTiming, 0));
       this.worker.on('error', failed).unref();
     } catch (error) {
@@ -58,9 +58,9 @@ export class Watchdog {
   }
 
   readonly onInterrupt = (): void => {
-    // Repeated interrupts may have piled up during a system call.
+    // Handle only the first of several interrupts, which may have piled up during a system call.
     if (Atomics.exchange(activity, words.isInterrupting, 0) === 0) return;
-    // A callback may be stopped at a breakpoint.
+    // Do nothing while a debugger can attach, because the callback may only be stopped at a breakpoint.
     if (process.getBuiltinModule('node:inspector').url() === undefined) this.interrupted();
   };
 
@@ -73,7 +73,7 @@ export class Watchdog {
     const untilMs = performance.now() + answerMsMax;
     Atomics.store(activity, words.termination, steps.asked);
     Atomics.notify(activity, words.termination);
-    // The callback may itself be in `Atomics.wait`, which cannot be nested.
+    // Spin instead of calling `Atomics.wait`: the interrupted callback may itself be inside that call, which cannot be nested.
     while (Atomics.load(activity, words.termination) !== steps.none) {
       if (performance.now() < untilMs) continue;
       if (Atomics.compareExchange(activity, words.termination, steps.asked, steps.none) === steps.asked) return false;

@@ -7,7 +7,7 @@ export interface ClusterRequest {
   readonly method: string | undefined;
   readonly path: string;
   readonly headers: OutgoingHttpHeaders;
-  /** Whether its caller came over TLS. It is then never sent without. */
+  /** Whether the original caller used TLS. If so, the request is sent only over TLS. */
   readonly isEncrypted: boolean;
   readonly signal?: AbortSignal;
 }

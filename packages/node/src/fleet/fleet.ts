@@ -32,7 +32,7 @@ const knownProofsMax = 1_024;
 export class Fleet {
   private readonly options: FleetOptions;
   private readonly knownProofs = new Map<string, NodeProof>();
-  /** For each cluster, a tenant whose record has named it. */
+  /** For each other cluster, a tenant whose move record names it. This saves searching all records again. */
   private readonly examples = new Map<string, number>();
   private own = { proof: '', createdMs: 0 };
 
@@ -87,7 +87,7 @@ export class Fleet {
     };
   }
 
-  /** Goes with a forwarded request. It cannot open a relay. */
+  /** The signed proof that a forwarded request comes from this cluster. It has no relay key, so it cannot open a relay. */
   get proof(): string {
     if (Math.abs(Date.now() - this.own.createdMs) > proofMs.used)
       this.own = { proof: this.sign({}), createdMs: Date.now() };
@@ -108,7 +108,7 @@ export class Fleet {
   /** Whether a cluster may still be running actions that it began while the tenant was its own. */
   mayActFor(cluster: string, tenantId: number): boolean {
     const record = this.recordOf(tenantId);
-    // The tenant is still that cluster's, so the call gets `TenantMoved` unless the activation commits first.
+    // The tenant has not arrived, so it still belongs to that cluster. Admit the call, which gets `TenantMoved` unless the activation commits first.
     if (record?.cluster === cluster && (record.phase === 'arriving' || record.phase === 'discarded')) return true;
     const arrival = record?.phase === 'arrived' ? record : record?.arrival;
     const sinceMs = Date.now() - (arrival?.timestamp ?? 0) / 1000;
@@ -130,7 +130,7 @@ export class Fleet {
     const endpoints = signer === null ? undefined : this.endpointsOf(cluster);
     if (signer === null || endpoints === undefined) return false;
     if (hasName(signer.subjectAltName, clusterUri(cluster))) return true;
-    // This CA does not name clusters, so the certificate must be one that the cluster's clients would accept.
+    // With `tlsPeerName`, certificates do not name their cluster. Require one that is valid for an endpoint of that cluster instead.
     return config.tlsPeerName !== undefined && endpoints.some((endpoint) => coversUrl(signer, endpoint));
   }
 

@@ -9,9 +9,9 @@ import type { HttpRequest } from '../network/client/simple-request.ts';
 export const forwardedHeader = 'kimberlite-forwarded';
 
 const schema = z.object({
-  /** The clusters that have passed it on. */
+  /** The number of clusters that have forwarded the request. */
   hops: z.int().positive(),
-  /** The first node has checked it against its own allowed origins. */
+  /** The request's `Origin`, which the first node has checked against its own allowed origins. */
   origin: z.string().optional(),
   /** The key of a visitor's limits. It has no space, so that `formatSource` cannot make it look like a relay. */
   address: z

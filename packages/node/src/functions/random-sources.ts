@@ -38,7 +38,7 @@ export function watchRandomSources(): void {
   if (isWatched.math) return;
   isWatched.math = true;
   const original = Math.random;
-  // V8 can inline a function into a hot loop, but not a proxy.
+  // Wrap it in a function and not a proxy, which V8 could not inline into a hot loop.
   Reflect.set(Math, 'random', function random() {
     noteRandomDraw();
     return original();

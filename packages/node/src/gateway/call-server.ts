@@ -103,7 +103,7 @@ export class CallServer {
   private login({ sender, message }: Delivery): Verdict | Promise<Verdict> {
     const { authenticator } = this.options;
     const { token, caller, address } = sender;
-    // The session is the node's, so no sender pays for its registration.
+    // Request 0 registers a session. That session belongs to the node, so the request counts against no sender's limits.
     if (message.type === 'request' && message.request.number === 0) return ok(undefined);
     if (caller !== undefined)
       return Date.now() < caller.expiresAtMs

@@ -9,9 +9,9 @@ export type Level = ClientQuery['level'];
 /** What every kind of call has. */
 export interface Addressed {
   readonly sender: Sender;
-  /** The tenant that it follows to another cluster, or 0. */
+  /** The call's tenant, so that the call can follow it to another cluster. 0 if it has none. */
   readonly tenantId: number;
-  /** As a `performance.now()` value. */
+  /** When the call times out, as a `performance.now()` value. */
   readonly deadlineMs: number;
 }
 

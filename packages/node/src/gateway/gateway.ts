@@ -136,7 +136,7 @@ export class Gateway {
       return this.byClient(to, call, finish);
     return this.byFlight(to, call, (result) => {
       if (to.tenantId === 0 || !hasCode(result, 'TenantMoved')) return finish(result);
-      // A flight settles inside the host's flush, so a client is used only after that.
+      // The tenant has moved, so retry through an SDK client. Defer that, because this callback runs inside the host's flush.
       return Promise.resolve().then(() => this.byClient(to, call, finish));
     });
   }

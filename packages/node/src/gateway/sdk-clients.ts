@@ -76,7 +76,7 @@ export class SdkClients {
     };
     this.pooled.delete(name);
     this.pooled.set(name, entry);
-    // The cluster that the client had followed the tenant to may be retired, or may have forgotten it.
+    // The tenant is here now, so forget where the client had followed it to. That cluster may be retired, or may have forgotten the tenant.
     if (this.options.fleet.hasArrived(tenantId)) entry.driver.router.routes.delete(tenantId);
     const token = sender.caller === undefined ? sender.token : vouchFor(sender.caller, tenantId);
     entry.users += 1;
@@ -110,13 +110,13 @@ export class SdkClients {
 
   private open({ token, isEncrypted, isOfRun }: Sender, purpose: Purpose, isRelay: boolean): Driver {
     const { fleet, openStream } = this.options;
-    // An HTTP call is forwarded as a whole, because only the other cluster can vouch for its caller.
+    // The client of an HTTP call does not follow a moved tenant. The whole request is forwarded instead, because only the other cluster can vouch for its caller.
     const follows = isOfRun === true || purpose !== 'call';
     const moved = follows ? fleet.access(isEncrypted, isRelay ? ownRelayKey : undefined) : undefined;
     return embeddedDriver(isRelay ? undefined : token, () => openStream(isEncrypted, isRelay), moved);
   }
 
-  /** Returns why there is none for another client, or null. */
+  /** Makes space for another client, by closing an idle one if necessary. Returns why that is not possible, or null. */
   private makeSpace(): string | null {
     const tooMany = `this node is running requests for ${this.sizeMax} different tokens; try again shortly`;
     const problem = this.pooled.size < this.sizeMax ? this.options.capacityProblem() : tooMany;

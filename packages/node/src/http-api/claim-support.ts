@@ -10,7 +10,7 @@ function verdictOf({ replicas, primary }: ClusterStatus): boolean | null {
   const rows = replicas.filter((row) => row.reachable);
   if (rows.some(({ versionInForce }) => isInForce('claimed-keys', versionInForce))) return true;
   if (!rows.some(({ replica }) => replica === primary)) return null;
-  // The version is about to rise, and the primary holds a claim back until then.
+  // If every member supports claims, the version is about to rise, and the primary holds a claim back until then.
   return replicas.every((row) => row.reachable && isInForce('claimed-keys', row.versionNewest));
 }
 
@@ -31,7 +31,7 @@ export class ClaimSupport {
   ): Promise<boolean | null> {
     for (;;) {
       if (isInForce('claimed-keys', this.versionInForce())) return true;
-      // This replica may lag behind the others.
+      // Ask the cluster, because this replica may lag behind an upgrade that the others have applied.
       this.survey ??= status()
         .then(verdictOf)
         .finally(() => setTimeout(() => (this.survey = undefined), surveyKeptMs).unref());

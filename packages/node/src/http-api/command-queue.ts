@@ -16,7 +16,7 @@ import type { Slots } from '../platform/slots.ts';
 export interface Job {
   /** If there are several, each has a form that can be chained. */
   readonly commands: readonly EncodedCommand[];
-  /** As a `performance.now()` value. */
+  /** When the job times out, as a `performance.now()` value. */
   readonly deadlineMs: number;
   /** Receives the final results in order, some at a time. */
   readonly settled: (results: readonly CommandResult[]) => void;
@@ -27,7 +27,7 @@ export interface Job {
 export interface CommandQueueOptions {
   /** The commands of one event-loop iteration form one request, if they fit. */
   readonly send: (command: EncodedCommand, deadlineMs: number) => Promise<CommandResult>;
-  /** One is held for each batch that can have a large reply. */
+  /** Limits the batches in flight that can have a large reply. Each holds one slot. */
   readonly slots: Slots;
   readonly canChain: () => boolean;
 }
@@ -90,7 +90,7 @@ export class CommandQueue {
         crash,
         ...job,
       };
-      // The commands of a job that is not queued have their own timeouts.
+      // This timeout applies only while the job is queued. Commands in flight have their own.
       const timer = setTimeout(() => this.dequeue(running) && running.finish(timedOut), leftMs(job));
       this.waiting.add(running);
       if (this.isDraining) return;
@@ -113,7 +113,7 @@ export class CommandQueue {
       const release = this.queued().every(({ isSmall }) => isSmall) ? undefined : await this.options.slots.take();
       await Promise.all(this.sendBatch());
       release?.();
-      // A closed gateway fails calls at once, which must not keep the event loop busy.
+      // Yield between batches. A closed gateway fails calls at once, and this loop would then starve the event loop.
       await new Promise(setImmediate);
     }
     this.isDraining = false;

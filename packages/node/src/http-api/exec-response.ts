@@ -76,7 +76,7 @@ export class ExecResponse {
 
   /** Why a command must not run, or null. */
   readonly objection = ({ replyShare }: EncodedCommand): ErrorReport | null => {
-    // A retry goes on through its replays. Otherwise it would ask the caller to send commands again that took effect.
+    // Do not cut a retried request short while its commands are replays of the first attempt. That would report commands as not run although they took effect.
     if (this.bytes >= this.bytesMax && this.isPastReplays) return tooLarge(this.bytesMax);
     const isWithinReserve = replyShare === 0 && this.bytes <= smallResponseBytes + this.rows * rowReserveBytes;
     return isWithinReserve || this.options.budget.allowsGrowth(this.expectedBytes) ? null : tooManyResponses;

@@ -29,7 +29,7 @@ export interface ExecOptions {
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
-  /** As a `performance.now()` value. */
+  /** When the request times out, as a `performance.now()` value. */
   readonly deadlineMs: number;
   /** Whether the cluster takes ClaimKey; null if that is still unknown at the deadline. */
   readonly supportsClaims: () => Promise<boolean | null>;
@@ -43,7 +43,7 @@ interface Plan {
   readonly commands: readonly EncodedCommand[];
   /** The ClaimKey commands, if the body is an array and the request has an `Idempotency-Key`. */
   readonly claims: readonly EncodedCommand[];
-  /** Replaces the first command if the key has no claim, and is then that command's id. */
+  /** The first command with the `Idempotency-Key` itself as its id. It is sent instead if the key cannot be claimed. */
   readonly unclaimedFirst: EncodedCommand | undefined;
 }
 
@@ -128,7 +128,7 @@ interface Claimed {
 }
 
 function claimError({ code, message, firstPosition, ...fields }: ErrorReport): ErrorReport {
-  // Whatever became of the claim, no command has run.
+  // Report the request as not applied even if the claim's own outcome is unknown, because no command has run yet.
   if (code !== 'DuplicateIdempotencyId') {
     const isTransient = fields.retryable || code === 'Unavailable';
     return {
@@ -155,7 +155,7 @@ async function claim(claims: readonly EncodedCommand[], options: ExecOptions): P
   let isClaimed = true;
   for (const [i, result] of results.entries()) {
     if (result.ok) isClaimed &&= result.value.result === undefined;
-    // The expected upgrade has not happened.
+    // The primary does not know ClaimKey: the protocol upgrade that seemed imminent has not happened.
     else if (result.error.code === 'InvalidCommand') isClaimed = false;
     else if (result.error.code === 'TenantNotFound') pending.push(claims[i] as EncodedCommand);
     // A token that may not claim a tenant's id may not write there either, and each command reports that itself.

@@ -24,7 +24,7 @@ export const keyLengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length
 
 export function keyOf(header: string, commands: readonly unknown[]): Result<string, Answer> {
   const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
-  // The header's specification quotes the key, and most clients do not.
+  // Accept the key with or without quotes: the header's specification has them, but most clients do not.
   const key = header.replace(/^"(.*)"$/, '$1');
   if (!/^[ -~]+$/.test(key) || key.length > keyLengthMax) {
     return wrongUsage(`Idempotency-Key must have 1 to ${keyLengthMax} printable ASCII characters; use a UUID`);

@@ -59,7 +59,7 @@ export class RouteTransfer implements RouteCaller {
     this.handle = undefined;
     if (this.input.streamedBytes > 0) this.dropUpload();
     if (response.writableEnded || end.type === 'ok') {
-      // The last part counts for its caller until it is read.
+      // Wait until the caller has read the last part, so that it counts against the caller's limits until then.
       return response.writableLength > 0 ? this.exchange.ended.then(() => null) : null;
     }
     if (!response.headersSent)
@@ -92,7 +92,7 @@ export class RouteTransfer implements RouteCaller {
       if (this.owedBytes < 0 || (isLast && this.owedBytes > 0))
         return this.handle?.abort("the response's body does not have the length in its Content-Length");
     }
-    // Unlike `flushHeaders`, writing even no bytes leaves those of the headers unchanged.
+    // Write even an empty payload, to send the headers. `flushHeaders` would encode their bytes as UTF-8.
     if (isLast) response.end(payload);
     else response.write(payload, () => this.written());
     if (!isLast || response.writableLength > 0)
@@ -123,7 +123,7 @@ export class RouteTransfer implements RouteCaller {
       else if (name !== forwardedHeader) response.setHeader(name, value);
     }
     if (encoding !== undefined) response.setHeader('content-encoding', encoding);
-    // Last, because Node.js re-encodes a `Content-Disposition` that follows it.
+    // Set the length last, because Node.js re-encodes a `Content-Disposition` that follows it.
     if (length !== undefined && status !== 204) response.setHeader('content-length', length);
     if (request.method !== 'HEAD' && status !== 304) this.owedBytes = length;
     this.metrics.countResponse(status);

@@ -104,7 +104,7 @@ function checkOrigin(
   const asked = wanted === undefined || url === null ? null : find(wanted, url, options.actionCallers);
   const origins = (asked?.ok === true ? asked.value : found)?.route.origins ?? [];
   const problem = options.access.problem(headers, socket.localAddress, isEncrypted(socket));
-  // Without CORS headers, the provider's page can send its form but read nothing.
+  // Admit any origin to a sign-in callback, but without CORS headers. The provider's page can then post its form, but read nothing.
   if (problem?.header === 'origin' && wanted === undefined && url && found && isCallback(url, found.route)) return null;
   if (problem !== null && (problem.header === 'host' || (origins !== '*' && !origins.includes(String(origin)))))
     return refusal(403, 'PermissionDenied', problem.message);
@@ -112,7 +112,7 @@ function checkOrigin(
   if (found?.route.origins === '*' && origins === '*' && (wanted === undefined || found.route.public === true))
     return null;
   response.setHeader('vary', 'origin');
-  // Sandboxed pages share the origin `null` with the site's own forms.
+  // Send no CORS headers for the origin `null` unless it is listed. The site's own forms can have that origin, but so does any sandboxed page.
   if (origin === undefined || (origin === 'null' && problem === null && !options.access.originAllowed(origin)))
     return null;
   response.setHeader('access-control-allow-origin', origin);
@@ -134,7 +134,7 @@ function identify(
 ): Awaitable<Result<Identity | undefined, Answer>> {
   const token = bearerToken(headers);
   if (route.public !== true || token === undefined) return callers.identify(token, address);
-  // The sender of a webhook may use the header for a secret of its own.
+  // On a public route, treat a bearer token that is no JWT as absent. The sender of a webhook may use the header for a secret of its own.
   if (token.split('.').length !== 3) return callers.identify(undefined, address);
   return andThen(callers.identify(token, address), (login) =>
     !login.ok && login.error.status === 401 ? callers.identify(undefined, address) : login,
@@ -229,7 +229,7 @@ export function serveRoute(exchange: Exchange, options: RoutesOptions): Awaitabl
   const found = target?.ok === true ? target.value : null;
   if (url === null || !mayBeFile(request, found, options)) return serveTarget(exchange, url, target, options);
   const hasRoute = target?.ok !== false || target.error.status !== 404;
-  // A page may share its path with the route that takes its form.
+  // Fall back to the site's page even if the path has a route for another method: a page may share its path with the route that takes its form.
   const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
   const isGuarded = (path: string): boolean => {
     const guard = find(method, new URL(path, url), options.actionCallers);

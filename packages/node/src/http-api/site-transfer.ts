@@ -57,7 +57,7 @@ export class SiteTransfer {
     let file = await site.find(name, this.isOpen);
     const proper = file && properPath(pathname, name, file.name);
     if (proper !== null) {
-      // A redirect would reveal that a guarded file exists.
+      // Redirect to the proper path unless a route guards it, because that would reveal that the file exists.
       if (proper === `${pathname}/` || !isGuarded(proper))
         return { status: 307, chunks: [], headers: { location: proper + search } };
       file = null;

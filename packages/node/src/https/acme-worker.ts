@@ -20,7 +20,7 @@ const input = workerData as OrderInput;
 const port = parentPort as MessagePort;
 const report = (step: OrderStep): void => port.postMessage(step, []);
 
-/** The library's results and errors omit these. The status is 0 if the last request had no response. */
+/** The status and `Retry-After` of the last response, which the library's results and errors omit. The status is 0 if the last request had no response. */
 let last = { status: 0, retryAfterMs: 0 };
 
 function configureRequests(): void {
@@ -30,7 +30,7 @@ function configureRequests(): void {
   defaults.timeout = requestTimeoutMs;
   defaults.maxContentLength = responseBytesMax;
   defaults.headers.common['User-Agent'] = `kimberlite ${defaults.headers.common['User-Agent']}`;
-  // The library's own retries would wait in memory, and a restart would forget the wait.
+  // Turn off the library's retries. Their waits are kept only in memory, so a restart would forget them.
   interceptors.request.clear();
   interceptors.response.clear();
   interceptors.response.use(

@@ -146,7 +146,7 @@ export class CertificateKeeper {
     const late = `the CA did not finish the order within ${attemptTimeoutMs / 1000} s`;
     const deadline = setTimeout(() => stop.abort(late), attemptTimeoutMs).unref();
     this.running = { view, stop };
-    // Another member may hold the certificate, or know of a failed attempt.
+    // Exchange records before ordering: another member may hold the certificate, or know of a failed attempt.
     this.lacksMajority = !(await this.shared.share());
     this.triedAtMs = performance.now();
     if (!this.lacksMajority && !stop.signal.aborted && this.nextAtMs() <= Date.now()) {

@@ -34,7 +34,7 @@ const milliseconds = z.int().min(0).max(1e15);
 
 const orderSchema = z.object({
   url: z.string(),
-  /** The private key of the certificate to be. */
+  /** The private key of the certificate that is being ordered. */
   key: z.string(),
   challenges: z.array(z.object({ token: z.string(), answer: z.string() })),
 });
@@ -42,7 +42,7 @@ export type OpenOrder = z.output<typeof orderSchema>;
 
 const recordSchema = z.object({
   directory: z.string(),
-  /** Sorted. */
+  /** The domain names, sorted. */
   names: z.array(z.string()).readonly(),
   /** The view of the primary that wrote the record. With `revision`, it decides which of two copies is newer. */
   view: z.int(),

@@ -54,7 +54,7 @@ export class OrderAttempt {
   private async issued(pair: Pair): Promise<string | null> {
     const certificate = readCertificate(pair);
     if (certificate === null) return this.fail("the CA's answer is not a certificate for the key that was sent");
-    // With a clock that is far ahead, each new certificate would be renewed at once.
+    // Count it as a problem if the new certificate is already due. With a clock that is far ahead, each one would otherwise be renewed at once.
     const isDue = Date.now() >= renewalAtMs(certificate);
     const problem = isDue ? "the new certificate is already due for renewal; check the primary's clock" : null;
     await this.save({

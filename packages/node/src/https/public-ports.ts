@@ -10,7 +10,7 @@ import { upgradeServerOptions } from '../network/socket-limits.ts';
 export interface PublicPortsOptions extends HttpIntakeOptions {
   readonly domains: readonly string[];
   readonly addresses: { readonly https: Address; readonly http: Address };
-  /** The client port's. */
+  /** The socket budget of the client port, which these ports share. */
   readonly budget: SocketBudget;
   /** Takes over a connection to the HTTPS port, before its TLS handshake. */
   readonly accept: (socket: Socket) => void;
@@ -25,7 +25,7 @@ const challengePath = '/.well-known/acme-challenge/';
 const httpConnectionMs = 5000;
 const reopenMs = { notReady: 25, failed: 5000 } as const;
 
-/** Always leads to one of `domains`. A caller that named no port has come through the standard ones, even if they are mapped. */
+/** The HTTPS URL to redirect to, which always has one of `domains`. A caller that named no port gets none, because the standard ports may be mapped to the node's. */
 export function redirectTarget(host: string, path: string, domains: readonly string[], httpsPort: number): string {
   const [name = '', port = '80'] = host
     .toLowerCase()

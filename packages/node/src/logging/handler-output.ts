@@ -19,7 +19,7 @@ export interface OutputBatch {
   readonly cursor: OutputCursor;
 }
 
-/** Returns a copy, because a slice would keep the whole text in memory. */
+/** Truncates output to the length of an entry. Returns a copy, because a slice would keep the whole text in memory. */
 function shortened(written: string | Uint8Array): string {
   const { entry } = outputLengthMax;
   const bytes =

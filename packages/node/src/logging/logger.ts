@@ -8,7 +8,7 @@ export interface LoggerOptions {
   readonly replica: number;
   /** The view and op that each line carries; undefined before the replica has booted. */
   readonly position: () => { readonly view: number; readonly op: number } | undefined;
-  /** Default: stderr. */
+  /** Where the lines are written. The default is stderr. */
   readonly to?: DestinationStream;
 }
 
@@ -38,7 +38,7 @@ export const createLogger = (options: LoggerOptions): Logger => new NodeLogger(o
 function withViewParts(fields: Record<string, unknown>): Record<string, unknown> {
   const { view, epoch } = fields;
   if (typeof view !== 'number' || epochOf(view) === 0) return fields;
-  // A line that announces the next epoch is still written in a view of the previous one.
+  // Leave a line alone if it names another epoch than its view does, as when it announces the next epoch.
   if (epoch !== undefined && epoch !== epochOf(view)) return fields;
   return { epoch: epochOf(view), viewInEpoch: viewInEpoch(view), ...fields };
 }

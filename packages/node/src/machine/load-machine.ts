@@ -35,7 +35,7 @@ async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' 
   }
 }
 
-/** The schemas carry the version of their zod, which may be the application's own. */
+/** The version of zod that the machine uses. It is read from a schema, because the application may have its own copy. */
 function zodVersionOf({ commands }: AnyMachine): string {
   const [schema] = Object.values(commands);
   const found = (schema as { readonly _zod?: { readonly version?: Record<string, number> } } | undefined)?._zod

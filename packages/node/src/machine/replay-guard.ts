@@ -43,10 +43,10 @@ export class ReplayGuard {
   /** Call it before the host starts. Rejects with a `StartError`, having written nothing. */
   async check(): Promise<void> {
     const { directory, machine, marks, logger } = this;
-    // The host refuses the data of another machine.
+    // Skip the replay if the data belongs to another machine, because the host refuses that anyway.
     if (readMachineMarker(directory.path) !== machine.machine.name) return;
     const checked = checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
-    // The check only reads, and the host compares the marks again.
+    // Stop waiting after a termination, which may have discarded the check's microtasks. That is safe: the check only reads, and the host compares the marks again.
     await Promise.race([checked, nextTermination()]);
   }
 

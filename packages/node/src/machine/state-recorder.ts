@@ -77,7 +77,7 @@ export class StateRecorder<State> {
     if (this.replica === undefined) this.withFile(() => {});
     this.replica = replica;
     const { quarantine, dispute, healed } = replica.divergence;
-    // A short quarantine can begin and end between two calls.
+    // Compare the count of repairs too, because a short quarantine can begin and end between two calls.
     if (quarantine !== null || dispute !== null || healed !== this.healed) this.discard();
     this.healed = healed;
     this.hasJoined ||= hearsOthers(replica) || replica.head > replica.recovery.foundHead;
@@ -123,7 +123,7 @@ export class StateRecorder<State> {
     const head = headOf(r);
     if (head === this.lastId || (head === this.tried.head && r.execution.appliedId === this.tried.applied))
       return false;
-    // The marks of a replay would displace newer ones.
+    // Do not mark while replaying the log after a boot, because those marks would displace newer ones.
     return trustedState(r) !== null && r.head > 0 && (r.applied >= r.commit || r.applied > r.recovery.foundHead);
   }
 
@@ -151,7 +151,7 @@ export class StateRecorder<State> {
     try {
       return this.options.preview.mark(replica);
     } catch {
-      // The op may never commit. If it does, the replica meets the same error and reports it.
+      // Ignore an error in previewing an op, which may never commit. If it does, the replica meets the same error and reports it.
       return markOfApplied(replica);
     }
   }

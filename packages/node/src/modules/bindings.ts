@@ -54,7 +54,7 @@ export class PackageBindings implements Bindings {
 
 /** The imports and exports of one of the application's files. */
 export class FileBindings implements Bindings {
-  /** By specifier. */
+  /** The modules that the file imports, by specifier. */
   readonly dependencies = new Map<string, Bindings>();
   /** The getters of the exported variables. */
   variables: ReadonlyMap<string, () => unknown> = new Map();

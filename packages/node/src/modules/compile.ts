@@ -35,7 +35,7 @@ function lex(code: string): ReturnType<typeof parse> {
   try {
     return parse(code);
   } catch (error) {
-    // The compiler's error says what is wrong, which the lexer's does not.
+    // Let the compiler throw instead, because its error says what is wrong and the lexer's does not.
     transform(code, { transforms: [] });
     throw error;
   }

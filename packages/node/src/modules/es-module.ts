@@ -37,7 +37,7 @@ export interface Import {
 
 /** What an ES module imports and exports. */
 export class Links {
-  /** By local name. */
+  /** The imports, by local name. */
   readonly imports = new Map<string, Import>();
   /** A variable of the module, or what it re-exports, by exported name. */
   readonly exports = new Map<string, string | Import>();

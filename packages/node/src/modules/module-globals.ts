@@ -29,7 +29,7 @@ export function restoreGlobalsOnRefusal(lifetime: Lifetime): (sources: readonly 
         const value = before.get(key);
         if (!before.has(key)) Reflect.deleteProperty(globalThis, key);
         else if (value !== undefined) Reflect.defineProperty(globalThis, key, { value });
-        // As in `clearInterval(globalThis.job); globalThis.job = setInterval(…)`.
+        // If the global had a value, the refused release may have stopped the running one's work, as in `clearInterval(globalThis.job); globalThis.job = setInterval(…)`.
         lifetime.hasDisplacedWork ||= value !== undefined;
       }
     });

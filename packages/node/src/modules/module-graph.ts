@@ -110,7 +110,7 @@ export class ModuleGraph {
   private loadBundled(file: string, member: string): unknown {
     if (this.bundle === undefined) {
       this.bundle = PackageBundle.open(file, this.lifetime, () => this.require(file, file));
-      // Another process reads the file itself.
+      // Leave the bundle out of the texts that are sent to a child process, which reads the file itself.
       this.texts.delete(file);
     }
     return this.bundle.load(member);
@@ -177,7 +177,7 @@ export class ModuleGraph {
       }
       instance.dependencies = dependencies;
     }
-    // An importer that does not await the result finishes meanwhile.
+    // Yield first, so that an importer that does not await this import can finish running.
     await setImmediate();
     for (const { bindings } of [...added].reverse()) bindings.check();
     await this.evaluate(target, importer);

@@ -9,7 +9,7 @@ export type Target =
   | { readonly candidates: readonly string[] }
   | { readonly id: string; readonly load: () => Promise<object> };
 
-/** Serve a module that has no `kimberlite` package beside it, such as one mounted into a container. */
+/** The node's own copies of the `kimberlite/*` entries. They serve a module that has no such package beside it, such as one mounted into a container. */
 const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, () => Promise<object>>([
   ['kimberlite/functions', () => import('@kimberlite/functions')],
   ['kimberlite/machine', () => import('@kimberlite/machine')],

@@ -4,8 +4,9 @@ import type { ConfigProblem } from '../config/config-problem.ts';
 import type { PortKey } from '../config/address.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 
-// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is
-// divided up at the start, and no port can take more than its share.
+// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is divided up at the start, and no port can take more than its share.
+//
+// For example, of 1,024 descriptors 128 are kept for files and the runtime, each port gets 44 for handshakes or requests, and about 750 remain for clients.
 
 /** Descriptors for the runtime (about 25), the disk's open files (48), the first packs, dials to peers, and short-lived files. */
 const reservedMax = 128;

@@ -31,7 +31,7 @@ export class SocketBudget {
   /** HTTP connections between two requests, longest idle first, by whether the last request was let in. */
   private readonly idleKnown = new Set<Duplex>();
   private readonly idleAnonymous = new Set<Duplex>();
-  /** Longest stalled first. */
+  /** Sockets that are downloading a public file, the longest stalled first. */
   private readonly downloads = new Set<Duplex>();
   private readonly logged = new LogThrottle();
 
@@ -113,7 +113,7 @@ export class SocketBudget {
     );
   }
 
-  /** A connection that has sent nothing, or a whole message, is probably waiting for a busy client or for this node. */
+  /** Moves the oldest handshake to `burst`, unless it has stalled within its first message. A connection that has sent nothing, or a whole message, is probably only waiting for a busy client or for this node. */
   private setOldestAside(): void {
     const oldest = oldestOf(this.handshaking);
     if (oldest === undefined || !('bytesRead' in oldest)) return;

@@ -9,7 +9,7 @@ export const handshakeTimeoutMs = 2000;
 export const unauthenticatedBytesMax = 32_768;
 /** Connections on the client port that have not logged in yet, when tokens are required. */
 export const unauthenticatedMax = 512;
-/** Further ones that may wait, unless they have stalled in their first bytes. A pool opens all its connections at once. */
+/** Connections beyond `unauthenticatedMax` that may also wait to log in, unless they have stalled in their first bytes. This allows for a pool, which opens all its connections at once. */
 export const loginBurstMax = 3584;
 /** The fewest bytes that can be a whole first message. Any TLS hello or HTTP request with a token has more. */
 export const openingBytesMin = 32;
@@ -27,7 +27,7 @@ export const idleKnownMax = 16_384;
 export const idleAnonymousMax = 1024;
 /** Connections that are being sent a file of the site. Beyond it the longest stalled one is closed, to bound their memory. */
 export const downloadsMax = 2048;
-/** How long such a connection may take to accept the next part of its file. */
+/** How long a download may take to accept the next part of its file. */
 export const downloadStallMs = 120_000;
 
 /** Client upgrades handled per event-loop iteration. Each takes a fraction of a millisecond. */

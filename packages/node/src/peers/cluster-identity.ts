@@ -77,8 +77,7 @@ export class ClusterIdentity {
     if (founded === length || this.host.group().epoch > 0) return;
     const found = `\`replicas\` lists ${length}, but the cluster was created with ${founded}`;
     const fix = 'list only the original replicas, and change membership with `kimberlite member`';
-    // A single node would keep serving beside the cluster that the new nodes form. A larger group may yet learn of a
-    // later membership from its peers.
+    // Stop only if the cluster was created as a single node, which would keep serving beside the cluster that the new nodes form. A member of a larger group may yet learn of a later membership from its peers.
     if (founded === 1) return this.fail(new Error(`${found}; ${fix}`));
     this.logger.write('error', `${found}, and that membership still applies; ${fix}`, {});
   }

@@ -52,13 +52,13 @@ export const isForwarded = (request: IncomingMessage): boolean => request.header
 
 export const forwarderOf = ({ headers }: IncomingMessage): number => Number(headers[fromHeader]);
 
-/** No client can have this source, because an address has no space. */
+/** The value of the source header that marks a link for a node's own calls. No client can have it, because an address contains no space. */
 const callLinkSource = 'own calls';
 export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
 
 const questionSource = 'own questions';
 export const isQuestion = (request: IncomingMessage): boolean => request.headers[sourceHeader] === questionSource;
-/** A peer that speaks only earlier protocol versions would take a question for a client. */
+/** The first protocol version with `PeerQuestions`. An older peer would mistake their connection for a forwarded client. */
 const questionsSinceVersion = 6;
 
 const noticeSource = 'crash notices';

@@ -347,7 +347,7 @@ export class PeerNetwork implements Network {
     return hello;
   }
 
-  /** Dials again if the connection takes a route that has lost to a listed one. */
+  /** Handles the result of an address check. Drops the connection, so that it is dialled again, if its address is no longer the peer's current one. */
   private onLocated(peer: Peer | undefined): void {
     this.sendProfile();
     if (peer === undefined || peer.address === null) return;

@@ -1,9 +1,9 @@
 /// <reference lib="es2024.arraybuffer" />
 import { MessageChannel } from 'node:worker_threads';
 
-// V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries: the main thread
-// marks on each further allocation, which can stall a node long enough to lose its view. A collection that starts earlier is left
-// to the helper threads.
+// V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries: the main thread marks on each further allocation, which can stall a node long enough to lose its view. A collection that starts earlier is left to the helper threads.
+//
+// For example, when buffers have grown by 44 MiB, the node allocates another 21 MiB and frees them at once. V8 starts marking, and has 20 MiB to go before it would hurry.
 
 const mebibyte = 1_048_576;
 /** Just above the growth of buffers at which V8 starts a collection. */

@@ -3,7 +3,7 @@ import { DeferredWork } from './deferred-work.ts';
 
 /** Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work. */
 const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
-/** How long they may wait: longer than the interval between an idle primary's heartbeats. */
+/** How long a background timer may wait: longer than the interval between an idle primary's heartbeats. */
 export const backgroundSlackMs = 75;
 /** Shorter delays pace work that is under way, and get no slack. */
 const backgroundDelayMsMin = 250;

@@ -12,12 +12,7 @@ const youngRequests = '--no-allocation-site-pretenuring';
 /** V8 would discard the code of view changes and of the primary on a backup, and compile it again while writes wait. */
 const keptCode = '--no-flush-bytecode';
 
-/**
- * Options by V8's major version. The others compile a function after fewer calls: most of the request path runs once per op,
- * so by default it is interpreted for thousands of ops. Version 11 gets only baseline code early, because its one optimizer is
- * slow: after a failover or a move, it would take the cores that the backlog needs. V8 prints an error for an option that it
- * does not know, so later versions keep their defaults.
- */
+/** Options by V8's major version. Those written out here compile a function after fewer calls: most of the request path runs once per op, so by default it is interpreted for thousands of ops. Version 11 gets only baseline code early, because its one optimizer is slow: after a failover or a move, it would take the cores that the backlog needs. V8 prints an error for an option that it does not know, so later versions keep their defaults. */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
   11: [fewerCollections, keptCode, youngRequests, '--always-sparkplug'],
   12: [fewerCollections, keptCode],

@@ -66,7 +66,7 @@ export class NodeReleases {
   private inUse: string | null | undefined;
   private trial: Trial | null = null;
   private failure: { readonly id: string | null; readonly count: number; readonly retryAtMs: number } | null = null;
-  /** Once for each failed attempt, so that the role comes to rest if no node can load the release. */
+  /** Whether a primary that cannot load the release may hand over its role. It may once for each failed attempt, so that the role stops moving if no node can load it. */
   private mayStepDown = false;
   private tidied: string | null = '';
   private seen: Head | null = null;
@@ -130,7 +130,7 @@ export class NodeReleases {
   private answerNow(id: string, position: number): ReleaseAnswer {
     const head = this.state.head();
     if (head === null || !this.state.has(position)) return notYet('it is catching up with the log');
-    // A write of the head has no effects, so `noteApplied` does not report it.
+    // Check now, because a write to the `head` row of `$releases` has no effects and so does not reach `noteApplied`.
     this.checkIfChanged();
     if (head.pending !== id) {
       if (head.kept[0] !== id) return { ok: false, reason: 'another deploy has taken over', again: false };
@@ -175,7 +175,7 @@ export class NodeReleases {
     const [{ trial }, nowMs] = [this, performance.now()];
     if (trial?.id === head.pending && trial.answer === undefined && (wanted === this.inUse || this.failure !== null))
       return this.try(trial);
-    // Another attempt at a release that has failed would displace the process of the one that may repair it.
+    // Do not retry a failed release while another is loaded on trial. The retry would displace the trial's process, and the new release may be the fix.
     const mayLoad =
       this.failure === null || (trial?.source === undefined ? nowMs >= this.failure.retryAtMs : trial.id === wanted);
     if (wanted !== this.inUse && mayLoad) return this.switchTo(wanted, head);
@@ -223,7 +223,7 @@ export class NodeReleases {
       const count = this.failure?.count ?? 0;
       const retryAtMs = performance.now() + backoffMs(retryMs.min, count, { maxMs: retryMs.max });
       this.failure = { id, count: count + 1, retryAtMs };
-      // Callers see `problem`, and the module's error may hold a secret.
+      // Leave the module's error out of `problem`, which callers see, because it may hold a secret.
       this.problem = 'this node cannot load the release in force; see its log, then repair the host or deploy again';
       this.warn('the release in force does not load', error);
       this.inUse = undefined;
@@ -246,7 +246,7 @@ export class NodeReleases {
     }));
   }
 
-  /** The release on trial comes last, for the pages from a node that switches a moment earlier. */
+  /** Chooses the releases whose site files are served. The one on trial is included last, because a page from a node that has switched a moment earlier may ask for its scripts. */
   private useSites(): void {
     const { inUse, trial, seen: head, files, options } = this;
     if (typeof inUse !== 'string' || head === null) return options.useSites([]);

@@ -58,7 +58,7 @@ export class ReleaseFiles {
     try {
       if (missing.length > 0) await this.write(release, missing);
     } catch (error) {
-      // If the disk is full, the log needs the space.
+      // Remove the partly written release: if the disk is full, the log needs the space.
       this.unpacked.delete(id);
       await remove(release.directory);
       throw error;

@@ -29,7 +29,7 @@ export class ReleaseState {
       if (this.seen === null || table !== this.seen.table)
         this.seen = { table, head: decodeHead(readReleaseRow(state, 'head')) };
     } catch (error) {
-      // A malformed head must not end every node.
+      // Keep the last known head if the row is unavailable or malformed. Throwing would end every node.
       if (!(error instanceof SegmentUnavailable || error instanceof SyntaxError)) throw error;
     }
     return this.seen?.head ?? null;

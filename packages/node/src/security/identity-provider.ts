@@ -113,7 +113,7 @@ export class IdentityProvider {
         });
       } catch (error) {
         this.logger.write('warn', `cannot save the identity provider's keys to ${fileName}`, { error: String(error) });
-        // The older file may hold a key that has been withdrawn.
+        // Remove the older file, because it may hold a key that has been withdrawn.
         await rm(path, { force: true }).catch(() => {});
       }
     });

@@ -184,7 +184,7 @@ export class NodeTls {
     secured: (socket: TLSSocket) => void,
   ): (socket: Socket) => void {
     const isPeer = port === 'peer';
-    // `peerProblem` refuses an untrusted peer, so that both nodes can log the reason.
+    // Let TLS accept an untrusted peer. `peerProblem` refuses it afterwards, so that both nodes can log the reason.
     const server = createServer({ requestCert: isPeer, rejectUnauthorized: false }, secured);
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       socket.destroy();

@@ -61,7 +61,7 @@ export class Visitors {
     this.tenants = new Set(config.publicTenants);
     this.proxies = proxyList(config.trustedProxies ?? []);
     this.lastAddresses = new WeakMap();
-    // This ends the live queries of a tenant that is no longer public. The other visitors reconnect.
+    // If a tenant is no longer public, close all visitors' connections to end its live queries. The visitors of other tenants reconnect.
     if (![...before].every((tenant) => this.admits(tenant))) for (const socket of this.sockets) socket.destroy();
   }
 
@@ -128,7 +128,7 @@ export class Visitors {
     return null;
   }
 
-  /** ws buffers a frame until it is complete, so thousands of unfinished ones could exhaust the memory. */
+  /** Bounds the bytes of visitors' unfinished frames. ws buffers a frame until it is complete, so thousands of them could exhaust the memory. */
   limitPartialFrames(webSocket: WebSocket, socket: Duplex): void {
     let heldBytes = 0;
     const add = (bytes: number): void => {

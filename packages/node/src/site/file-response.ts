@@ -14,7 +14,7 @@ export interface FileResponse {
   readonly body?: { readonly start: number; readonly end: number; readonly copy: Buffer | undefined };
 }
 
-/** The parser lacks two rules of RFC 9110: a list may have empty elements, and a suffix may be longer than the file. */
+/** Parses a Range header, adding two rules of RFC 9110 that the library lacks: a list may have empty elements, and a suffix may be longer than the file. */
 function rangesOf(header: string, size: number): ReturnType<typeof parseRange> | [] {
   const ranges = header
     .slice('bytes='.length)
@@ -36,7 +36,7 @@ export function responseFor(request: HttpRequest, file: SiteFile, { hash, copies
   const accepted = hasRange ? [] : new Negotiator(request).encodings(Object.keys(copies));
   const [encoding, copy] = Object.entries(copies).find(([name]) => accepted.includes(name)) ?? [];
   const headers: OutgoingHttpHeaders = {
-    // Two versions of Node may compress the same file differently.
+    // A compressed copy gets a weak ETag, because two versions of Node may compress the same file differently.
     etag: copy === undefined ? etag : `W/${etag}`,
     'cache-control': isImmutable(file.name) ? 'public, max-age=31536000, immutable' : 'no-cache',
     vary: 'accept-encoding',

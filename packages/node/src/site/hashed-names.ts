@@ -4,7 +4,7 @@
 /** Frameworks write only hashed names into these directories. */
 const hashedDirectory = /^(_next\/static|_app\/immutable|_astro)\//;
 const codeEnding = /(\.(chunk|bundle|lean|min|module))?\.(m?js|css|wasm)$/;
-/** What else a page loads by itself. Documents, such as CSV and PDF files, are not among them. */
+/** The endings of the files that a page loads besides scripts and styles. Documents, such as CSV and PDF files, are not among them. */
 const mediaEnding =
   /\.(a?png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|eot|mp[34]|m4a|webm|ogg|wav|vtt|glb|gltf|json)$/i;
 

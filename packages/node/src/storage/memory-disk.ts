@@ -74,7 +74,7 @@ export function createMemoryDisk(): Disk & { readonly clear: () => void } {
         return succeeded;
       }),
     remove: (name, done) => complete(done, files.delete(name) ? succeeded : failure('missing', name)),
-    // The system's figure for free memory leaves out caches, and would refuse writes that fit.
+    // Report the total memory. The system's figure for free memory leaves out caches, and would refuse writes that fit.
     free: (done) => complete(done, ok(totalmem())),
     clear: () => files.clear(),
   };

@@ -148,14 +148,14 @@ export class StorageWatch {
     // The node may have removed or renamed it meanwhile.
     if (now === 'unknown' || this.files.get(name) !== file || this.stopped) return null;
     if (now === 'gone' && !isPack(name)) return `${path} was removed or renamed`;
-    // No write goes into a finished pack, so nothing is acknowledged into a lost one.
+    // A lost pack need not stop the node. Nothing is written into a finished pack, so no later write is lost with it.
     if (now === 'gone') {
       this.files.delete(name);
       listener.modified(name);
       return null;
     }
     if (!isSameInode(now, stats)) return `${path} was replaced`;
-    // The log does not open with such a file. The scrub restores the size of the other kinds.
+    // A resized log file is fatal, because the log would not open with it. The scrub restores the size of other kinds of files.
     if (now.size !== stats.size && name.endsWith('.wal')) {
       return `${path} was ${now.size < stats.size ? 'truncated' : 'extended'} from ${stats.size} to ${now.size} bytes`;
     }
@@ -171,7 +171,7 @@ export class StorageWatch {
   }
 
   private change(name: string, done: Completion<void>, start: (end: Completion<void>) => void): void {
-    // The path may lead to another node's files by now.
+    // Refuse all changes once files are lost, because the path may lead to another node's files by now.
     if (this.loss !== null) return process.nextTick(done, err({ code: 'missing', file: name, message: this.loss }));
     const file = this.files.get(name);
     if (file === undefined) return start(done);
@@ -200,7 +200,7 @@ function statFileSync(path: string): BigIntStats | 'unknown' {
   try {
     return statSync(path, { bigint: true });
   } catch {
-    // The rename fails for the same reason, and reports it.
+    // Ignore the error: the caller's rename fails for the same reason, and reports it.
     return 'unknown';
   }
 }

@@ -25,7 +25,7 @@ function outlineCommands(state: KernelState, { tenantId, commands = [] }: Work):
 function outlineCaller({ caller }: Work): object | undefined {
   if (caller === undefined) return undefined;
   const { subject, issuer, role } = caller;
-  // A visitor's subject is its address.
+  // Do not log a visitor's subject, which is its IP address.
   return caller.isVisitor === true || role === 'visitor' ? { role: 'visitor' } : { subject, issuer, role };
 }
 

@@ -10,13 +10,13 @@ export const exchangeMsMax = 3000;
 const reportMsMax = 30_000;
 
 const reportSchema = z.object({
-  // Replicas trust each other, and a later release may add to the row.
+  // The row is not validated, because replicas trust each other and a later release may add fields to it.
   row: z.custom<StatusRow>((row) => typeof row === 'object' && row !== null),
   upMs: z.number(),
   canSend: z.boolean(),
 });
 
-/** With the reports of the sender's peers, two nodes whose own link is broken still agree on which of them sends. */
+/** What one node sends another. It includes its peers' reports, so that two nodes whose own link is broken still agree on which of them posts to the webhook. */
 const newsSchema = z.object({ own: reportSchema, peers: z.array(reportSchema), ledger: ledgerSchema });
 
 type News = z.output<typeof newsSchema>;
@@ -52,7 +52,7 @@ export class Gossip {
     await Promise.all(connectedPeers().map(ask));
   }
 
-  /** The first report of each replica is its most direct one. */
+  /** All current reports: this node's, then its peers' own, then those that they have passed on. The first report of each replica is thus the most direct one. */
   reports(): readonly [Report, ...Report[]] {
     const current = this.current();
     return [this.options.report(), ...current.map(({ own }) => own), ...current.flatMap(({ peers }) => peers)];

@@ -3,12 +3,12 @@ import { isStart, type Notice } from './ledger.ts';
 
 /** The JSON that a receiver gets. Mattermost reserves the name `type`. */
 export interface WebhookMessage extends Pick<Notice, 'code' | 'severity' | 'replicas' | 'message'> {
-  /** Equal in each attempt, from whichever node. */
+  /** Identifies the message. It is equal in each attempt, from whichever node. */
   readonly id: string;
   readonly event: 'warning' | 'resolved' | 'test';
   readonly cluster: string;
   readonly time: string;
-  /** With the next field, for Slack and the services that accept its format. */
+  /** The message as chat text. This and `mrkdwn` are for Slack and the services that accept its format. */
   readonly text: string;
   readonly mrkdwn: false;
 }

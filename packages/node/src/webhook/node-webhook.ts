@@ -148,7 +148,7 @@ export class NodeWebhook {
     const assessment = assess({ reports: this.gossip.reports(), problemOf, settleMs: delayMs });
     this.tracker.observe(assessment, roundMs, delayMs);
     this.minorityMs = assessment.hasMajority ? 0 : this.minorityMs + roundMs;
-    // A node that is cut off only briefly leaves the queue to the majority.
+    // Only the first sender posts. If it lacks a majority, it first waits for the delay, so that during a brief partition only the majority's side posts.
     if (assessment.senders[0] !== replica || (!assessment.hasMajority && this.minorityMs < delayMs))
       return this.standBy();
     this.posters = assessment.senders;

@@ -14,7 +14,7 @@ const delays = {
 
 interface Tracked {
   finding: Finding;
-  /** Short gaps do not reset it, so a warning that flaps is sent in the end. */
+  /** How long the warning has been present. Short gaps do not reset this, so a warning that flaps is sent in the end. */
   presentMs: number;
   absentMs: number;
   isPresent: boolean;
@@ -24,7 +24,7 @@ interface Tracked {
 export class WarningTracker {
   private readonly ledger: Ledger;
   private readonly tracked = new Map<string, Tracked>();
-  /** Unlike an assessment's, it counts a node that has since stopped again. */
+  /** The time since any member last started. Unlike the figure in an assessment, it remembers a node that has since stopped again. */
   private sinceRestartMs = 0;
 
   constructor(ledger: Ledger) {

@@ -1,7 +1,7 @@
 import { CliFailure, fail } from '@kimberlite/tooling';
 import { findNode, type Host, isUnreachable, script } from '../hosts/index.ts';
 
-/** The units' `SystemCallFilter=@system-service` needs it. */
+/** The oldest systemd that supports the units' `SystemCallFilter=@system-service`. */
 const systemdMin = 239;
 const programs = ['flock', 'runuser', 'useradd', 'tar', 'gzip', 'find', 'sed', 'sha256sum'];
 

@@ -4,15 +4,15 @@ import type { ClockRange } from './probe.ts';
 import { type BrokenLink, type Domain, isWeb, type Measured, type Survey } from './survey.ts';
 
 const [mib, gib] = [2 ** 20, 2 ** 30];
-/** The manual's sizes. A machine that is sold with them reports a little less. */
+/** The sizes that the manual advises. A host passes with `share` of them, because a machine reports a little less than it is sold with. */
 const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
 /** With less, a node cannot keep its first log files and checkpoints. */
 const freeBytesMin = 128 * mib;
 /** A sync that takes longer counts as slow. An SSD is several times faster, even over a cloud's network. */
 const slowSyncMs = 20;
-/** The alert's threshold, and the difference from which the cluster outvotes a clock. */
+/** Limits on the difference between clocks: `warn` is the threshold of the monitoring alert, and from `outvoted` on the cluster overrules a clock. */
 const clockMs = { warn: 250, outvoted: 1000 } as const;
-/** This machine's clock dates the certificates and tokens. */
+/** How far this machine's clock may be from the hosts'. It matters because certificates and tokens are dated here. */
 const ownClockMsMax = 30_000;
 
 const syncTime =
@@ -55,12 +55,12 @@ function machineChecks({ machine, state, syncMs }: Measured, dataBytes: number):
 /** How far two clocks differ at least. */
 const gapMs = (a: ClockRange, b: ClockRange): number => Math.max(0, a.minMs - b.maxMs, b.minMs - a.maxMs);
 
-/** The least difference within which a clock agrees with more than half of these. */
+/** How far a clock is from the majority of these hosts: the median of its differences from theirs. */
 const offMs = (clock: ClockRange, hosts: readonly Measured[]): number =>
   hosts.map((host) => gapMs(clock, host.clock)).sort((a, b) => a - b)[hosts.length >> 1] ?? 0;
 
 function clockCheck({ clock, state }: Measured, hosts: readonly Measured[]): Check {
-  // A running cluster's time is that of its working nodes.
+  // Compare with the working nodes if there are any, because their clocks determine the cluster's time.
   const working = hosts.filter((host) => host.state === 'working');
   const ms = offMs(clock, working.length > 0 ? working : hosts);
   const problem = `the clock differs from the other hosts' by at least ${secondsText(ms)}`;

@@ -50,7 +50,7 @@ export function readStoreVariables(directory: Directory): StoreVariables {
 export interface ArchiveAccess {
   readonly location: string;
   readonly keyFile: string;
-  /** For `StoreAccess`. */
+  /** The `AWS_` variables with which to open the store. */
   readonly env: Env;
 }
 

@@ -16,11 +16,11 @@ import type { Cluster, Member, Observation, Run } from './model.ts';
 import { specName } from './spec.ts';
 
 const pollMs = 1000;
-/** Covers a takeover from an archiver that died before its first renewal, and the reports after it. */
+/** How long to wait for the archivers while no first backup is under way. It covers a takeover from an archiver that died before its first renewal, and the reports after it. */
 const startMsMax = 120_000;
 /** An archiver tries again after ten seconds, so a problem that lasts this long needs the operator. */
 const problemMsMax = 30_000;
-/** A first backup copies all the data. */
+/** How long to wait for a first backup, which copies all the data. */
 const firstBackupMsMax = 24 * 3_600_000;
 const progressEveryMs = 60_000;
 

@@ -14,7 +14,7 @@ export interface CertificateWaitPorts {
 }
 
 const minuteMs = 60_000;
-/** Covers the nodes' first, quick attempts. */
+/** How long to wait for the certificate. It covers the nodes' first attempts, which follow each other quickly. */
 const waitMsMax = 4 * minuteMs;
 const pollMs = 500;
 

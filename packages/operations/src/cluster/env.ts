@@ -54,7 +54,7 @@ function withHosts<T>(
 ): Promise<T> {
   const directory = open(path);
   const real = sshPorts(directory, env);
-  // No build runs: cluster.yaml may name one that is not installed yet, and the node itself tries the secrets.
+  // Skip choosing a build and checking files with it. cluster.yaml may name one that is not installed yet, and the node itself tries the secrets.
   const ports: Ports = {
     ...real,
     build: async () => ({ id: '', version: '' }),
@@ -67,7 +67,7 @@ function withHosts<T>(
         'This cluster has not started yet.',
         'Run `kimberlite cluster up` first, or add --stage.',
       );
-    // The draft holds what other edits of cluster.yaml would write, and that waits for `up`.
+    // Reopen the directory, to discard what the observation has drafted for other edits of cluster.yaml. Only `up` applies those.
     session.observation = { ...session.observation, directory: open(path) };
     return work(session);
   });
@@ -138,7 +138,7 @@ async function rollOut(session: Session, values: SecretValues): Promise<EnvResul
     const state = isSaved
       ? 'The change is saved, and `kimberlite cluster up` finishes it.'
       : 'The change was not saved.';
-    // The message may quote the node's journal.
+    // Redact the old and new values, because the message may quote the node's journal.
     const hidden = [...values, ...before.values].flatMap(([name, value]) => (name === signInNames.until ? [] : value));
     throw fail(code, redactSecrets(message, hidden), state);
   }

@@ -15,10 +15,10 @@ const { unit } = layout.node;
 const caName = 'acme-ca.pem';
 const withoutDomains = /^0\.[1-5]\./;
 
-/** The runs that still have to request a renewal. `requests` has it only in a run's first plan, whose last steps may be dropped. */
+/** The runs of `up`, identified by their directory, that have yet to request a renewal. The request is visible only to a run's first plan, whose last steps are dropped if it plans again. */
 const renewing = new WeakSet<DraftDirectory>();
 
-/** A cluster that was set up by the manual has the node's own key. */
+/** Whether the member serves a domain, through `domain` in cluster.yaml or through the node's own key `domains`, as after a manual setup. */
 const hasDomain = ({ spec }: Cluster, member: Member): boolean =>
   spec.domain !== undefined || [spec.settings, member.spec.settings, member.base].some((keys) => 'domains' in keys);
 

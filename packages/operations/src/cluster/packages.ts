@@ -19,7 +19,7 @@ const installer = 'kimberlite-npm';
 /** Allows for compiling an add-on. */
 const installTimeoutMs = 15 * 60_000;
 
-// Root keeps "$work". Otherwise a script could replace "new" with a link, whose target root would make readable for all.
+// The script that installs the packages. "$work" must stay owned by root. Otherwise a package's install script could replace "new" with a link, whose target root would then make readable for all.
 const install = installing(`
 (
   cd "$work/new"

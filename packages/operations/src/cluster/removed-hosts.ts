@@ -13,9 +13,9 @@ import type { Session } from './session.ts';
 import type { HostSpec } from './spec.ts';
 import { clearHost, ownAddressIn } from './vacate.ts';
 
-/** Most hosts that were down at their removal never return, and each run looks for them. */
+/** How long to try to reach a removed host. It is short because each run tries, and most hosts that were down at their removal never return. */
 const lookMsMax = 3000;
-/** A removed node stops by itself once the new group has all of its data. */
+/** How long to wait for a removed node to stop by itself, which it does once the new group has all of its data. */
 const leaveMsMax = 15_000;
 const pollMs = 500;
 
@@ -51,7 +51,7 @@ export async function formerHostsToLock(
   listed: readonly HostSpec[],
 ): Promise<readonly Host[]> {
   const departed = entries.filter(({ address }) => !listed.some((host) => addressOf(host) === address));
-  // Before a takeover, the listed hosts may be the members under other names.
+  // Lock no former hosts if `up` has never managed this cluster, because the listed hosts may be the same machines under other names.
   if (departed.length * 2 < entries.length || !directory.has(recordName)) return [];
   const former = departed.map(({ address }) => knownHostAt(directory, address));
   const problems = await Promise.all(former.map((host) => problemOf(ports, host)));
@@ -63,7 +63,7 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
   const host = lock.guard(ports.host(ssh));
   const control = ports.control(host);
   const { config } = await control.facts(undefined);
-  // The name may lead to another machine by now.
+  // Clear the host only if it still has this node's configuration, because its ssh name may lead to another machine by now.
   if (config?.['clusterId'] === observation.clusterId && ownAddressIn(config) === address) {
     const untilMs = ports.nowMs() + leaveMsMax;
     while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)

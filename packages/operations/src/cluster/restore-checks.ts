@@ -33,7 +33,7 @@ export async function examine(ports: Ports, host: Host, config: ConfigValues): P
   return { host, config, facts, occupied, isRunning: (await control.serviceFacts(layout.node.unit)).isActive };
 }
 
-/** The archive holds no secrets, so the application would come back without them. */
+/** Throws if the directory lacks its file of secrets. The archive holds none, so the application would come back without them. */
 export function requireSecrets(directory: DraftDirectory): void {
   if (directory.has(secretsName)) return void readSecrets(directory);
   throw fail(

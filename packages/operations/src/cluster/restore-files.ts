@@ -32,7 +32,7 @@ export async function successorFiles(
   const others = addresses.filter((address) => !kept.includes(address));
   const hosts = kept.map((address) => address ?? others.shift() ?? '');
   const isSameHosts = hosts.every((host) => entries.some(({ address }) => address === host));
-  // The warnings about the layout name flags of `kimberlite restore`.
+  // Drop the warnings about the layout, because they name flags of another command, `kimberlite restore`.
   const places = layoutOf(
     { hosts, dataDir: isSameHosts ? undefined : layout.node.stateDirectory },
     old.nodes,

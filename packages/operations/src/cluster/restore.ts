@@ -44,7 +44,7 @@ export interface ClusterRestoreResult {
   readonly restored: Restored;
 }
 
-/** A working archiver renews its lease twice in this time. */
+/** How long to watch the archive for signs of a running archiver, which renews its lease twice in this time. */
 const silenceMs = 10_000;
 
 const units = [layout.archiver.unit, layout.node.unit];
@@ -244,7 +244,7 @@ class Restore {
     }
   }
 
-  /** The bucket reveals a cluster that runs where this machine cannot see it. */
+  /** Throws if an archiver is still writing to the archive. That reveals an old cluster that runs where this machine cannot reach it. */
   private async expectSilent({ newest, access }: Source, waitMs: number): Promise<void> {
     if (newest.pulse !== null) await this.setting.ports.pause(waitMs);
     const now = await findArchive(newest.location, access);

@@ -7,9 +7,9 @@ import { rowOf } from './quorum.ts';
 import { secretsOn } from './secrets.ts';
 
 const pollMs = 250;
-/** A node loads its module three times, each within a minute. */
+/** How long a node may take to use new secrets. It loads its module three times, each within a minute. */
 const loadMsMax = 200_000;
-/** Covers a node that is busy with the top level of a large module. */
+/** How long the node may give no status meanwhile, as when it is running the top level of a large module. */
 const silentMsMax = 30_000;
 
 /** True if the node runs its functions with these secrets, false if that is still open, or else why it does not. */

@@ -31,7 +31,7 @@ export function keepUnknownSecrets(cluster: Cluster, { name }: Member, current: 
   const names = changedNames(current.values, values).filter((each) => current.values.has(each));
   // `env` changes the salt with the values, so other values under the same salt come from an editor.
   const isEdited = [salt, ''].includes(current.salt);
-  // A restore accepts an outdated copy of the directory, as --overwrite does.
+  // `isNew` covers a restore, which accepts an outdated copy of the directory, as --overwrite does.
   if (names.length === 0 || !(isEdited || isNew || changedElsewhere(cluster).length > 0)) return;
   const file = secretsFileOf(current);
   // The salt keeps the name, which is shown, from confirming a guessed value.
@@ -83,7 +83,7 @@ export const secrets: Feature = {
     return [desiredSecrets(member, current, readSecrets(cluster.directory))];
   },
 
-  /** A file that was copied by hand matches, but is not in force. */
+  /** Plans a reload or restart for a node whose file has the right secrets, but which does not use them yet, as after the file was copied by hand. */
   plan({ reached, status, directory }) {
     const digest = secretsDigest(readSecrets(directory));
     return reached.flatMap((member): Step[] => {

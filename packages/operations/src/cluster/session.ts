@@ -84,7 +84,7 @@ export async function withSession<T>(options: SessionOptions, work: (session: Se
 
 /** One command's hold on a cluster. */
 export class Session implements model.Run {
-  /** The latest. */
+  /** The latest observation of the hosts. */
   observation: model.Observation;
   readonly messages: Messages;
   readonly observer: Observer;
@@ -104,14 +104,14 @@ export class Session implements model.Run {
     lock.assertHeld();
     const record = saveRevision(this.observation);
     this.isRecorded = true;
-    // A record would make an empty replacement look like a member whose volume is not mounted.
+    // Write no record to an empty replacement host, or it would look like a member whose volume is not mounted.
     const holders = this.observation.reached.filter(({ facts }) => facts.hasData || this.observation.isNew);
     await allEnded(holders.map(({ host }) => ports.control(host).writeRecord(record)));
   }
 
   async observe(): Promise<model.Observation> {
     this.observation = await observe(this.observer);
-    // No host may get a key that the directory lacks.
+    // Observing may have drafted new keys. Save them now, because no host may get a key that the directory lacks.
     if (this.isRecorded) this.observer.directory.save();
     return this.observation;
   }

@@ -26,7 +26,7 @@ type Unpinned = Omit<Cluster, 'build'>;
 
 const { unit } = layout.node;
 
-/** Replaces the directory's file if that is lost, because forgetting the hold would confirm an upgrade. */
+/** Each host's copy of the file of pinned builds. It replaces the directory's if that is lost, because forgetting the held protocol version would confirm an upgrade. */
 const pinsCopy = `${layout.builds}/${pinsName}`;
 
 async function recoverPins(cluster: Unpinned): Promise<Pins | undefined> {
@@ -95,7 +95,7 @@ export const isOperatorsUnit = (installed: string | undefined, shipped: string):
   !installed.startsWith(generatedNote) &&
   ![unitOfRelease050, directivesDigest(shipped)].includes(directivesDigest(installed));
 
-/** A cluster that was taken over may keep its data where the sandbox does not allow writing. */
+/** The unit's line that lets the node write to a data directory outside the usual place, which a cluster that was set up by hand may have. */
 const accessTo = (dataDir: string): readonly string[] =>
   `${dataDir}/`.startsWith(`${layout.node.stateDirectory}/`) ? [] : [`ReadWritePaths=${unitWord(dataDir)}`];
 
@@ -114,7 +114,7 @@ async function buildSteps(cluster: Cluster, pins: Pins, { name, host }: Target):
     title: `${name}: remove Kimberlite ${unused.join(', ')}`,
     isParallel: true,
     async apply() {
-      // A restart may have been put off to keep the quorum.
+      // Keep any build that a service is still running, because its restart may have been put off to keep the quorum.
       const running = await Promise.all([unit, layout.archiver.unit].map((each) => runningInstallation(host, each)));
       const idle = unused.filter((id) => !running.some((each) => each?.root.endsWith(`/${id}`)));
       await removeInstalled(host, layout.builds, idle);
@@ -193,7 +193,7 @@ export const software: Feature = {
     return [
       desired({ ...dropIn, content: dropIn.content + added.map((line) => `${line}\n`).join('') }, 'restart'),
       ...(isTheirs ? [] : [desired(main, 'restart')]),
-      // Before a takeover, the unit may start the node through this path.
+      // Changing the `kimberlite` command counts as needing a restart, because a unit that was set up by hand may start the node through it.
       desired(commandFile(runs), 'restart'),
       desired({ ...main, path: pinsCopy, content: cluster.directory.read(pinsName) }, 'none'),
     ];

@@ -23,7 +23,7 @@ export interface UpResult {
 
 /** A step that is planned more often than this has no lasting effect. Each change of members may reload every node. */
 const repeatsMax = 8;
-/** A restart costs more, and only a change of members can call for a second one. */
+/** The lower limit for a restart step. A restart costs more, and only a change of members can call for a second one. */
 const restartsMax = 2;
 /** How long the last look waits for nodes that have just reconnected. */
 const settleMsMax = 10_000;
@@ -89,7 +89,7 @@ async function troubles(session: Session): Promise<readonly string[]> {
 
 async function up(session: Session, options: UpOptions): Promise<UpResult> {
   const { observation: first, observer } = session;
-  // A restored cluster already has its application.
+  // A restored cluster does not count as new, because it already has its application.
   const wasNew = first.isNew && readMarker(first.directory) === null;
   let plan = await planFor(session);
   if (plan.steps.length > 0) for (const feature of observer.features) await feature.check?.(first);

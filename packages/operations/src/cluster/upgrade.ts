@@ -46,7 +46,7 @@ export function writePins(directory: DraftDirectory, pins: Pins): void {
 
 export const onlyBuild = (build: PinnedBuild): Pins => ({ current: build.id, builds: [build] });
 
-/** The hold outlasts a rollback, because a newer node without it could raise the version before its turn came. */
+/** The protocol version to which the nodes are held while an upgrade is unconfirmed. The hold stays during a rollback, or the nodes that still run the newer build could raise the version. */
 export const heldProtocol = ({ builds }: Pins): number | undefined =>
   builds.length > 1 ? Math.min(...builds.map(({ protocol }) => protocol)) : undefined;
 

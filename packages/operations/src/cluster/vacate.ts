@@ -29,7 +29,7 @@ export async function stopUnits(host: Host, ...units: readonly string[]): Promis
   await runChecked(host, `stop ${units.join(' and ')}`, script(disable, ...units), { timeoutMs: stopTimeoutMs });
 }
 
-// acme.json holds the key of the public certificate.
+// The script that sets a data directory aside. It first deletes acme.json, which holds the private key of the public certificate.
 const moveAside = `
 [ -e "$1" ] && [ -n "$(find -H "$1" -mindepth 1 ! -name lost+found -print -quit)" ] || exit 0
 rm -f -- "$1/acme.json"
@@ -50,7 +50,7 @@ export async function setDataAside(host: Host, dataDir: string, messages: Messag
   return outcome !== 'mounted';
 }
 
-// node.yaml goes last, because it shows a repeated run whose host this is.
+// The script deletes node.yaml last, because a repeated run reads it to find out which node the host had.
 const forget = 'rm -rf -- "$1/.up"; rm -f -- "$1/node.yaml"; [ ! -d "$1" ] || sync -- "$1"';
 
 /** Makes the host look like one that never ran a node. */
@@ -58,7 +58,7 @@ export async function forgetNode(host: Host): Promise<void> {
   await runChecked(host, "remove the node's configuration", script(forget, node.configDirectory));
 }
 
-// A subdirectory may hold data, as with the default `dataDir` of `init`.
+// The script deletes only files. A subdirectory may hold data, as with the default `dataDir` of `init`.
 const dropFiles = `
 for directory; do
   [ ! -d "$directory" ] || find -H "$directory" -mindepth 1 -maxdepth 1 ! -type d ! -name node.yaml -delete

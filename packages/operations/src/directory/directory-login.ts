@@ -16,7 +16,7 @@ export interface LoginContext {
   readonly directory: string;
 }
 
-/** Replace the directory's endpoints and tokens, and add to its CA. */
+/** Options that replace the directory's endpoints and tokens, and add to its CA. */
 export interface LoginOptions {
   readonly endpoints?: string;
   readonly tokenFile?: string;
@@ -54,13 +54,13 @@ function renewing<T>(read: () => T): () => T {
     try {
       [value, readAtMs] = [read(), Date.now()];
     } catch {
-      // The file may just be being replaced.
+      // Keep the old value, because the file may be in the middle of being replaced.
     }
     return value;
   };
 }
 
-/** The likeliest first. During a rotation, the nodes differ in which keys they trust. */
+/** The tokens to try, starting with the one most likely to be accepted. During a rotation, the nodes differ in which keys they trust. */
 function tokensOf(
   context: LoginContext,
   directory: ClusterDirectory,
@@ -108,7 +108,7 @@ const refusalStatuses: Readonly<Record<string, number>> = {
 function askedOf(answer: Readonly<Record<string, unknown>>): Asked {
   const { ok, code, reason, again } = answer;
   if (ok !== false) return { value: answer };
-  // Without a code, only an unknown action is refused as final.
+  // A final refusal without a code means that the node does not know the action, which the admin port reports as 404.
   return { problem: String(reason), status: refusalStatuses[String(code)] ?? (again === false ? 404 : 500) };
 }
 
@@ -148,7 +148,7 @@ export class DirectoryLogin {
     this.tokens = tokens;
   }
 
-  /** With the likeliest token, which is renewed for as long as the command runs. */
+  /** The endpoints with the token most likely to be accepted, which is renewed for as long as the command runs. */
   get endpoints(): Endpoints {
     const [token] = this.tokens();
     return { urls: this.urls, tls: this.tls, token: token === undefined ? undefined : () => this.tokens()[0] ?? token };

@@ -8,9 +8,9 @@ import { layout } from '../hosts/layout.ts';
 // only while the host reaches the cluster, because a host that is cut off cannot tell whether the drill is alive.
 
 const unit = 'kimberlite-drill-cleanup.service';
-/** Outlasts a reboot of all hosts, after which the next drill resumes the count. */
+/** The directory with a file for each tenant. It outlasts a reboot of all hosts, after which the next drill resumes the count. */
 const tenants = '/var/lib/kimberlite-drill';
-/** Holds the token, and goes with the unit. */
+/** The directory with the cleanup unit's token and script. It is deleted when the unit ends. */
 const runtime = '/run/kimberlite-drill-cleanup';
 
 const tickSeconds = 15;
@@ -91,7 +91,7 @@ export class HostCustody implements TenantCustody {
 
   async add(tenantId: number): Promise<void> {
     this.tenantIds.add(tenantId);
-    // An earlier drill's unit may just be removing its files.
+    // Retry once, because an earlier drill's unit may be removing its files at this moment.
     await Promise.all(this.keepers.map((keeper) => this.renew(keeper).catch(() => this.renew(keeper))));
   }
 
@@ -100,7 +100,7 @@ export class HostCustody implements TenantCustody {
     await Promise.allSettled(this.keepers.map((keeper) => keeper.run(script(forget, String(tenantId)))));
   }
 
-  /** The hosts then delete each tenant that was not released. */
+  /** Stops the renewals. The hosts then delete each tenant that was not released. */
   close(): void {
     clearInterval(this.timer);
   }

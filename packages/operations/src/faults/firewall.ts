@@ -56,7 +56,7 @@ export function rulesFor(fault: NetworkFault, listeners: Listeners, struck: read
   const cutOf = ({ peer, served }: Omit<Listeners, 'others'>) => (fault === 'silence' ? [...peer, ...served] : peer);
   const companions = listeners.others.filter(({ replica }) => struck.includes(replica));
   const dialled = listeners.others.filter((other) => !companions.includes(other)).flatMap(cutOf);
-  // Hosts behind one NAT can share an address.
+  // Nodes that are cut off together may still reach each other, unless one shares its address with a node on the other side, as behind a NAT.
   const spared = companions.flatMap(({ peer }) => peer).filter(({ host }) => !dialled.some((to) => to.host === host));
   const chain = (hook: string, priority: number, local: End, remote: End): string[] => [
     `chain ${hook} {`,

@@ -26,7 +26,7 @@ export const isWritten = (file: HostFile, state: FileState | undefined): boolean
   state.group === file.group &&
   state.mode === file.mode;
 
-// A cut connection looks like the end of the input, so only the digest shows that the file is complete.
+// The script that writes a file. It checks the digest, because a cut connection looks like the end of the input.
 const write = `
 directory=\${1%/*}/
 mkdir -p -- "$directory"

@@ -50,7 +50,7 @@ export async function runChecked(
 ): Promise<string> {
   const { code, stdout, stderr } = await host.run(command, options);
   if (code === 0) return stdout;
-  // Standard output may hold a part of a secret file.
+  // Quote only stderr, because stdout may hold a part of a secret file.
   throw fail('HostCommandFailed', `Could not ${purpose} on ${host.name}: ${lastLines(stderr) || `exit code ${code}`}`);
 }
 

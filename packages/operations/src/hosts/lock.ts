@@ -29,7 +29,7 @@ export interface ClusterLock {
   readonly release: () => Promise<void>;
 }
 
-/** The short wait covers a holder that has just been killed. */
+/** The script that takes the lock and holds it while heartbeats arrive. It waits a second for the lock, in case the last holder has just been killed. */
 const hold = `
 mkdir -p -m 700 -- "$1"
 exec 9>> "$1/holder"
@@ -40,7 +40,7 @@ while timeout "$3" sh -c 'read -r time && echo "$time"'; do :; done`;
 
 const superseded = 'kimberlite: another command has taken the lock';
 
-/** A host that was down may still name an earlier holder. There, only a lock that is held now stops the command. */
+/** The script that runs a command unless another holder has taken the lock. A host that was down when the lock was taken may still name an earlier holder, so there only a lock that is held now stops the command. */
 const fenced = `
 mkdir -p -m 700 -- "$1"
 exec 8>> "$1/work"

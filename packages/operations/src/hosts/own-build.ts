@@ -29,7 +29,7 @@ export function ownPackage(): string {
 const packaging = 'packages/packaging/dist/main.js';
 const isCheckout = (root: string): boolean => existsSync(join(root, packaging));
 
-/** Covers what a host runs, which is the same in a checkout and in its tarball. */
+/** A digest of the files that a host runs, which is the same for a checkout and for its tarball. */
 function contentDigest(root: string): string {
   const packages = join(root, isCheckout(root) ? 'packages' : 'dist/node_modules/@kimberlite');
   const hash = createHash('sha256');

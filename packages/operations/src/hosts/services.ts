@@ -33,7 +33,7 @@ export async function serviceState(host: Host, unit: string): Promise<ServiceSta
   };
 }
 
-// Deliberate starts count towards a unit's start limit too, until it is reset.
+// The script resets the unit's start limit first, because deliberate starts count towards it too.
 const control = `
 case $1 in start | restart) systemctl daemon-reload; systemctl reset-failed -- "$2" 2> /dev/null || true ;; esac
 systemctl "$1" -- "$2"`;

@@ -95,7 +95,7 @@ export class SshHost implements Host {
   readonly run: Host['run'] = async (command, options = {}) => {
     const { timeoutMs = timeoutDefaultMs } = options;
     try {
-      // Commands that started together would each open a connection.
+      // Open the shared connection first. Commands that started together would otherwise each open their own.
       await (this.connecting ??= this.exchange(['true'], { timeoutMs }));
       // The host also ends the command, which would otherwise outlive its connection.
       const seconds = String(Math.ceil(timeoutMs / 1000) + 1);
@@ -209,7 +209,7 @@ const cannotRun = ({ message }: Error): Error =>
 const endOf = (child: ChildProcessWithoutNullStreams): Promise<void> =>
   new Promise((resolve) => child.on('error', () => resolve()).on('close', () => resolve()));
 
-/** The shared connection holds the pipes too, so killing the process does not close them. */
+/** Kills an ssh process and closes its pipes. Killing alone would leave them open, because the shared connection holds them too. */
 function stop(child: ChildProcessWithoutNullStreams): void {
   child.kill();
   for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();

@@ -25,7 +25,7 @@ const rootFile = (path: string, content: string, mode = 0o644): TextFile => ({
   mode,
 });
 
-/** Its name sorts after the `override.conf` of `systemctl edit`, which may name an earlier installation. */
+/** The path of the drop-in that selects the build. Its name sorts after the `override.conf` of `systemctl edit`, which may name an earlier installation. */
 export const buildDropIn = (unit: string): string => dropInPath(unit, 'zz-build');
 
 /** A shipped unit, and the drop-in that makes it run `software`. Replacing that one file switches to another build. */

@@ -19,14 +19,14 @@ import { addressValues, type ConfigValues, nodeConfigFile } from './node-config.
 
 export interface ClusterPlan {
   readonly clusterId: string;
-  /** By replica. */
+  /** The host of each replica. */
   readonly hosts: readonly string[];
   readonly basePort: number;
   /** The parent of each node's data directory, on the node's host. */
   readonly dataDir: string;
   readonly extraHosts?: readonly string[];
   readonly allowedOrigins?: readonly string[];
-  /** By replica. */
+  /** The zone of each replica. */
   readonly zones?: readonly string[];
   /** Further keys of every node. */
   readonly settings?: ConfigValues;

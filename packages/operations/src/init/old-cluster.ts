@@ -43,7 +43,7 @@ function readKeys(directory: string): ClusterKeys {
 }
 
 function readNode(file: string): OldNode {
-  // Validation makes each value a text or a list of texts.
+  // Validating the file first proves that each value is a text or a list of texts, as the cast below assumes.
   const config = configOfFile(file);
   const values = parseConfigText(readCredential(file), file);
   if (!values.ok) throw fail('ConfigInvalid', explainProblems(values.error));

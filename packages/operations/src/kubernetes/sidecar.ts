@@ -12,7 +12,7 @@ export interface SidecarOptions extends CopyOptions {
   readonly endpointsWith: (tokenFile: string) => Endpoints;
 }
 
-/** As often as a node rereads its files. */
+/** The interval of the sidecar's checks, which equals that at which a node rereads its files. */
 const pollMs = 1000;
 const zoneLabel = 'topology.kubernetes.io/zone';
 

@@ -26,7 +26,7 @@ export class Bundle {
     this.text = text;
     const invalid = (problem: string): Error =>
       fail('BundleInvalid', `${path} ${problem}.`, 'Copy it back from a node.');
-    // This file is copied to every node and client.
+    // Refuse a private key, because this file is copied to every node and client.
     if (text.includes('PRIVATE KEY')) throw invalid('contains a private key');
     this.entries = (text.match(blocks) ?? []).map((pem, index) => {
       try {

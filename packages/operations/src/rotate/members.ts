@@ -18,7 +18,7 @@ export interface Survey {
 export const nameOf = ({ replica, host }: Pick<Member, 'replica' | 'host'>): string => `Replica ${replica} (${host})`;
 
 const fixForDown = 'Start it, or recover or remove it.';
-/** By HTTP status. */
+/** Advice for each HTTP status with which a node may refuse. */
 const fixForRefusal: Readonly<Record<number, string>> = {
   401: 'Check its authKeys and its clock.',
   403: 'Use an admin token for all tenants.',

@@ -111,7 +111,7 @@ export class Rotation {
       if (loaded === null)
         return `${nameOf(member)} uses no ${bundleName}. Secure it first, as docs/operations/security.md describes.`;
       if (loaded.problem !== null) return `${nameOf(member)} is ${loaded.problem}.`;
-      // Replacing the member's file would silently withdraw that trust.
+      // A member may trust a key that the directory lacks. Report that, because replacing the member's file would silently withdraw the trust.
       if (loaded.fingerprints.every((each) => known.includes(each))) return [];
       const fix = `Append that to ${bundleName}, or remove it from ${loaded.path}.`;
       return `${nameOf(member)} trusts a ${noun} that ${bundleName} here lacks. ${fix}`;
@@ -142,7 +142,7 @@ export class Rotation {
     mkdirSync(dirname(retired), { recursive: true, mode: 0o700 });
     renameSync(directory.file(names.folder), retired);
     syncPath(directory.path);
-    // These are copies of files in use.
+    // Delete the new key pair from the retired folder, which should hold no copy of a key in use.
     for (const name of [names.newKey, names.newPublic]) rmSync(join(retired, basename(name)));
     return retired;
   }

@@ -7,9 +7,9 @@ export interface Sender {
   readonly token?: string | undefined;
   /** A visitor, or the caller of an action or a route. The serving node believes it. */
   readonly caller?: Caller | undefined;
-  /** Stands for a sender without a subject when time is shared. */
+  /** Identifies a sender without a subject for fair scheduling. */
   readonly address: string;
-  /** Whether the request came over TLS. It is then never forwarded without. */
+  /** Whether the request came over TLS. If so, it is forwarded only over TLS. */
   readonly isEncrypted: boolean;
   /** Whether an action or a route makes the call. */
   readonly isOfRun?: boolean;
@@ -19,7 +19,7 @@ export interface Sender {
 export interface Delivery {
   readonly client: ClientId;
   readonly sender: Sender;
-  /** The latest that the sending node knows. */
+  /** The latest view that the sending node knows. */
   readonly view: number;
   readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
 }

@@ -88,7 +88,7 @@ export class Flight {
     const calls = session === 0 ? [] : this.fitting();
     const packed = calls.map((call) => (call.isMutation ? chainCommand(call.packed) : call.packed));
     const body = session === 0 ? new Uint8Array(0) : joinCommands(packed);
-    // The floor abandons every earlier request, so a refused number need not be used up.
+    // Setting the floor to the request's own number abandons all earlier requests, so the primary does not wait for one that it has refused.
     const number = requestNumber(session === 0 ? 0 : ++this.session.lastRequest);
     const request = { session, number, floor: number, checksum: hasher(body), body };
     if (session !== 0) this.request = { calls, message: { type: 'request', request }, wasLost: false };

@@ -7,9 +7,9 @@ import { describe, type TokenSource } from './context.ts';
 import { parseJson, showBody } from './outcomes.ts';
 import { checkKeys } from './shape.ts';
 
-/** The limits on sign-ups and mails count by the minute. */
+/** How long a refused request is retried. It spans two minutes, because the rate limits on sign-ups and mails count by the minute. */
 const retryMsMax = 130_000;
-/** The action that sends the mail may be retried. */
+/** How long to wait for a verification mail. The action that sends it may need retries. */
 const mailMsMax = 60_000;
 /** A token serves the user's requests for this long, which is well within its life. */
 const tokenReuseMs = 30_000;
@@ -33,7 +33,7 @@ export class Accounts {
     const fields = {
       name: `User ${this.user}`,
       email: `user-${this.user}-${++this.signUps}@example.com`,
-      // It is not seeded, because the account may be on a real cluster.
+      // The password does not follow from the drill's seed, because the account may be on a real cluster.
       password: `Aa1!${randomBytes(12).toString('base64url')}`,
       ...options.fields,
     };

@@ -5,7 +5,7 @@ import type { Target } from '../channel.ts';
 import type { CallOutcome } from '../record.ts';
 import { headersOf } from './mocks.ts';
 
-/** The SDK's timeout for a call. */
+/** The timeout of a request, which equals the SDK's timeout for a call. */
 const requestMsMax = 30_000;
 /** A silent host refuses no connection, so the user tries the next node after this time. */
 const connectMsMax = 1000;

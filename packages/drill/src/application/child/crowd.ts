@@ -7,7 +7,7 @@ import { RunningUser, type Site } from './user.ts';
 
 /** Steps begin together on this beat, so that races show although the load is light. */
 const beatMs = 100;
-/** Each sign-up computes a password's hash. */
+/** The most users that start at once. It is low because each sign-up computes a password's hash. */
 const startingMax = 8;
 /** Bounds the fresh calls that each interval adds to the load. With more quiet queries, a standstill is seen later. */
 const comparedMax = 32;

@@ -8,7 +8,7 @@ import { type Drill, show } from './context.ts';
 export const quietMs = 125;
 /** A query whose fresh results differ this many times in a row depends on more than the tables. */
 const volatileCalls = 20;
-/** The SDK's timeout for a call. */
+/** How long to wait for a result, which equals the SDK's timeout for a call. */
 const resultMsMax = 30_000;
 
 export interface Source {
@@ -35,14 +35,14 @@ export class FollowedQuery {
   /** When the result last changed, or was last compared. */
   seenAt: number;
   isComparing = false;
-  /** Until then, the name may be that of a mutation, which a fresh call would run. */
+  /** Whether the live query has had an answer. Until then, the name may be that of a mutation, which a fresh call would run. */
   hasAnswered = false;
   private readonly drill: Pick<Drill, 'now' | 'record'>;
   private readonly source: Source;
   private readonly unsubscribe: () => void;
   private position = 0;
   private outdatedAt: number | null = null;
-  /** When the first fresh call began that neither an answer nor a live result has followed. */
+  /** Since when fresh calls have gone unanswered, without any live result either. Null otherwise. */
   private askedAt: number | null = null;
   private isClosed = false;
 

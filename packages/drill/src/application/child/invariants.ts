@@ -5,7 +5,7 @@ import type { InvariantResult } from '../record.ts';
 import { describe, type Drill, shorten, show } from './context.ts';
 import { Activity, callSites, fault, threw, watched } from './faults.ts';
 
-/** The rows of one read are in memory together. */
+/** The most rows that an invariant may read at once, because all of them are held in memory. */
 const rowsMax = 1_000_000;
 /** The largest page, because a node may group or sort the table again for each. */
 const pageSize = 10_000;
@@ -46,7 +46,7 @@ export class InvariantCheck {
     if (message === null) return this.update({ checks, heldAt: position });
     const at = this.drill.now();
     this.update({ checks, violation: { position, message, at } });
-    // The history may no longer reach back that far.
+    // Ignore a failure to find the exact position, because the history may no longer reach back that far.
     await this.narrow(reader, position, at).catch(() => {});
   }
 

@@ -21,7 +21,7 @@ const serving =
     checkKeys("serve's address", address, ['host', 'port']);
     const { host = '127.0.0.1', port = 0 } = address;
     const server = createServer(async (incoming, outgoing) => {
-      // A node may be killed while it sends.
+      // Ignore a request that breaks off, because the drill may kill a node while it is sending.
       const body = await buffer(incoming).catch(() => null);
       if (body === null) return;
       try {

@@ -11,7 +11,7 @@ import { checkAnswer, type Ending, endingOfError, endingOfValue, routeName, show
 import { randomFor } from './random.ts';
 import { checkKeys } from './shape.ts';
 
-/** More than a page shows at once. */
+/** The most live queries that one user follows, which is more than a page shows at once. */
 const followedMax = 32;
 /** A step that does not await its calls would otherwise fill the memory during an outage. */
 const pendingMax = 10_000;

@@ -59,7 +59,7 @@ export class FunctionNoise {
     this.tenantId = tenantId;
   }
 
-  /** Starts the calls. The result stops them, and rejects if one did not end as it should. */
+  /** Starts the calls. Returns a function that stops them, and rejects if one did not end as it should. */
   async start(): Promise<() => Promise<unknown>> {
     const { rig } = this.stage;
     const { endpoint = '' } = rig.cluster.members[await rig.cluster.primary()] ?? {};

@@ -26,7 +26,7 @@ export class Neighbour {
     this.tenant = tenant;
   }
 
-  /** Starts measuring. The result stops that and returns whether a lock that it held was lost. It rejects if a message was. */
+  /** Starts measuring. Returns a function that stops, and resolves with whether a held lock was lost. That function rejects if a message was lost. */
   async start(): Promise<() => Promise<boolean>> {
     const { tenant } = this;
     const schema = { columns: { id: 'int' }, primaryKey: ['id'] } as const;

@@ -77,7 +77,7 @@ export class Noise {
     );
     const fillMs = Date.now() - began;
     const bulkWriteMs = await this.timeBulkWrite();
-    // What follows takes about three times as long as filling that table.
+    // Leave time to set the timers and expiries, which takes about three times as long as filling the table did.
     const dueMs = Date.now() + leadMsMin + 4 * fillMs;
     await this.setBacklog(dueMs * 1000);
     return { dueMs, bulkWriteMs };
@@ -171,7 +171,7 @@ export class Noise {
     return writes[kind % writes.length]?.() ?? Promise.resolve();
   }
 
-  /** Starts the bulk writes, messages and function calls. The result stops them. */
+  /** Starts the bulk writes, messages and function calls, and returns a function that stops them. */
   async start(): Promise<() => Promise<unknown>> {
     const { rig } = this.stage;
     const writers = await Promise.all(range(this.sizes.bulkWriters).map(() => this.connect()));

@@ -21,7 +21,7 @@ export interface NoisyTenantOptions {
 }
 
 const delayMsMax = 500;
-/** A timer takes a commit and a delivery. Each can wait for a bulk write, which takes twice as long on busy cores. */
+/** The allowed delay, as a multiple of one bulk write's time. A timer takes a commit and a delivery. Each can wait for a bulk write, which takes twice as long on busy cores. */
 const bulkWritesMax = 4;
 
 /** The limit grows on a host that is too slow for the usual one. */

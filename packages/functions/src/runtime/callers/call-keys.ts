@@ -34,10 +34,7 @@ export class CallKeys {
     return key;
   }
 
-  /**
-   * Gives a key that remembers nothing to the next equal call. If that call committed under a later number, the next attempt would
-   * commit again under this one.
-   */
+  /** Frees a key under which no outcome was stored, so that the next equal call reuses it. If that call committed under a higher number instead, the action's next attempt would commit it again under this one. */
   release(key: string): void {
     const found = this.taken.get(key);
     if (found === undefined) return;

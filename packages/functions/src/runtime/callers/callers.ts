@@ -73,10 +73,7 @@ export function keyOwnerOf(holder: Caller | undefined): readonly unknown[] | nul
   return subject === null && role === 'admin' ? null : [issuer, subject ?? { role }];
 }
 
-/**
- * The owner of a run's keys if `keyOwnerOf` would give other callers the same one, or else null. Handlers see the id `anonymous` for
- * visitors and for tokens without a subject, and `timer` for timers. A token may have either as its subject.
- */
+/** A separate owner for the idempotency keys of an action or a route whose caller's id is ambiguous, and otherwise null. Handlers see the id `anonymous` for visitors and for tokens without a subject, and `timer` for timers, but a real token may have either as its subject. */
 export function separateKeyOwnerOf(holder: Caller | undefined): readonly unknown[] | null {
   if (holder?.internalRole === undefined) return null;
   const { issuer, subject, internalRole: role, lacksSubject } = holder;

@@ -18,13 +18,13 @@ export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller 
   const caller: { -readonly [Name in keyof Caller]: Caller[Name] } = {
     role: 'admin',
     tables: null,
-    // Any tenant's revocation ends a token for all tenants.
+    // Keep `all`, because a revocation in any tenant must end a token that is valid for all tenants.
     tenantId: token?.tenantId === 'all' ? 'all' : job.tenantId,
     issuer,
     subject: id,
     internalRole: role,
     tokenId,
-    // Revoking the subject "anonymous" must not reach a token that only has that id.
+    // A token without a subject has the id "anonymous". Date it in the far future, so that revoking a real subject of that name does not end it.
     issuedAtMs: token?.subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
     expiresAtMs,
   };

@@ -7,7 +7,7 @@ interface Job {
   readonly tenantId: number;
   readonly caller: CallerOrVisitor;
   readonly runId: string;
-  /** Only a started action has it. */
+  /** The log time at which a mutation started the action. Absent for other runs. */
   readonly startedAt?: number;
 }
 

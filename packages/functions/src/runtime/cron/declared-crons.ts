@@ -19,7 +19,7 @@ export interface DeclaredCall {
 
 const callMembers = ['name', 'input', 'cron', 'timeZone'] as const;
 
-/** Empty for a timer that has finished. */
+/** The call that a cron job's timer has stored. Empty for a timer that has finished. */
 type StoredJob = Partial<DeclaredCall>;
 
 export const isCrons = (value: unknown): value is { readonly jobs: Record<string, DeclaredCall> } =>
@@ -48,7 +48,7 @@ export async function scheduleCrons(
 ): Promise<string[]> {
   const declared = new Map(isCrons(crons) ? Object.entries(crons.jobs) : []);
   const stored = await readJobs(client, tenantId).catch((error: { readonly code?: string }) => {
-    // A module without jobs needs neither a token for the whole tenant nor a cluster that can list them.
+    // If the module declares no jobs, tolerate a token or an older cluster that cannot list them.
     const isUnneeded =
       !isCrons(crons) && ['PermissionDenied', 'InvalidCommand', 'ColumnNotFound'].includes(`${error.code}`);
     if (isUnneeded || (dryRun && error.code === 'TenantNotFound')) return new Map<string, StoredJob>();

@@ -35,7 +35,7 @@ function adapt(internals: Internals): void {
     if (budget === undefined) return parse(payload, context);
     const { issues, value } = payload;
     const { held } = budget;
-    // Emptying this copy ends zod's loop.
+    // Give zod a copy of the list, so that emptying it can end zod's loop once the budget is used up.
     const items = def.type === 'array' && Array.isArray(value) ? (payload.value = [...value]) : [];
     let isFull = false;
     issues.push = (...added) => {
@@ -43,7 +43,7 @@ function adapt(internals: Internals): void {
         if (isFull) break;
         issues[issues.length] = issue;
         if (isProvisional(issue) || (budget.held += weightOf(issue)) <= issuesMax) continue;
-        // Refinements must not run on the unchecked rest.
+        // Mark the issue as fatal, so that no refinement runs on the items that were never checked.
         Object.assign(issue, { continue: false });
         isFull = budget.isExceeded = true;
         items.length = 0;

@@ -11,7 +11,7 @@ const internalsOf = (value: unknown): Internals | undefined => (value as Partial
 function partsOf(internals: Internals): unknown[] {
   const { def } = internals;
   if (def.type === 'lazy') return [Reflect.get(internals, 'innerType')];
-  // Reading a default would call the application's function for it.
+  // Skip `defaultValue`, because reading it would call the application's function for the default.
   const members: unknown[] = Object.keys(def).flatMap((name) =>
     name === 'defaultValue' ? [] : Reflect.get(def, name),
   );

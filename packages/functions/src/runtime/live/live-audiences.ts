@@ -7,7 +7,7 @@ import type { Definitions } from './live-definitions.ts';
 
 /** The results that a node keeps for further viewers, with their filters. The oldest go first, and their viewers run again. */
 const keptBytesMax = 33_554_432;
-/** The results of one audience. Its viewers' rounds are at a few positions at a time. */
+/** The most results kept for one audience. Several are needed, because its viewers can be at different positions. */
 const resultsMax = 4;
 /**
  * A viewer waits for another viewer's run for `ms`, plus `factor` times what that run has taken. The wait is bounded
@@ -49,7 +49,7 @@ interface Kept {
   status: 'unconfirmed' | 'confirmed' | 'differed';
   /** The runs that have given this result. */
   readonly agreeing: number;
-  /** The ticket of its run. */
+  /** When the result's run began, as a number from `nextTicket`. */
   readonly ticket: number;
 }
 
@@ -66,7 +66,7 @@ interface Audience {
   size: number;
   /** Oldest first. */
   results: readonly Kept[];
-  /** By position. */
+  /** The unfinished runs that other viewers may wait for, by the position that they read. */
   leads: Map<number, Lead> | null;
   /** The reach of the latest run, which the next is expected to have too. */
   reach: Reach;

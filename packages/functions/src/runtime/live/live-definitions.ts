@@ -1,9 +1,9 @@
 import { findTenant, type KernelState, namedKey } from '@kimberlite/kernel';
 
-/** Its parts are compared by identity. */
+/** The objects that define a table or a projection. They are compared by identity to detect a change. */
 type Definition = readonly unknown[];
 
-/** Every round checks every live call, and most of them read the same few tables. */
+/** Caches the definitions of each state, because every round checks every live call, and most of them read the same few tables. */
 const known = new WeakMap<KernelState, Map<string, Definition>>();
 
 /**

@@ -21,11 +21,11 @@ const callBytes = 1_536;
 export interface Ended {
   /** The result or the error as an answer at position 0, so that equal results have equal bytes. */
   readonly answer: Uint8Array;
-  /** Encodes it otherwise, for a client that takes no answers. */
+  /** Encodes the result as a change instead, for a live call without a set. */
   readonly asChange?: (() => Uint8Array) | undefined;
   readonly error: KernelError | null;
   readonly sources: readonly Source[];
-  /** Applies only to a result or a rejection. Null if it is unknown, because the run began without other viewers. */
+  /** Which other viewers would have got the same result or rejection. Null if that is unknown, because the run began without other viewers. */
   readonly reach: Reach | null;
   /** From `Viewer.startRun`. */
   readonly ticket: number;
@@ -43,7 +43,7 @@ export abstract class Followed implements LiveCall<KernelState> {
   protected runMs = 0;
   /** Null for a call that shares nothing. */
   protected readonly viewer: Viewer | null;
-  /** Those of the last outcome. */
+  /** The module's load count and the table definitions with which the last outcome was computed. */
   private loads: number | null = null;
   private readonly heapBytes: number;
   private checksum: Checksum | null = null;
@@ -123,7 +123,7 @@ export abstract class Followed implements LiveCall<KernelState> {
       return null;
     }
     const outcome = this.outcomeOf(ended, context);
-    // The text of any other error can depend on the caller, and its cause may have passed.
+    // Share only results and rejections. The text of any other error can depend on the caller, and its cause may have passed.
     this.viewer?.share(outcome, state, isAnswer(ended.error) ? ended.reach : 'none', ended.ticket);
     return this.finish(outcome, ended.asChange);
   }

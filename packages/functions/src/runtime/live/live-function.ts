@@ -18,7 +18,7 @@ import type { FunctionRunner } from '../runner/runner.ts';
 
 /** Waiting calls run ahead for this long. On a busy machine, entering the sandbox alone can take as much. */
 const aheadMs = 4;
-/** The waiting calls that may share that entry. */
+/** The most waiting calls that run along with another, so that they enter the sandbox only once. */
 const aheadCountMax = 31;
 
 /** The client of a live call. */
@@ -33,7 +33,7 @@ interface Started {
   readonly position: number;
   readonly loads: number;
   readonly ticket: number;
-  /** Null if no other viewer could have used it. */
+  /** Records whether the run's result can be shared. Null if the call had no other viewers. */
   readonly observed: Observed | null;
 }
 
@@ -121,7 +121,7 @@ export class FollowedFunction extends Followed {
     const calls: FollowedFunction[] = [this];
     const served = new Set([this.viewer?.audience]);
     for (const next of waiting) {
-      // A call that has been started on another state may be in the middle of its own round.
+      // Leave a call that has already started: it may be in the middle of its own round, on another state.
       if (!(next instanceof FollowedFunction) || next.started !== null) continue;
       const audience = next.viewer?.audience ?? null;
       const isServed = audience !== null && (served.has(audience) || next.viewer?.isServed(state, this.runner.loads));

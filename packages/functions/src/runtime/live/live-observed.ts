@@ -7,7 +7,7 @@ const inspect = Symbol.for('nodejs.util.inspect.custom');
 export class Observed {
   reach: Reach = 'rights';
 
-  /** A caller that notes reads of its identity. Its role is part of the rights. */
+  /** Wraps the caller to notice whether the handler reads its identity. Reading the role does not count, because viewers share only within one role. */
   caller(caller: CallerOrVisitor): CallerOrVisitor {
     const read = (): CallerOrVisitor => {
       if (this.reach === 'rights') this.reach = 'caller';

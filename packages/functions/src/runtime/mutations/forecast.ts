@@ -81,7 +81,7 @@ export class Forecast {
     if (command.type === 'TimerFired') return [...this.tenants].some((tenantId) => this.fork.isDue(tenantId));
     // Creating an imported tenant skips positions, which affects every tenant.
     if (command.type === 'CreateTenant' && command.imported === true) return true;
-    // The steps of a move depend on the history, which a fork lacks.
+    // Skip the steps of a move, because they depend on the history, which a fork lacks.
     if (command.type === 'MoveTenant') return false;
     // A call that was not run halts its client's commands for every tenant.
     if (command.type === 'Transaction' && command.failure === 'NotRun') return true;

@@ -44,12 +44,12 @@ export interface Ran {
 
 /** Leaves space for the header of a body or a system op. */
 const bodyBytesMax = requestBodyBytesMax - 64;
-/** What a call that is logged without its run counts for, at most. */
+/** An upper bound on the bytes of a call that is logged without its run. */
 const emptyCallBytes = 768;
 /** The most that one call may take: a request of its own, with a timer's name and times. */
 export const callBytesMax = bodyBytesMax - 1_024;
 
-/** A failure of the module is not remembered, so that the key can be used again once the module is fixed. */
+/** Whether the call's idempotency key is logged with this ending. It is not for a failure of the module, so that the key can be used again once the module is fixed. */
 export const isRemembered = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'Conflict' || failure === 'NotRun';
 
@@ -174,7 +174,7 @@ export class RanTimer implements Ran {
   readonly call: Call;
   ending = notRun;
   recording: Recording | null = null;
-  /** The log decides whether a run fails, so each one carries this. */
+  /** Whether the timer is retried if this run fails. Every run carries the flag, because a run can still fail when it is applied. */
   retriesFailure = false;
   private readonly due: DueCall;
   private readonly progress: CronProgress;

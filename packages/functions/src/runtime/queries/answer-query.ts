@@ -9,14 +9,14 @@ import type { FunctionRunner } from '../runner/runner.ts';
 const answerEntries = 10;
 /** A larger query is not run ahead, because it might be decoded many times before it starts in time. */
 const aheadBodyBytesMax = 4_096;
-/** The waiting queries that may share an entry: about as many small ones as fit in a step. */
+/** The most waiting queries that enter the sandbox along with another: about as many small ones as fit in a step. */
 const aheadCountMax = 127;
 /**
  * Further queries may start for the rest of the step, but at least for this long, so that entering the sandbox is worth
  * its cost.
  */
 const aheadMsMin = 0.5;
-/** Once their earlier states have taken this long to catch up, no further query joins. */
+/** A waiting query's state must be caught up before it runs. Once that has taken this long in all, no further query joins the group. */
 const catchUpMsMax = 0.5;
 
 /** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */

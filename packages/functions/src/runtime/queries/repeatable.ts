@@ -1,5 +1,4 @@
-// A query function that was left at a costly query runs again to pick up the result. It only asks the same query if it sees the
-// same times and random numbers, so its later runs repeat the values that the earlier ones drew.
+// A query function that was abandoned at a costly query runs again to pick up the result. It only asks the same query if it sees the same times and random numbers, so its later runs repeat the values that the earlier ones drew.
 
 /** The values of one source in order. A busy loop reads the same time very often, so repeats are counted. */
 class Tape {

@@ -38,7 +38,7 @@ export interface QueryRun {
   readonly sources: readonly Source[];
 }
 
-/** Runs that ask for other rows than the run before them, after which the handler is no longer left. */
+/** A handler that is abandoned at a costly query should ask for the same query when it runs again. After this many runs that do not, it runs to its end instead. */
 const missesMax = 2;
 /**
  * Each run repeats the work of the earlier ones, so a later run may do up to this many times as much before it is
@@ -78,16 +78,13 @@ function finished(
   return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), answer, sources };
 }
 
-/**
- * A query function that needs more steps, because it has not started, was left at a costly query, or gets another attempt. Its
- * state must stay readable meanwhile.
- */
+/** A query function that needs more steps, because it has not started, was abandoned at a costly query, or gets another attempt. Its state must stay readable meanwhile. */
 export class UnfinishedRun {
   private readonly runner: FunctionRunner;
   private readonly asked: AskedQuery;
   private readonly known = new KnownQueries();
   private repeatable: Repeatable | null = null;
-  /** The query at which the last run was left. */
+  /** The costly query at which the last run was abandoned. It continues in slices, outside the handler. */
   private paused: PresentQuery | null = null;
   private misses = 0;
   private reruns = 0;
@@ -123,7 +120,7 @@ export class UnfinishedRun {
     this.runner.meter?.end(this.asked.work, code);
   }
 
-  /** The first run did not record its times, so the handler runs once more before its query is worth finishing. */
+  /** Starts recording times and random numbers. The first run did not, so the next may ask for another query: the handler runs once more before any work goes into finishing `left`. */
   private startRepeating(left: PresentQuery): void {
     this.repeatable = new Repeatable();
     this.known.add(left);
@@ -146,7 +143,7 @@ export class UnfinishedRun {
     if (ending === notRun) ending = this.noteLeft(reader, terminated === null ? reader.paused : null);
     runner.report();
     asked.ranHandler?.(runner.lastRunMs);
-    // Only the replica can wait for a lost segment.
+    // Rethrow for a lost segment, because only the replica can wait until it has been fetched.
     if (runner.coldReads.unavailable?.reason === 'lost') throw runner.coldReads.unavailable;
     return ending === notRun ? null : finished(runner, asked, reader, ending);
   }

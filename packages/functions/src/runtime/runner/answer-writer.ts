@@ -126,7 +126,7 @@ class AnswerWriter {
       this.value(member, depth);
       separator = comma;
     }
-    // It may be an iterator, whose constructor is `Object` on Node 20.
+    // Decline an object without members: it may be an iterator, whose constructor is `Object` on Node 20.
     if (separator === recordStart) return false;
     this.byte(recordEnd);
     return true;
@@ -213,7 +213,7 @@ class AnswerWriter {
   }
 }
 
-/** Null while it is in use, so that a writer which a termination or an error has interrupted is never used again. */
+/** The writer for the next answer. Null while it is in use, so that a writer which a termination or an error has interrupted is never used again. */
 let idle: AnswerWriter | null = null;
 
 /** The answer with this result, or null if the result is over its limit. Throws as `encodeValue` does. */

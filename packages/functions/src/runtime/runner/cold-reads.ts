@@ -3,8 +3,9 @@ import { isSameCall, keptMs } from './attempts.ts';
 import type { SegmentReads } from '../sandbox/ports.ts';
 import type { Call } from './runner.ts';
 
-// A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments that it
-// has read, so that each attempt gets further however small the cache is.
+// A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments that it has read, so that each attempt gets further however small the cache is.
+//
+// For example, a first attempt may wait 20 ms for the disk. A query whose attempts have waited 400 ms in all may wait 100 ms in the next.
 
 /** How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait so far. */
 const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4, shareMin: 1 / 16 } as const;
@@ -42,7 +43,7 @@ export class ColdReads {
   private hasEnded = false;
   /** When the current attempt began, unless it is the first. */
   private resumedMs = 0;
-  /** The time of its reads that have returned, and the start of one that has not. */
+  /** The time that this attempt has spent in finished reads, and when the read in progress began. */
   private waitedMs = 0;
   private readingSinceMs: number | null = null;
 
@@ -118,7 +119,7 @@ export class ColdReads {
     };
     this.hasEnded = false;
     stopped.atMs = this.nowMs();
-    // No wait for a lost segment may make the call fail.
+    // Do not count the wait for a lost segment, which must never make the call fail.
     if (this.unavailable?.reason === 'lost') return;
     stopped.waitedMs += waitedMs;
     if (this.earlier !== undefined) stopped.repeatedMs = stopped.atMs - this.resumedMs - waitedMs;

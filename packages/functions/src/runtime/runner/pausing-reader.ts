@@ -60,9 +60,9 @@ export class KnownQueries {
   }
 }
 
-/** Reads a state for one run of a query function, and leaves the handler once its queries have taken a few milliseconds. */
+/** Reads a state for one run of a query function. Once its queries have taken a few milliseconds, it abandons the run by throwing, so that the current query can continue in slices. */
 export class PausingReader extends StateReader {
-  /** The query at which the handler was left. */
+  /** The query at which the run was abandoned. */
   paused: PresentQuery | null = null;
   /** The queries that were read, if they are kept for later runs. */
   readonly asked: Set<PresentQuery> | null;

@@ -5,7 +5,7 @@
 export const handlerMsMax = 100;
 /** A first attempt is terminated this much later, so that an endless loop has certainly passed the limit by then. */
 export const handlerSlackMs = 5;
-/** The kernel's units of work after which a query function is left at its next query: a few milliseconds. */
+/** The kernel's units of work, a few milliseconds, after which a query function's run is abandoned at its next query. That query continues in slices, and the handler then runs again. */
 export const inlineWorkMax = 49_152;
 /** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;

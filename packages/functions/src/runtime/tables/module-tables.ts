@@ -20,8 +20,7 @@ import {
 import { editionHas } from '../../editions.ts';
 import { exportedSchemaOf } from './exported-schema.ts';
 
-// A termination can interrupt any method, so a cache takes only finished entries. The keys are lists of columns, because a stored
-// table gets a new one whenever it is altered.
+// The sandbox can terminate a handler in the middle of any method, so the caches here take only finished entries. Their keys are lists of columns, because a stored table gets a new list whenever it is altered.
 
 /** The names that differ between a module and a stored table. */
 export interface ColumnNames {
@@ -44,7 +43,7 @@ const noTables: RenamedTables = new Map();
 
 const isSame = (x: Digest, y: Digest): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;
 
-/** The tables that have entries in the log. It ends early in an application's own table of that name. */
+/** Lists the tables that have entries in the migration log. It stops early if the keys have another form, as when the application has its own table with the log's name. */
 function* loggedTables(log: TableState): Generator<string> {
   for (let at = log.rows.ascend(); at.key !== undefined; ) {
     const table = String(showRow(log.columns, at.value)['table']);
@@ -111,7 +110,7 @@ export class ModuleTables {
     if (this.current.has(table.columns)) return sameNames;
     const definition = given ?? this.definitions.get(table.name);
     const renamed = this.renamedTables(state, table.tenantId).get(table.name);
-    // An import can bring a table before the rows of the log.
+    // Cache the result only if the table has every defined column. An import can bring a renamed table before the migration log's record of the rename.
     if (renamed === undefined && Object.keys(definition?.columns ?? {}).every((name) => table.places.has(name)))
       this.current.add(table.columns);
     if (renamed === undefined || definition === undefined) return sameNames;

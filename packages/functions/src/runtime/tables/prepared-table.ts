@@ -22,7 +22,7 @@ import {
 import { QueryTemplates } from './query-templates.ts';
 import type { Session } from './session.ts';
 
-// What all calls of handlers on one table share. A termination can interrupt any method, so a cache takes only finished entries.
+// What all calls of handlers on one table share. The sandbox can terminate a handler in the middle of any method, so the caches here take only finished entries.
 
 /** The conversions of a table without a definition. */
 const untypedMapping = (conversion: typeof untyped): RowMapping => ({
@@ -52,7 +52,7 @@ export class PreparedTable {
   /** The columns that a handler gets as Dates. */
   readonly times: RowReader['times'];
   private readonly timestamps: readonly string[];
-  /** A stored table gets a new list of columns whenever it is altered. */
+  /** Caches `matches` by the list of columns, because a stored table gets a new list whenever it is altered. */
   private readonly matching = new WeakMap<readonly Column[], boolean>();
   /** The latest result of `plainReader`. */
   private plain: { readonly moduleId: number; readonly reader: RowReader } | null = null;

@@ -144,7 +144,7 @@ type Checked = Result<Query, KernelError>;
 export class QueryTemplates {
   private readonly table: string;
   private readonly mapping: RowMapping;
-  /** It is replaced as a whole, because a termination can interrupt any method. */
+  /** The list is replaced and never changed in place, because the sandbox can terminate a handler in the middle of any method. */
   private templates: readonly Template[] = [];
 
   constructor(table: string, mapping: RowMapping) {
@@ -178,7 +178,7 @@ export class QueryTemplates {
     if (!checked.ok || !split.read(given)) return checked;
     const query = { ...checked.value };
     const keepsWhere = JSON.stringify(query.where) === JSON.stringify(split.where);
-    // All tenants share the template, so it keeps none of this one's values.
+    // All tenants share the template, so remove this query's operands and cursor from it.
     if (query.where !== undefined) query.where = {};
     if (query.cursor !== undefined) query.cursor = '';
     this.templates = [

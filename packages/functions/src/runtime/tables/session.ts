@@ -60,7 +60,7 @@ export class Session {
     }
   }
 
-  /** The parts of `step`, for the methods that are too frequent to make a closure. */
+  /** Begins what `step` does. Frequent methods call the parts directly, to avoid creating a closure. */
   enter(): number {
     if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
     if (this.problem !== null) throw this.problem.error;

@@ -130,7 +130,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const session = this.#session;
     const { reader } = session;
     const shown = this.#table.plainReader(stored, session)?.select(select);
-    // A getter in the list may have written to the table.
+    // Look the table up again, because a getter in the `select` list may have written to it.
     const table = shown && reader.table?.(this.#table.name);
     const row = table ? reader.select?.(table, key, shown) : undefined;
     if (row !== undefined) session.countRead();
@@ -148,7 +148,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       if (typeof until === 'string') query = rankedLike(query, until);
     }
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
-    // A fork lacks some of what they show, such as the size of the history, so the log would never confirm the read.
+    // A fork lacks some of what system tables show, such as the size of the history. A mutation that read one would always conflict when it is applied.
     if (session.recording !== null && name.startsWith('$'))
       throw new TypeError(`a mutation cannot read the system table "${name}"; read it in a query`);
     if (query.select?.includes('$version') === true && session.hasWritten(name)) throw unknownVersion();
@@ -253,7 +253,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const fields = method.fields.pack(rowOrKey);
     const changes = fields && method.changes?.pack(givenChanges);
     if (fields === null || changes === null) return null;
-    // Only now, because a getter in the arguments may have written to the table.
+    // Look the table up only after packing the arguments, because a getter in them may have written to it.
     const stored = session.recording?.table(table.name);
     if (stored === undefined || table.plainReader(stored, session) === null) return null;
     const result = session.take(session.writable().writeRow(stored, method.form, fields, changes), true);

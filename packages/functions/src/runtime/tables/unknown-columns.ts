@@ -35,7 +35,7 @@ export function withKeptColumns(session: Session, upsert: Upsert, kept: readonly
         (Object.hasOwn(upsert.row, name) ? upsert.row[name] : fallback) ?? null,
       ]),
   );
-  // The key is generated, or the write reports what it lacks.
+  // Without a full primary key there is no old row: either the key will be generated, or the write will be rejected.
   if (Object.values(key).includes(null)) return upsert;
   // Each write may make one uncounted read. If `returning` already uses that, this one must be counted.
   if (upsert.returning !== undefined) session.countRead();

@@ -31,7 +31,7 @@ interface Running {
   readonly exchange: RouteExchange | undefined;
 }
 
-/** A run that waits for the cluster does not count, or every route would look like a long poll during a failover. */
+/** Whether a route's handler seems to be waiting for an event. Waiting for the cluster does not count, or every route would look like a long poll during a failover. */
 const isWaiting = (run: Running | undefined): boolean => run?.exchange?.isQuiet === true && !run.context.isCalling;
 
 async function runAction(action: Action, text: string, run: RunContext): Promise<RunEnd> {
@@ -134,14 +134,14 @@ export class Executor {
       exchange?.cancel();
       const isRejected =
         exchange !== undefined && error instanceof KimberliteError && context.rejections?.has(error) === true;
-      // The details stay out, because the query may be internal or have run with another token.
+      // Pass on only the code of an uncaught rejection. Its details stay out, because the query may be internal or have run with another token.
       end = isRejected
         ? await endWith(reject(String(error.details['code'])), context)
         : { type: 'failed', ...thrownOf(error) };
     }
     this.idle.delete(run);
     await context.finish();
-    // Calls that the handler has not awaited may have moved the position.
+    // Update the position that the run has seen, which calls that the handler did not await may have advanced.
     if ('seen' in end) end = { ...end, seen: context.seen };
     const last = end.type === 'ok' ? exchange?.last() : undefined;
     if (this.runs.delete(run)) this.send(last ? Object.assign(last, { end }) : { type: 'ended', run, end });
@@ -153,7 +153,7 @@ export class Executor {
     if (definition?.kind === 'action' && typeof input === 'string') return runAction(definition, input, context);
     if (definition?.kind !== 'route' || typeof input === 'string' || exchange === undefined)
       return Promise.resolve({ type: 'notRun', message: `a reload has removed "${name}"` });
-    // If a proxy names no caller, the node's key for it ends in the connection's port.
+    // Remove any `#port` from the address. The node appends it to tell connections apart when a proxy names no caller.
     const own: RouteContext = Object.assign(context.context, {
       params: input.params,
       origin: input.origin,

@@ -5,7 +5,7 @@ import type { SpoolFile } from './spool-file.ts';
 // Handlers that wake on one promise all construct their responses before the first is returned, which is too late for the spool.
 // The constructor therefore writes the bodies of such a burst to disk, and gives each response a stream that reads its file.
 
-/** Parts of the spool's capacity in new bodies: above which further ones move, and those that cannot move are dropped. */
+/** Thresholds for the bytes of new bodies in memory, as fractions of the spool's capacity. Above `full`, further bodies move to disk. Above `fatal`, one that cannot move is dropped. */
 const level = { full: 1 / 4, fatal: 3 / 4 } as const;
 /** Calls of `Response.json` between two returned responses that are left to the runtime, because measuring one takes time. */
 const unmeasuredMax = 2;
@@ -36,7 +36,7 @@ function bytesOf(body: Body): Uint8Array {
     : new Uint8Array(body);
 }
 
-/** No function in here may refer to the stream, or an abandoned one would never be collected. */
+/** Returns a stream that reads a spooled body. No function in here may refer to the stream, or an abandoned one would never be collected. */
 function streamOf(given: SpoolFile | null, spool: Spool): ReadableStream {
   let file = given;
   const close = (): void => {

@@ -29,7 +29,7 @@ export class RequestSource {
   }
 
   request(): Request {
-    // An application that has replaced the class gets an instance of its own.
+    // Use this stand-in only if the application has not replaced the global `Request`, whose own class it would expect.
     if (allowed?.Request === this.Class) return allowed.create(this);
     if (prototype === undefined) prototype = lazyPrototype();
     return prototype === null ? this.real() : standIn(prototype, this);

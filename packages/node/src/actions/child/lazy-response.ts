@@ -56,7 +56,7 @@ export function deferResponseStreams(): void {
   Object.defineProperty(globalThis, 'Response', { ...lazy, get });
 }
 
-/** The same without waiting. */
+/** Like `deferResponseStreams`, but changes `Response` at once instead of at its first use. */
 export function deferStreamsNow(): void {
   const Native = Response;
   const probe = new Native('probe');

@@ -38,7 +38,7 @@ export class RouteExchange {
   /** The response's body, until its first large chunk. */
   private untested: ReadableStream | null = null;
   private isByteStream = false;
-  /** Set until it has been sent. */
+  /** The response's status and headers, until they have been sent. */
   private head: ResponseHead | undefined;
   /** A body that the last part carries as it is. */
   private wholeText: string | undefined;
@@ -154,7 +154,7 @@ export class RouteExchange {
         this.flushing = undefined;
         this.flush();
       });
-      // One read past the first chunk finds the end of a body that is in memory, and so its length.
+      // Always read once past the first chunk. For a body in memory that finds its end, so the response can have a length.
       const looksAhead = this.head !== undefined && this.reader !== undefined && this.chunksRead === 1;
       this.isBorrowed &&= this.unsent.length > 0 || this.isInFlight;
       if (this.isBorrowed || (this.unsent.length > chunkBytesMax && !looksAhead) || this.unsent.chunkCount > chunksMax)
@@ -192,7 +192,7 @@ export class RouteExchange {
     this.cancel();
   }
 
-  /** A byte stream, such as that of a body in memory, gives its chunks away. Only such a stream accepts this kind of reader. */
+  /** Whether chunks can be kept without a copy. That holds for a byte stream, which never reuses their buffers, and which is recognised by accepting a BYOB reader. */
   private ownsChunks(): boolean {
     const { untested } = this;
     if (untested === null) return this.isByteStream;
@@ -211,7 +211,7 @@ export class RouteExchange {
   private flush(): void {
     if (this.isInFlight || this.isCancelled) return;
     const isHead = this.given.method === 'HEAD';
-    // A head that names an encoding waits for the bytes that confirm it.
+    // Hold back headers that name a content encoding until the first bytes of the body confirm it.
     if (this.unsent.chunkCount === 0 && (this.head === undefined || (isTestedEncoding(this.head.encoding) && !isHead)))
       return;
     this.isInFlight = true;
@@ -239,7 +239,7 @@ export class RouteExchange {
       if (head.encoding !== undefined && unsentBytes > 0 && !mayBeEncoded(head.encoding, payload, isRead))
         head.encoding = head.length = undefined;
       const isOmitted = (given.method === 'HEAD' && unsentBytes === 0) || head.status === 304;
-      // If all is sent early, calls are still running. Without a length, the response ends only after them.
+      // If the whole body leaves before the last part, the run still has calls in flight. Omit the length then, so that the caller sees the response end only after those calls.
       if (isRead && !isOmitted) head.length = isLast || unsent.length > 0 ? unsentBytes : undefined;
       else if (!isOmitted && !given.trustsLength) head.length = undefined;
     }

@@ -66,7 +66,7 @@ export class RunContext {
     number,
     { replied: Promise<unknown>; resolve: (reply: Reply | Returned) => void }
   >();
-  /** The questions beyond `callsPerRunMax`. */
+  /** Requests to the node that wait because `callsPerRunMax` are already in flight. */
   private readonly unsent: FromExecutor[] = [];
   private keys: CallKeys | undefined;
   private lastQuestion = 0;

@@ -29,7 +29,7 @@ export class TextResponse {
     return this.built !== undefined;
   }
 
-  /** A real response with the status and headers, which the first call decides. */
+  /** Returns a real response with the status and headers but no body. It is built once, from the `init` of the first call. */
   head(init?: ResponseInit): Response {
     if (this.builtHead !== undefined) return this.builtHead;
     const { headers } = (this.builtHead = new this.Native(null, init));
@@ -77,7 +77,7 @@ export function allowResponseStandIns(): void {
     const source = new TextResponse(Native, text, type);
     // The real constructor throws for such a status.
     if (init !== undefined && withoutBody.includes(source.head(init).status)) return source.real();
-    // A long text leaves the heap at once, which has a lower limit than the process.
+    // Build a real response for a long text. That moves the text off the heap, which has a lower limit than the process.
     return text.length > chunkBytesMax ? source.real() : create(source);
   });
 }

@@ -8,7 +8,7 @@ import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tu
 // has no JSON part, and is serialized by V8, which is several times slower. The drill's repeat-preload.ts uses this class too.
 
 const prefixBytes = 8;
-/** A write of up to this size leaves its memory to the next. */
+/** The largest write buffer that is kept for reuse. */
 const keptBytesMax = 1_048_576;
 /** A payload is a view of what was read with it, unless it would then keep more than this multiple of its size in memory. */
 const viewMultipleMax = 16;
@@ -30,7 +30,7 @@ function bytesAtMost(part: Payload = ''): number {
   return part.length <= 1024 ? 3 * part.length : Buffer.byteLength(part);
 }
 
-/** The size of the frame at this offset, or that of a prefix if its own is incomplete. */
+/** The size of the frame at this offset. If its two lengths have not arrived yet, only the size of those. */
 const frameBytesAt = (bytes: Buffer, at: number): number =>
   at + prefixBytes > bytes.length
     ? prefixBytes
@@ -59,7 +59,7 @@ export class Channel<Sent extends Message, Received extends Message> {
   private readonly receive: (message: Received) => void;
   private readonly output = new WriteBuffer(keptBytesMax);
   private unsent: Frame[] = [];
-  /** The start of an incomplete frame, and what it lacks, as far as that is known. */
+  /** The pieces of an incomplete frame, and how many more bytes it is known to need. */
   private unread: Buffer[] = [];
   private missingBytes = 0;
 
@@ -119,7 +119,7 @@ export class Channel<Sent extends Message, Received extends Message> {
       try {
         message = decode(bytes, at, end);
       } catch {
-        // A handler can write to any descriptor of its process, which must not end the node.
+        // Close the pipe instead of throwing. A handler can write garbage to any descriptor of its process, and that must not end the node.
         return void this.pipe.destroy();
       }
       this.receive(message as Received);

@@ -20,7 +20,7 @@ export const signOutGraceMs = 5_000;
 
 /** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
 export const heartbeatMs = 250;
-/** A child that is silent for this long gets no new runs, which would share its end. */
+/** A child that is silent for this long gets no new runs, because they would be lost if it had to be killed. */
 export const busyMs = 1000;
 /** A child that is silent for this long is killed. */
 export const blockedMsMax = 10_000;

@@ -32,7 +32,7 @@ export interface Job {
   /** Where the call came from. Absent for a started action. */
   readonly address?: string | undefined;
   readonly runId: string;
-  /** Only a started action has it. */
+  /** The log time at which a mutation started the action. Absent for other runs. */
   readonly startedAt?: number;
   readonly attempt: number;
   /** Whether another run may have the same `runId`. Its mutations then get idempotency keys. */
@@ -111,7 +111,7 @@ export interface ResponsePart<Body = Uint8Array> {
   readonly payload: Body;
   /** The memory that the rest of the body takes in the executor. */
   readonly heldBytes: number;
-  /** The disk space that it takes. */
+  /** The disk space that the rest of the body takes. */
   readonly spooledBytes: number;
   readonly isLast: boolean;
   /** Set if the run ends with this part. */

@@ -38,7 +38,7 @@ function unpackRoute(tuple: ReturnType<typeof packRoute>, payload: Uint8Array | 
   return { type: 'run', run, job, origin: origin ?? undefined, payload };
 }
 
-/** Null if the message has no such form. */
+/** Converts a message to its tuple. Null if it has no such form. */
 export function toTuple(message: Message) {
   if (message.type === 'run' && typeof message.job.input !== 'string') return packRoute(message, message.job.input);
   if (message.type === 'ask' && message.asked.type === 'call') {

@@ -15,7 +15,7 @@ const list = (replicas: readonly number[]): string => replicas.join(', ');
 
 function* views({ row: before }: Observation, { row }: Observation): Iterable<Change> {
   if (row.view === before.view && row.status === before.status) return;
-  // A replica that has recovered joins a view that is not new.
+  // Report a new primary only after normal operation or a view change. A replica that has recovered joins a view that is not new.
   if (row.status === 'normal' && (before.status === 'normal' || before.status === 'view-change')) {
     yield { kind: 'view', level: 'info', message: `Replica ${row.primary} is primary in ${formatView(row.view)}` };
     return;
@@ -53,7 +53,7 @@ function* membership({ row: before }: Observation, { row }: Observation): Iterab
 }
 
 function* checkpoints({ row: before }: Observation, { row }: Observation): Iterable<Change> {
-  // A replica that boots has only found its checkpoint.
+  // At a boot, the checkpoint is one that was found on disk, and not a new one.
   if (before.health === undefined || row.checkpoint === before.checkpoint) return;
   yield { kind: 'checkpoint', level: 'info', message: `Checkpoint at op ${row.checkpoint}` };
 }

@@ -31,7 +31,7 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
     return { replica: config.replica, events: history.events.after(0) };
   };
 
-  // The client port gives every token the same information.
+  // Any valid token may read this, because the client port gives every token the same information.
   const endpoints = (_query: URLSearchParams, request: IncomingMessage): ClusterEndpoints => {
     const { cluster, replica, epoch, members } = host.statusRow();
     const grant = guard.grantOf(request);

@@ -71,7 +71,7 @@ export class HttpIntake {
       if (connection === undefined) socket.destroy();
       else connection.failed(errorStatuses[code] ?? 400);
     });
-    // Node's own 417 would go on discarding the body without a deadline.
+    // Close the connection after a 417. Node's own response would go on discarding the body without a deadline.
     server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end());
   }
 
@@ -99,7 +99,7 @@ class Connection implements Iterator<Step, void> {
   private offered: Buffer | null = null;
   /** The responses to the requests that this turn has parsed. */
   private readonly parsed: ServerResponse[] = [];
-  /** Oldest first. */
+  /** The responses that have not been sent yet, oldest first. */
   private readonly unanswered: ServerResponse[] = [];
   private hasParsed = false;
   /** Replaces the server's deadline for the headers of the next request. */
@@ -110,13 +110,13 @@ class Connection implements Iterator<Step, void> {
    * never pass for a simple request.
    */
   private owedBytes = 0;
-  /** The server must answer the first request itself. It then ends the deadline for headers, and starts the one for idleness. */
+  /** Whether Node's server has answered a request on this connection. Simple requests may bypass it only after that, when it has replaced the deadline for headers with the one for idleness. */
   private hasAnswered = false;
-  /** No further request is parsed until this response has been sent. */
+  /** The response to the simple request in progress. No further request is parsed until it has been sent. */
   private simple: SimpleResponse | null = null;
-  /** Its request, until that has had a turn. */
+  /** A simple request that is waiting for its turn in the scheduler. */
   private unserved: SimpleRequest | null = null;
-  /** Shows the server that the connection is busy meanwhile, or it would close it as idle. */
+  /** A dummy response that is assigned to the socket during a simple request. Without it, the server would close the connection as idle. */
   private placeholder: ServerResponse | undefined;
 
   constructor(server: Server, socket: Socket, batch: Batch, options: HttpIntakeOptions) {
@@ -124,12 +124,12 @@ class Connection implements Iterator<Step, void> {
     this.server = server;
     this.socket = socket;
     this.options = options;
-    // The same caller's body has another account later, and must not count as its competitor.
+    // The request's body is later scheduled under another account. `isRelayed` keeps the two from counting as competing callers.
     this.account = { tenant: 'http', caller: options.callerOf(socket), isRelayed: true };
     // The server has just added its listener. Adding another makes it stop reading the socket natively.
     this.parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void;
     socket.off('data', this.parse).on('data', this.receive);
-    // A caller may close its connection together with its last request.
+    // Still serve a waiting request if the caller closes its side of the connection right after sending it.
     socket.on('end', this.queueSimple);
   }
 
@@ -181,7 +181,7 @@ class Connection implements Iterator<Step, void> {
     this.socket.off('data', this.receive).off('end', this.queueSimple);
   }
 
-  /** The server's deadline for headers also runs before the first request has begun, and while bytes wait for their turn here. */
+  /** Handles an error from Node's server. Its timeout for headers is extended if no request has begun yet, or if the bytes are only waiting for their turn here. */
   failed(status: number): void {
     if (status !== 408 || (this.hasParsed && this.state !== 'queued')) return this.refuse(status);
     if (this.extension === undefined) this.socket.once('close', () => clearTimeout(this.extension));
@@ -257,7 +257,7 @@ class Connection implements Iterator<Step, void> {
     const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
     const hasSpace = this.unanswered.length < unansweredMax;
     const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
-    // A single request takes one turn together with its body.
+    // End the slice at a request's blank line only if another follows, so that a single request is parsed in one turn with its body.
     const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
     this.isAfterBlankLine = end === after;
     this.hasParsed = true;

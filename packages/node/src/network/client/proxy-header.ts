@@ -42,7 +42,7 @@ function parseText(start: Buffer): ProxyHeader {
 function formatIp(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.');
   const address = bytes.toString('hex').replace(/.{4}(?!$)/g, '$&:');
-  // The short form shows a mapped IPv4 address as one.
+  // Normalize the address, so that an IPv4-mapped one appears as `::ffff:192.0.2.1`.
   return new SocketAddress({ address, family: 'ipv6' }).address;
 }
 

@@ -42,7 +42,7 @@ export class ProxyProtocol {
       };
       if (isFromProxy(socket)) return this.readHeader(socket, serve);
       serve();
-      // HTTP or TLS refuses the header, but would not show the operator why.
+      // Warn if an untrusted sender begins with a PROXY header. HTTP or TLS refuses it, but would not show the operator why.
       socket.prependOnceListener('data', (first: Buffer) => {
         if (parseProxyHeader(first).kind === 'complete')
           this.warn(socket, 'the sender is not trusted; if it is your balancer, list it in trustedProxies');
