@@ -1,32 +1,95 @@
-import { op as toOp, pipelineMax } from '@kimberlite/base';
+import { op as toOp, pipelineMax, type PrepareHeader } from '@kimberlite/base';
 import type { Message, Replica } from '@kimberlite/vsr';
 
-// A prepare announces the commit of the op before it, and a backup applies that op before it writes the new one. A lone caller
-// would thus wait for each of its ops twice. Applying a small op alone also costs several times as much as applying it in a row
-// with others, because the processor's caches have lost the code. A backup without readers therefore takes the commit numbers of
-// only some prepares. The others look as they would if the primary had sent them before the acks arrived. Heartbeats always count.
+// A prepare announces the commit of the op before it, and a backup applies that op before it writes the new one. Callers would thus
+// wait for each op twice: once on the primary, and once on the backups. Applying an op alone also costs more than applying it in a
+// row with others, because the processor's caches have lost the code.
+//
+// A backup without readers therefore takes the commit numbers of only some messages, and applies its ops in groups. Backups end their
+// groups at different ops, so that the others can form a quorum meanwhile. With large ops, for example, one of two backups applies
+// at commits 4, 8 and 12, and the other at 2, 6 and 10. Ignoring a commit number is safe, because every later message repeats it.
+//
+// Each `spanUsMax` limits the log time of a group. The primary has applied its ops within that time, so it also bounds their work.
 
-/** The log time that a group may span. The primary has applied its ops within that time, so this also bounds their work. */
-const groupUsMax = 15_000;
-/** A larger op is a group already. */
-const bodyBytesMax = 4096;
+type PrepareMessage = Extract<Message, { readonly type: 'prepare' }>;
+type HeartbeatMessage = Extract<Message, { readonly type: 'heartbeat' }>;
 
-/** Returns the message without its news of a commit, if that can wait for a later one. */
-export function withoutEarlyCommit<State>(r: Replica<State>, message: Message): Message {
-  if (message.type !== 'prepare' || r.status !== 'normal' || message.view !== r.view) return message;
-  const { type, from, view, commit, round, prepare } = message;
-  const { op, timestamp, bodyLengthBytes } = prepare.header;
-  const oldest = r.wal.bodies.get(r.commit + 1)?.header;
+/** A group of small ops has up to `pipelineMax` of them, and ends at any heartbeat. */
+const small = { opBytesMax: 4096, spanUsMax: 15_000 } as const;
+/** A group with a larger op outlasts heartbeats. `bytesMax` leaves out bulk writes, which would block the backup for too long. */
+const large = { opsMax: 4, bytesMax: 131_072, spanUsMax: 100_000 } as const;
+/**
+ * Only a heartbeat whose commits are applied shows that a backup is caught up, and that counts for a second. Large ops are not grouped
+ * once the last such heartbeat is this old.
+ */
+const caughtUpAgeUsMax = 300_000;
+
+/** Decides which commit numbers a backup without readers ignores. */
+export class GroupedCommits {
+  private lastPrepareUs = Number.NEGATIVE_INFINITY;
+
+  /** Returns the message without its news of a commit, if that can wait for a later one. */
+  revise<State>(r: Replica<State>, message: Message, nowUs: number): Message {
+    if (message.type !== 'prepare' && message.type !== 'heartbeat') return message;
+    if (r.status !== 'normal' || message.view !== r.view) return message;
+    if (message.type === 'prepare') this.lastPrepareUs = nowUs;
+    if (r.applied !== r.commit || message.commit <= r.commit || message.commit > r.head) return message;
+    if (r.members.fences.size + r.members.boundaries.size > 0) return message;
+    return message.type === 'prepare' ? revisePrepare(r, message, nowUs) : this.reviseHeartbeat(r, message, nowUs);
+  }
+
+  /** Once the writes pause, a heartbeat ends the group. It keeps its number, from which the backup knows that it lags. */
+  private reviseHeartbeat<State>(r: Replica<State>, message: HeartbeatMessage, nowUs: number): Message {
+    const newest = r.wal.bodies.get(r.head)?.header;
+    const isBusy = r.head - r.commit > 1 && nowUs - this.lastPrepareUs < r.timing.heartbeatMs * 1000;
+    const canWait = isBusy && newest !== undefined && continuesLargeGroup(r, message, newest, nowUs);
+    return canWait ? { defersCommit: true, ...message } : message;
+  }
+}
+
+/** A prepare whose commit can wait looks as it would if the primary had sent it before the acks arrived. */
+function revisePrepare<State>(r: Replica<State>, message: PrepareMessage, nowUs: number): Message {
+  const { type, from, view, round, prepare } = message;
+  const { header } = prepare;
   const canWait =
-    op === r.head + 1 &&
-    commit === r.head &&
-    r.applied === r.commit &&
-    op - r.commit <= pipelineMax &&
-    // Backups end their groups at different ops, so that the others can form a quorum meanwhile.
-    (op + r.self) % pipelineMax !== 0 &&
-    oldest?.view === view &&
-    timestamp - oldest.timestamp <= groupUsMax &&
-    Math.max(bodyLengthBytes, oldest.bodyLengthBytes) <= bodyBytesMax &&
-    r.members.fences.size + r.members.boundaries.size === 0;
+    header.op === r.head + 1 &&
+    header.op - r.commit <= pipelineMax &&
+    (continuesSmallGroup(r, message) || continuesLargeGroup(r, message, header, nowUs));
   return canWait ? { type, from, view, commit: toOp(r.commit), round, prepare } : message;
+}
+
+function continuesSmallGroup<State>(r: Replica<State>, { commit, prepare: { header } }: PrepareMessage): boolean {
+  const oldest = r.wal.bodies.get(r.commit + 1)?.header;
+  return (
+    commit === r.head &&
+    (header.op + r.self) % pipelineMax !== 0 &&
+    oldest?.view === r.view &&
+    header.timestamp - oldest.timestamp <= small.spanUsMax &&
+    Math.max(header.bodyLengthBytes, oldest.bodyLengthBytes) <= small.opBytesMax
+  );
+}
+
+function continuesLargeGroup<State>(
+  r: Replica<State>,
+  { from, commit }: PrepareMessage | HeartbeatMessage,
+  newest: PrepareHeader,
+  nowUs: number,
+): boolean {
+  const { caughtUpUs } = r.detector;
+  if (caughtUpUs === null || nowUs - caughtUpUs > caughtUpAgeUsMax) return false;
+  const backups = r.group.voters.filter((voter) => voter !== from);
+  const rank = backups.indexOf(r.self);
+  // No quorum waits for a standby, and every quorum waits for an only backup.
+  if (rank < 0 || backups.length < 2) return false;
+  const ownTurn = Math.floor((rank * large.opsMax) / backups.length);
+  let bytes = 0;
+  let hasLargeOp = newest.bodyLengthBytes > small.opBytesMax;
+  for (let op = r.commit + 1; op <= commit; op++) {
+    const header = r.wal.bodies.get(op)?.header;
+    if (op % large.opsMax === ownTurn || header?.view !== r.view) return false;
+    if (newest.timestamp - header.timestamp > large.spanUsMax) return false;
+    bytes += header.bodyLengthBytes;
+    hasLargeOp ||= header.bodyLengthBytes > small.opBytesMax;
+  }
+  return hasLargeOp && bytes <= large.bytesMax;
 }

@@ -26,7 +26,7 @@ import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import type { SingleCall } from './clients/single-calls.ts';
 import { EffectRunner } from './effect-runner.ts';
-import { withoutEarlyCommit } from './grouped-commits.ts';
+import { GroupedCommits } from './grouped-commits.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './context/host-options.ts';
 import type { SpareSpace } from './memory/spare-space.ts';
 import { ArchiveHold } from './monitors/archive-hold.ts';
@@ -70,6 +70,7 @@ export class Host<State> {
   private whenStopped: (() => void)[] = [];
   private badPeerFrames = 0;
   private readersUntilUs = 0;
+  private readonly groupedCommits = new GroupedCommits();
   /** The latest report that an ack has carried. */
   private ackedReport: StateReport | null = null;
   /** The last op that was in the log before the boot. */
@@ -468,7 +469,8 @@ export class Host<State> {
       const event = this.queue[next] as Event;
       const { applied, head } = replica;
       packCheck.observe(replica, event);
-      const effects = step(replica, this.revise(replica, event), this.ports.clock.read());
+      const clock = this.ports.clock.read();
+      const effects = step(replica, this.revise(replica, event, clock.monotonicUs), clock);
       if (event.type === 'client-queries') this.readersUntilUs = replica.now + readersUs;
       if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') quorumHealth.observe(replica, event.message);
@@ -490,10 +492,10 @@ export class Host<State> {
   }
 
   /** Leaves out what the replica should not see: requests that exceed the memory, and commits that nothing here waits for. */
-  private revise(replica: Replica<State>, event: Event): Event {
+  private revise(replica: Replica<State>, event: Event, nowUs: number): Event {
     if (event.type !== 'message') return this.guardMemory(replica, event);
     if (replica.now < this.readersUntilUs || this.clients.watches.hasAny) return event;
-    const message = withoutEarlyCommit(replica, event.message);
+    const message = this.groupedCommits.revise(replica, event.message, nowUs);
     return message === event.message ? event : { type: 'message', message, incarnation: event.incarnation ?? 0 };
   }
 

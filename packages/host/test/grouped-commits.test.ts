@@ -1,6 +1,6 @@
 import { pipelineMax } from '@kimberlite/base';
 import { type ClientMessage, createCodec, encodeQuery } from '@kimberlite/wire';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Hosts } from './hosts.ts';
 
 const lagsOf = (hosts: Hosts): number[] =>
@@ -52,4 +52,71 @@ test('a new primary has every op of an unfinished group', () => {
   hosts.drops = (from, to) => from === hosts.primary || to === hosts.primary;
   hosts.run(2_000);
   expect(hosts.backups.map((replica) => hosts.host(replica).inspect()?.state.tenants.size)).toEqual([40, 40]);
+});
+
+describe('large ops', () => {
+  /** Returns each backup's lag after each op. */
+  function writeRows(
+    hosts: Hosts,
+    { ops = 40, everyMs = 10, bytes = 8_000, afterEach = (): void => {} } = {},
+  ): number[][] {
+    const table = { tenantId: 1, table: 'notes' };
+    hosts.send([
+      { type: 'CreateTenant', tenantId: 1, name: 'one' },
+      { type: 'CreateTable', ...table, columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
+    ]);
+    hosts.replies();
+    return Array.from({ length: ops }, (_, id) => {
+      hosts.send([{ type: 'Insert', ...table, row: { id, text: 'x'.repeat(bytes) } }]);
+      expect(hosts.replies(1)).toMatchObject([{ type: 'outcome' }]);
+      const lags = lagsOf(hosts);
+      hosts.run(everyMs - 1);
+      afterEach();
+      return lags;
+    });
+  }
+
+  test('one backup acknowledges at once while the other applies its group', () => {
+    const lags = writeRows(closeHosts(), { ops: 24 }).slice(4);
+    expect(Math.max(...lags.flat())).toBe(4);
+    for (const each of lags) expect(Math.max(...each)).toBeGreaterThan(1);
+  });
+
+  test.each([9, 10, 11, 12])('backups apply all of %i ops within two heartbeats', (ops) => {
+    const hosts = closeHosts();
+    writeRows(hosts, { ops, everyMs: 1 });
+    hosts.run(81);
+    expect(lagsOf(hosts)).toEqual([0, 0]);
+  });
+
+  test('a backup keeps counting as caught up, but only as of a time whose commits it has applied', () => {
+    const hosts = closeHosts();
+    const commits: { atUs: number; op: number }[] = [];
+    const afterEach = (): void => {
+      commits.push({ atUs: (hosts.nowMs - 9) * 1000, op: Number(hosts.host().status()?.commit) });
+      for (const backup of hosts.backups.map((replica) => hosts.host(replica).inspect())) {
+        const caughtUpUs = backup?.detector.caughtUpUs ?? 0;
+        expect(hosts.nowMs * 1000 - caughtUpUs).toBeLessThan(400_000);
+        expect(backup?.applied).toBeGreaterThanOrEqual(commits.findLast(({ atUs }) => atUs <= caughtUpUs)?.op ?? 0);
+      }
+    };
+    for (const shift of [0, 1]) {
+      hosts.run(10 * shift);
+      writeRows(hosts, { ops: 60, afterEach });
+    }
+  });
+
+  test('bulk writes are not grouped', () => {
+    expect(Math.max(...writeRows(closeHosts(), { ops: 8, bytes: 140_000 }).flat())).toBe(1);
+  });
+
+  test('a new primary has every op of an unfinished group', () => {
+    const hosts = closeHosts();
+    writeRows(hosts, { ops: 10, everyMs: 1 });
+    expect(Math.max(...lagsOf(hosts))).toBeGreaterThan(1);
+    hosts.drops = (from, to) => from === hosts.primary || to === hosts.primary;
+    hosts.run(2_000);
+    const rowsOf = (replica: number) => hosts.host(replica).inspect()?.state.tables.descend().value.rows.size;
+    expect(hosts.backups.map(rowsOf)).toEqual([10, 10]);
+  });
 });

@@ -51,7 +51,7 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   noteReports(r, m.from, m.report === null ? [] : [m.report], []);
   noteStable(r, m.stable);
   r.checkpointing.primaryTrimmed = m.trimmed;
-  commitByMessage(r, m.commit);
+  if (m.defersCommit !== true) commitByMessage(r, m.commit);
   if (r.applied >= m.commit) r.detector.caughtUpUs = r.now;
   watchForTrimmedLog(r);
   if (m.commit > r.head) askForStartView(r, m.view);

@@ -70,6 +70,8 @@ export interface HeartbeatMessage extends Envelope {
   readonly trimmed: Op;
   /** Present if the primary needs no answer. Since protocol version 2. */
   readonly isQuiet?: true;
+  /** Never sent. The receiving host sets it to make the backup wait for a later message's commit number. */
+  readonly defersCommit?: true;
 }
 
 export interface HeartbeatOkMessage extends Envelope {
