@@ -85,6 +85,15 @@ describe('a change', () => {
     expect(world.actions).toHaveLength(actions);
   });
 
+  it('does not restart a node that has refused its module', async () => {
+    const { up, world, edit } = await created();
+    world.fault = () => 'module';
+    edit(needsRestart);
+    expect([await up(), world.actions]).toEqual(['ConfigInvalid', []]);
+    world.fault = () => undefined;
+    expect(await up()).toBe('changed');
+  });
+
   it.each([
     [400, 'unchanged'],
     [500, 'changed'],

@@ -33,6 +33,10 @@ test.for([
   ['the node on db-2 does not answer', statusWith({ reachable: false })],
   ['the node on db-2 has not caught up', statusWith({ health: { ...health, isCaughtUp: false } })],
   ['the node on db-2 has no contact with db-1', statusWith({ health: { ...health, contacts: [0] } })],
+  [
+    'the node on db-2 has failed a reload, and might not start again',
+    statusWith({ warnings: [{ code: 'settings-reload-failed' }] }),
+  ],
   ['the cluster can lose 0 of its 3 nodes, not 1', statusWith({}, { canLose: 0 })],
   [
     'a comparison of states has failed. States may differ: replica 2 in quarantine',

@@ -48,7 +48,7 @@ export class FakeHosts {
   readonly breaches: string[] = [];
   readonly aliases: Record<string, string> = {};
   /** How a node fails with some files. */
-  fault: (files: Files) => 'check' | 'start' | 'reload' | 'contact' | undefined = () => undefined;
+  fault: (files: Files) => 'check' | 'start' | 'reload' | 'module' | 'contact' | undefined = () => undefined;
   onAction: () => void = () => {};
   private readonly below: (count: number) => number;
   private isLocked = false;
@@ -118,6 +118,7 @@ export class FakeHosts {
       const fault = this.fault(process.loaded);
       const health = { contacts: fault === 'contact' ? [] : voters, isCaughtUp: working.includes(replica) };
       const warnings = fault === 'reload' ? [{ code: 'settings-reload-failed', message: 'refused' }] : [];
+      if (fault === 'module') warnings.push({ code: 'functions-reload-failed', message: 'broken' });
       return { replica, reachable: true, status: 'normal', epoch: 0, view: 0, voters, health, warnings };
     });
     if (!replicas.some(({ reachable }) => reachable)) return 'connection refused';

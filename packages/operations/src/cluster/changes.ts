@@ -3,7 +3,7 @@ import { layout, type Software } from '../hosts/index.ts';
 import type { Cluster, DesiredFile, Effect, MemberState, ServiceState } from './model.ts';
 import { changedKeys, dataDirOf } from './node-files.ts';
 import type { HostControl, Ports } from './ports.ts';
-import { mayStop, rowOf, troubleOf, votersOf } from './quorum.ts';
+import { failedReloads, mayStop, rowOf, troubleOf, votersOf } from './quorum.ts';
 import { awaitSecrets } from './secrets-wait.ts';
 
 const { unit } = layout.node;
@@ -33,9 +33,7 @@ export function neededEffect({ changed, pending }: Pick<ServiceState, 'changed' 
 }
 
 const reloadFailures = (status: StatusDocument | null, replica: number): readonly string[] =>
-  (rowOf(status, replica)?.warnings ?? []).flatMap(({ code, message }) =>
-    code.endsWith('-reload-failed') ? message : [],
-  );
+  failedReloads(status, replica).map(({ message }) => message);
 
 /** The procedures that change one member's host. */
 export class MemberChanges {
@@ -84,7 +82,7 @@ export class MemberChanges {
     const { isActive } = await control.serviceFacts(unit);
     const isUnchanged = changed.length === 0 && pending === null;
     if (!member.node.isActive && isUnchanged) return this.start();
-    if (isActive) await this.awaitSpare();
+    if (isActive) this.requireStartable(await this.awaitSpare());
     await control.commit(unit, changed, 'restart');
     if (!isEnabled) await control.service('enable', unit);
     await this.orRevert(unit, async () => {
@@ -185,10 +183,30 @@ export class MemberChanges {
     }
   }
 
-  private async awaitSpare(): Promise<void> {
+  /** Refuses to stop a node that would start with files that it has refused, because no revert could bring it back. */
+  private requireStartable(status: StatusDocument | null): void {
+    const { name, replica, facts, config, node } = this.member;
+    // An interrupted restart has passed this check, and has already installed its files.
+    if (node.pending === 'restart') return;
+    const isRepaired = (code: string): boolean => {
+      if (code === 'functions-reload-failed') return changedKeys(facts.config, config).includes('functions');
+      if (code === 'secrets-reload-failed') return node.changed.some(({ path }) => path === layout.node.secrets);
+      // If any file changes, `stage` has checked the settings, certificates and keys.
+      return node.changed.length > 0;
+    };
+    const failure = failedReloads(status, replica).find(({ code }) => !isRepaired(code));
+    if (failure === undefined) return;
+    throw fail(
+      'ConfigInvalid',
+      `Stopped before restarting ${name}, which might not start after its failed reload: ${failure.message}`,
+      `Correct that, run \`systemctl reload ${unit}\` on ${name}, and run the command again. If this change is the repair, first run \`systemctl stop ${unit}\` there.`,
+    );
+  }
+
+  private async awaitSpare(): Promise<StatusDocument | null> {
     const { replica, name } = this.member;
     const status = await this.poll(spareMsMax, (each) => mayStop(each, replica));
-    if (mayStop(status, replica)) return;
+    if (mayStop(status, replica)) return status;
     const reasons = (status === null ? [] : votersOf(status)).flatMap((voter) => {
       const host = this.cluster.members.find((each) => each.replica === voter)?.name ?? `replica ${voter}`;
       const trouble = troubleOf(status, voter);

@@ -1,10 +1,14 @@
 import { quorumsOf } from '@kimberlite/base';
 import type { AnsweredRow, StatusDocument } from '@kimberlite/tooling';
-import { impairmentOf } from '@kimberlite/wire';
+import { impairmentOf, type StatusWarning } from '@kimberlite/wire';
 import { newestOf } from '../operate.ts';
 
 export const rowOf = (status: StatusDocument | null, replica: number | null): AnsweredRow | undefined =>
   status?.replicas.filter((row) => row.reachable).find((row) => row.replica === replica);
+
+/** The warnings of a node that has refused changed files. It runs on with the earlier ones, but might not start again. */
+export const failedReloads = (status: StatusDocument | null, replica: number): readonly StatusWarning[] =>
+  (rowOf(status, replica)?.warnings ?? []).filter(({ code }) => code.endsWith('-reload-failed'));
 
 export const votersOf = (status: StatusDocument): readonly number[] =>
   status.replicas.some(({ reachable }) => reachable) ? newestOf(status.replicas).voters : [];

@@ -1,7 +1,7 @@
 import { quorumsOf } from '@kimberlite/base';
 import { type DrillNode, statesTrouble, type StatusDocument } from '@kimberlite/tooling';
 import { describeAgreement } from '@kimberlite/wire';
-import { rowOf, troubleOf, votersOf } from '../cluster/quorum.ts';
+import { failedReloads, rowOf, troubleOf, votersOf } from '../cluster/quorum.ts';
 import { specName } from '../cluster/spec.ts';
 
 /** Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered. */
@@ -15,7 +15,9 @@ export function troublesOf(status: StatusDocument | string, nodes: readonly Omit
   const listed = nodes.map(({ replica }) => replica).join(', ');
   if (voters !== listed) return [`the voters are replicas ${voters}, but ${specName} lists the hosts of ${listed}`];
   const troubles = nodes.flatMap(({ replica, host }) => {
-    const trouble = troubleOf(status, replica);
+    const hasRefusedFiles = failedReloads(status, replica).length > 0;
+    const trouble =
+      troubleOf(status, replica) ?? (hasRefusedFiles ? 'has failed a reload, and might not start again' : null);
     return trouble === null ? [] : [`the node on ${host} ${trouble}`];
   });
   if (troubles.length > 0) return troubles;
