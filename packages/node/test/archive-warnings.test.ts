@@ -76,6 +76,14 @@ test('a handover draws no warning, but a missing successor or standby does', () 
   expect(codesAt(6 * minute)).toEqual([]);
 });
 
+test('a backup of unsent ops draws a warning until it is gone', () => {
+  const { codesAt, send } = watched();
+  send(0, 'b', { standby: 1 }, { unsent: '/spool/kimberlite-unsent-1' });
+  expect(codesAt(0)).toEqual(['archiver-unsent']);
+  send(1, 'b', { standby: 1 });
+  expect(codesAt(1)).toEqual([]);
+});
+
 test("a standby's token and problems draw warnings, and it holds no log", () => {
   const { records, codesAt, send } = watched();
   send(0, 'b', { standby: 1 }, { problem: 'refused' });

@@ -103,12 +103,16 @@ test.concurrent('a spool whose archive was deleted keeps its log, although no ba
 });
 
 test.concurrent('a spool whose own base is gone uses a later one from the store', async () => {
-  const { space, start, kept, unsent } = await withUnsentRow({ hasLaterCheckpoint: true });
+  const { space, node, start, kept, unsent } = await withUnsentRow({ hasLaterCheckpoint: true });
   rmSync(space.path('archive'), { recursive: true });
   const second = start();
   await until('it reports the spool', () => second.command.err.includes('kept in the backup'));
   await second.stop();
   expect(await space.json('verify', kept()[0] ?? '')).toMatchObject({ ok: true, stateHash: unsent.stateHash });
+  const third = start();
+  const status = () => space.cli('status', '--json', '--endpoints', node.endpoint);
+  await until('the node warns of the backup', async () => (await status()).out.includes(`${kept()[0]} on `));
+  await third.stop();
 });
 
 test.concurrent('a damaged spool keeps the ops before the damage', async () => {

@@ -456,11 +456,11 @@ groups:
           summary: "An archiver's token is due for renewal"
           runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteArchiverDegraded
-        expr: max(kimberlite_warning{code=~"archiver-problem|archiver-alone"}) == 1
+        expr: max(kimberlite_warning{code=~"archiver-problem|archiver-alone|archiver-unsent"}) == 1
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "An archiver cannot do all of its work, or has no standby; `kimberlite status` says why"
+          summary: "An archiver cannot do all of its work, has no standby, or keeps unsent ops; `kimberlite status` says why"
           runbook_url: deploy/runbook.md#backups-are-late
       - alert: KimberliteArchiveDamaged
         expr: max(kimberlite_warning{code="archive-damaged"}) == 1

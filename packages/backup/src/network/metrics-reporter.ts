@@ -3,6 +3,7 @@ import type { backupProtocol } from '@kimberlite/node';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
+import { findKept } from '../store/spool-files.ts';
 import { takenOver } from '../store/store-writer.ts';
 import { verificationReport } from './scheduled-verification.ts';
 import type { Sources } from './sources.ts';
@@ -97,7 +98,8 @@ export class MetricsReporter {
   private async sendNow(isLast: boolean): Promise<void> {
     const { gaps, name, storedOp: op } = this;
     const problem = this.problems.base ?? this.problems.verification;
-    const archiver = name && { stopped: Number(isLast), problem, ...name };
+    const unsent = this.writer.spool && findKept(this.writer.spool.destination.spoolPath);
+    const archiver = name && { stopped: Number(isLast), problem, unsent, ...name };
     const hold = name !== undefined && op !== null && { op, ...verificationReport(this.writer.catalog, Date.now()) };
     const { verifiedAtMs, currentAtMs } = this.success;
     const ages = {

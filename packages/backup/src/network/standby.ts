@@ -3,7 +3,7 @@ import { CliFailure, type Endpoints } from '@kimberlite/tooling';
 import type { Destination } from '../store/destination.ts';
 import { keepUnsentOncePassed } from '../store/keep-unsent.ts';
 import { pulseOf, timeoutOf, type Turn } from '../store/lease.ts';
-import { setAside, spoolIdIn } from '../store/spool-files.ts';
+import { findKept, setAside, spoolIdIn } from '../store/spool-files.ts';
 import { type Head, readHead } from '../store/stored-catalog.ts';
 import { firstOf } from '../store/tasks.ts';
 import { lastReportMsMax, reportEveryMs } from './metrics-reporter.ts';
@@ -163,6 +163,7 @@ export class Standby {
       standby: 1,
       stopped: Number(isLast),
       problem: this.problem,
+      unsent: findKept(this.destination.spoolPath),
     };
     const timeoutMs = isLast ? lastReportMsMax : undefined;
     await Promise.allSettled(this.sources.nodes.map((node) => sendReport(node, report, timeoutMs)));

@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reportOf, syncPath } from '@kimberlite/tooling';
 import type { ArchiveFiles } from '../archive/archive-files.ts';
@@ -18,7 +18,7 @@ import type { Destination } from './destination.ts';
 import { openStore } from '../objects/location.ts';
 import { isStoreProblem, sliced, UnreadableObject } from '../objects/object-store.ts';
 import { findStored } from './rebuild-catalog.ts';
-import { removeArchive, setAsideIn } from './spool-files.ts';
+import { keptPathOf, removeArchive, setAsideIn } from './spool-files.ts';
 import type { Spool } from './spool.ts';
 import { objectsOf, randomName, StoreWriter } from './store-writer.ts';
 import { type Files, readHead, readStored, splitCatalog } from './stored-catalog.ts';
@@ -103,7 +103,7 @@ function describeKept(range: Range): string {
  */
 async function keepOne(destination: Destination, path: string, signal: AbortSignal, isRoutine: boolean): Promise<void> {
   const { store, spoolPath, access, warn } = destination;
-  const kept = join(dirname(spoolPath), `kimberlite-${basename(path)}`);
+  const kept = keptPathOf(spoolPath, path);
   const unfinished = join(path, 'unfinished-copy');
   if (!existsSync(kept)) {
     const spool = await openArchive(path, access.keys);

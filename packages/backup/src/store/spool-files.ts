@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { CliFailure, syncPath } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles, readIntactBytes } from '../archive/archive-files.ts';
 import { openArchive } from '../archive/archive.ts';
@@ -26,6 +26,7 @@ export const archiveIn = (spoolPath: string): string => join(spoolPath, 'archive
 const idIn = (spoolPath: string): string => join(spoolPath, 'id');
 
 const setAsidePrefix = 'unsent-';
+const keptPrefix = 'kimberlite-';
 
 const openLogOf = (catalog: Catalog): LogFile => lastLog(lastRange(catalog));
 
@@ -97,6 +98,21 @@ export function setAside(spoolPath: string): void {
   if (hasCatalog(path)) renameSync(path, join(spoolPath, setAsidePrefix + randomName()));
   removeSpool(spoolPath);
   syncPath(spoolPath);
+}
+
+/** Where a spool that was set aside is kept as a backup. */
+export const keptPathOf = (spoolPath: string, setAsidePath: string): string =>
+  join(dirname(spoolPath), keptPrefix + basename(setAsidePath));
+
+/** The path of such a backup, if there is any. Only the operator removes them, because each may be the only copy of its ops. */
+export function findKept(spoolPath: string): string | undefined {
+  try {
+    const name = readdirSync(dirname(spoolPath)).find((each) => each.startsWith(keptPrefix + setAsidePrefix));
+    return name && join(dirname(spoolPath), name);
+  } catch {
+    // A shared directory may forbid listing, which must not stop the archiver's reports.
+    return undefined;
+  }
 }
 
 export const setAsideIn = (spoolPath: string): string[] =>

@@ -42,6 +42,7 @@ export class ArchiveWarnings {
       this.alone(running, nowMs),
       behind(running),
       hindered(archivers),
+      keepsUnsent(archivers),
       damaged(archives),
       overdue(archives, nowMs),
     ];
@@ -137,6 +138,15 @@ function hindered(archivers: readonly KnownArchiver[]): StatusWarning | null {
     code: 'archiver-problem',
     message: `the archiver on ${name} ${isStandby ? 'cannot take over' : 'reports'}: ${problem}`,
   };
+}
+
+function keepsUnsent(archivers: readonly KnownArchiver[]): StatusWarning | null {
+  const [first] = archivers
+    .flatMap(({ name, unsent }) => (unsent === undefined ? [] : `${unsent} on ${name}`))
+    .toSorted();
+  if (first === undefined) return null;
+  const problem = `the backup ${first} may be the only copy of some ops, and keeps tenants that are erased later`;
+  return { code: 'archiver-unsent', message: `${problem}. Move it to a safe place, or delete it.` };
 }
 
 function damaged(archives: readonly KnownArchive[]): StatusWarning | null {

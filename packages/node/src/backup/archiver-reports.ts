@@ -55,7 +55,7 @@ export function noteArchiver(
   const [location, archiver, store] = ['location', 'archiver', 'store'].map((name) =>
     query.get(name)?.slice(0, locationLengthMax),
   );
-  const [problem, damage] = ['problem', 'damage'].map((name) =>
+  const [problem, damage, unsent] = ['problem', 'damage', 'unsent'].map((name) =>
     query.get(name)?.slice(0, problemLengthMax).replaceAll('\n', ' '),
   );
   const shared = { isStopped: stopped === 1, tokenExpiresAtMs };
@@ -69,7 +69,7 @@ export function noteArchiver(
     records.noteArchive({ op, archiver, term, current, verification, ...shared, ...name }, nowMs);
   }
   if (archiver !== undefined && location !== undefined)
-    records.noteArchiver({ name: archiver, location, isStandby: standby === 1, problem, ...shared }, nowMs);
+    records.noteArchiver({ name: archiver, location, isStandby: standby === 1, problem, unsent, ...shared }, nowMs);
   return 'noted';
 }
 

@@ -128,6 +128,8 @@ export interface Report extends Partial<ArchiveName> {
   readonly standby?: number;
   /** What keeps it from a part of its work. */
   readonly problem?: string | undefined;
+  /** The path of a backup on its host that holds ops which never reached a store. */
+  readonly unsent?: string | undefined;
   /** Of archivers that take turns: the stored backup's id, and the number of this one's claim to it. */
   readonly store?: string;
   readonly generation?: number;

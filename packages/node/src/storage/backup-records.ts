@@ -43,6 +43,8 @@ export interface KnownArchiver extends Pick<KnownArchive, 'location' | 'reported
   readonly name: string;
   readonly isStandby: boolean;
   readonly problem: string | undefined;
+  /** The path of a backup of unsent ops on its host. */
+  readonly unsent: string | undefined;
   /** Since when it has had this role. */
   readonly sinceMs: number;
 }
