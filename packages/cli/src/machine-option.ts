@@ -1,5 +1,11 @@
 import { resolve } from 'node:path';
-import { type LoadedFunctions, type LoadedMachine, loadFunctions, loadMachine, StartError } from '@kimberlite/node';
+import {
+  type LoadedMachine,
+  loadMachine,
+  loadStoppableFunctions,
+  StartError,
+  type StoppableFunctions,
+} from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Context } from './context.ts';
 
@@ -16,9 +22,9 @@ export async function requireModule(context: Context, path: string): Promise<Loa
 }
 
 /** Loads the module that `--functions` names. */
-export async function requireFunctions(context: Context, path: string): Promise<LoadedFunctions> {
+export async function requireFunctions(context: Context, path: string): Promise<StoppableFunctions> {
   try {
-    return await loadFunctions(resolve(context.directory, path));
+    return await loadStoppableFunctions(resolve(context.directory, path));
   } catch (error) {
     throw error instanceof StartError ? fail('FunctionsInvalid', error.message) : error;
   }

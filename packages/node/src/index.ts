@@ -72,7 +72,12 @@ export { outlives } from './releases/outliving-files.ts';
 export * from './releases/release-format.ts';
 export { decodeSchemaExports } from './releases/schema-exports.ts';
 export { bundleName, type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
-export { type LoadedFunctions, loadFunctions } from './functions/load-functions.ts';
+export {
+  type LoadedFunctions,
+  loadFunctions,
+  loadStoppableFunctions,
+  type StoppableFunctions,
+} from './functions/load-functions.ts';
 export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';

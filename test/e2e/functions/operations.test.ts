@@ -1,4 +1,4 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StatusDocument } from '@kimberlite/tooling';
 import { expect, test } from 'vitest';
@@ -169,4 +169,37 @@ test('dev reloads an imported file on save, and stops although the module has a 
   await printed('Reloaded the functions on 1 node');
   expect(await api.label({})).toMatchObject({ result: 'two' });
   expect(await dev.process.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+});
+
+test.each([
+  ["{ edition: '0.6' }", ['package', 'two']],
+  ['{}', ['one', 'package', 'refused', 'two']],
+])('after reloads of a module with the options %s, the intervals of %j run', async (options, running) => {
+  const { path, saveLabel } = writeApp();
+  const modules = join(path, '../node_modules');
+  mkdirSync(join(modules, 'clock'), { recursive: true });
+  // The package starts one interval for all its callers, at the first call.
+  writeFileSync(
+    join(modules, 'clock/index.js'),
+    'let timer; exports.start = () => (timer ??= setInterval(() => {}, 1e6));',
+  );
+  writeFileSync(
+    path,
+    `import { defineFunctions, mutation, z } from 'kimberlite/functions';
+    import { start } from 'clock';
+    import { label } from './label.ts';
+    const timers = Object.assign((globalThis.seen ??= {}), { [label]: setInterval(() => {}, 1e6), package: start() });
+    if (label === 'refused') throw new Error(label);
+    const running = mutation(z.object({}), () => Object.keys(timers).filter((name) => !timers[name]._destroyed));
+    export default defineFunctions({ running }, ${options});`,
+  );
+  const cluster = await clusterForTest({ nodes: 1, settings: { functions: path } });
+  const db = await cluster.connect();
+  await db.createTenant({ tenantId: 1, name: 'shop' });
+  for (const [label, result] of Object.entries({ refused: 'reload failed', two: 'reloaded the functions' })) {
+    saveLabel(labelled(label));
+    process.kill(cluster.pid(0) ?? Number.NaN, 'SIGHUP');
+    await until(`the node logs "${result}"`, () => cluster.log(0).includes(result));
+  }
+  expect((await db.tenant(1).functions().running({})).result).toEqual(running);
 });

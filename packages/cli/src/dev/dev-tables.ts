@@ -1,5 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
-import { type LoadedFunctions, loadFunctions, scheduleCrons } from '@kimberlite/node';
+import { loadStoppableFunctions, scheduleCrons, type StoppableFunctions } from '@kimberlite/node';
 import { type Endpoints, printableMessage, withClient } from '@kimberlite/tooling';
 import { devEndpoints } from '../endpoints.ts';
 import { schemaOf } from '../deploy/migrate-module.ts';
@@ -14,11 +14,11 @@ export async function updateTables(
   { functions: path, tenantId, basePort }: DevModules & { readonly basePort: number },
   nodes: readonly DevNode[],
   credentials: DevCredentials | null,
-  loaded: LoadedFunctions | null = null,
+  loaded: StoppableFunctions | null = null,
 ): Promise<void> {
-  if (path === undefined || tenantId === undefined) return;
+  if (path === undefined || tenantId === undefined) return loaded?.lifetime.end();
   // The nodes report a broken module when they reload it.
-  const module = loaded ?? (await loadFunctions(path).catch(() => null));
+  const module = loaded ?? (await loadStoppableFunctions(path).catch(() => null));
   if (module === null) return;
   const endpoints: Endpoints = {
     urls: devEndpoints(basePort, nodes.length, credentials === null ? 'ws' : 'wss'),
@@ -35,5 +35,8 @@ export async function updateTables(
     line(err, colors.red(`The tables of tenant ${tenantId} are not up to date: ${printableMessage(error)}`));
     line(err, 'Correct the module and save it; steps go in `export const migration = { steps: [ … ] }`.');
     line(err, 'To delete the data instead, start again with --fresh.');
+  } finally {
+    // This process needed only the module's tables and jobs.
+    module.lifetime.end();
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expectMachine } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
-import { type LoadedFunctions, type LoadedMachine, type Reloaded, writeMachineMarker } from '@kimberlite/node';
+import { type LoadedMachine, type Reloaded, type StoppableFunctions, writeMachineMarker } from '@kimberlite/node';
 import { configOfFile, exportLines, fileNames } from '@kimberlite/operations';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
@@ -51,7 +51,7 @@ export interface DevOptions extends DevModules {
 /** What the nodes run besides the table kernel. */
 interface Application {
   readonly machineName: string | undefined;
-  readonly functions: LoadedFunctions | null;
+  readonly functions: StoppableFunctions | null;
   /** A time before the functions were read. */
   readonly readMs: number;
 }

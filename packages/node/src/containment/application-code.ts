@@ -35,7 +35,7 @@ export interface Task {
   readonly owner: Owner;
   readonly isTimer: boolean;
   terminations: number;
-  /** Stops what the task starts. Only a deployed release has one. */
+  /** Stops what the task starts. Only a module of functions has one. */
   readonly lifetime: Lifetime | undefined;
 }
 

@@ -127,7 +127,7 @@ export function adopt(type: string, resource: Resource, task: Task, options: Lat
   // A timer that is refreshed is announced again.
   if (resource[taskKey] === undefined) {
     // `isShared` reads the stack, which costs more than a timer does.
-    const outlivesRelease = task.lifetime?.isStoppable === true && isShared(type, adopt);
+    const outlivesRelease = task.lifetime?.isStoppable === true && isShared(type, adopt, task.lifetime);
     assign(type, resource, outlivesRelease ? { ...task, lifetime: undefined } : task, options);
   }
   if (type !== 'PROMISE') trackResource(type, resource, resource[taskKey]);

@@ -8,8 +8,13 @@ export interface Started {
 /** Ended entries are removed whenever their count has doubled, from this size on. */
 const sweepSizeMin = 64;
 
-/** What one load of a release has started in the node's process, so that the node can stop it. */
+/** What one load of a module has started in the node's process, so that the node can stop it. */
 export class Lifetime {
+  /**
+   * Set for a module that is loaded from files. Its packages load only once, and may share a timer or connection between
+   * loads, so it owns only what its own files start directly.
+   */
+  readonly isOfFiles: boolean;
   /** Whether it stops once another release replaces it. Otherwise it is abandoned, and runs until the process ends. */
   stopsWhenReplaced = false;
   wasInForce = false;
@@ -19,6 +24,10 @@ export class Lifetime {
   private readonly started = new Map<object, Started>();
   private readonly endListeners: ((wasCutShort: boolean) => void)[] = [];
   private sweepSize = sweepSizeMin;
+
+  constructor({ isOfFiles = false }: { readonly isOfFiles?: boolean } = {}) {
+    this.isOfFiles = isOfFiles;
+  }
 
   get isStopped(): boolean {
     return this.state === 'stopped';
@@ -58,6 +67,12 @@ export class Lifetime {
   putInForce(stopsWhenReplaced: boolean): void {
     this.wasInForce = true;
     this.stopsWhenReplaced = stopsWhenReplaced;
+  }
+
+  /** Makes it stop, or be abandoned, together with a lifetime that is in force. */
+  endWith(inForce: Lifetime): void {
+    this.putInForce(inForce.stopsWhenReplaced);
+    inForce.onEnd(() => this.end());
   }
 
   /** Call it when the release is refused or replaced. */

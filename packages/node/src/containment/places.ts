@@ -16,6 +16,8 @@ export const placesOf = (stack: unknown): readonly string[] =>
     .flatMap((frame) => placeOf(frame) ?? [])
     .filter((place) => !/^(node:|<anonymous>)/.test(place));
 
+export const isApplicationFile = (file: string): boolean => files.has(file);
+
 export const isApplicationPlace = (place: string): boolean => files.has(place.slice(0, place.lastIndexOf(':')));
 
 /** The places of a stack that lie in the application's own files, innermost first. */

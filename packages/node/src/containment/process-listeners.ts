@@ -64,6 +64,8 @@ function containAdding(report: Report, endlessMs: number): void {
       wrappers.add(Object.assign(wrapper, { listener }));
       // The first listener of a signal creates its handle, which the node's listeners share.
       runAs(null, () => emitter[adder](event as string, wrapper));
+      // The listener may belong to a package that would not add it again.
+      if (task.lifetime?.isOfFiles) return process;
       task.lifetime?.add(wrapper, {
         isActive: () => emitter.rawListeners(event as string).includes(wrapper),
         stop: () => runAs(null, () => void emitter.off(event as string, wrapper)),

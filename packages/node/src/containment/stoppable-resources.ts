@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import { runInNewContext } from 'node:vm';
 import { type Resource, runAs, type Task, taskKey } from './application-code.ts';
 import type { Lifetime } from './lifetime.ts';
+import { isApplicationFile } from './places.ts';
 
 // Adds timers and Node's handles to the lifetime of the release that creates them.
 
@@ -49,9 +50,10 @@ let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
 /**
  * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a log may start
  * its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource must outlive the release.
+ * So must that of a package which the next load will use too.
  * @param hook The function that the async hook has called.
  */
-export function isShared(type: string, hook: Hook): boolean {
+export function isShared(type: string, hook: Hook, { isOfFiles }: Lifetime): boolean {
   const isHandle = closers.has(type);
   if (!isHandle && type !== 'Timeout' && type !== 'Immediate') return false;
   try {
@@ -62,6 +64,7 @@ export function isShared(type: string, hook: Hook): boolean {
       .filter((frame) => !tickFrame.test(frame.getFunctionName() ?? ''))
       .flatMap((frame) => frame.getFileName() || []);
     const creator = places.find((place) => !(isHandle ? /^node:/ : schedulingPlace).test(place));
+    if (isOfFiles) return creator === undefined || !isApplicationFile(creator);
     return creator === undefined ? places.length === 0 : creator.startsWith('node:') || creator.startsWith(ownCode);
   } catch {
     // The stack may be full, and an error in an async hook would end the process.

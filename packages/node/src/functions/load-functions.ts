@@ -1,5 +1,5 @@
-import { type Functions, problemOfFunctions, withSchemaExports } from '@kimberlite/functions/runtime';
-import type { Lifetime } from '../containment/lifetime.ts';
+import { editionHas, type Functions, problemOfFunctions, withSchemaExports } from '@kimberlite/functions/runtime';
+import { Lifetime } from '../containment/lifetime.ts';
 import { type LoadedModule, loadModule, ModuleError, type ModuleTexts } from '../modules/load-module.ts';
 
 /** A module of functions, loaded and checked. */
@@ -16,4 +16,17 @@ export async function loadFunctions(path: string, texts?: ModuleTexts, lifetime?
   if (problem === null) return { functions: withSchemaExports(functions as Functions, module.exports), ...module };
   const fix = 'write `export default defineFunctions({ … })`';
   throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
+}
+
+/** A module of functions with what its files have started. Ending the lifetime stops that, if the edition allows it. */
+export interface StoppableFunctions extends LoadedFunctions {
+  readonly lifetime: Lifetime;
+}
+
+/** Like {@link loadFunctions}, for a process that will load the files again. */
+export async function loadStoppableFunctions(path: string): Promise<StoppableFunctions> {
+  const lifetime = new Lifetime({ isOfFiles: true });
+  const loaded = await loadFunctions(path, undefined, lifetime);
+  lifetime.putInForce(editionHas(loaded.functions, 'stopped-releases'));
+  return { lifetime, ...loaded };
 }

@@ -20,15 +20,14 @@ import { nodeHasher } from '../platform/checksums.ts';
 import type { SecretsChange } from '../secrets/node-secrets.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';
-import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
+import { loadFunctions, loadStoppableFunctions, type StoppableFunctions } from './load-functions.ts';
 import { watchCrypto, watchRandomSources } from './random-sources.ts';
 
 /**
- * What a node starts with: a module that it can reload, functions that the calling process has given it, or none. Only a deployed
- * module has a lifetime.
+ * What a node starts with: a module that it can reload, functions that the calling process has given it, or none.
  */
 export type FunctionSource =
-  | (LoadedFunctions & { readonly path: string; readonly lifetime?: Lifetime })
+  | (StoppableFunctions & { readonly path: string })
   | { readonly functions: Functions | undefined };
 
 /** A module to load on trial. If it has no `texts`, its files are read from disk. */
@@ -40,7 +39,7 @@ export async function functionSourceOf(path: string | undefined, functions?: Fun
   if (functions !== undefined) watchCrypto();
   if (functions !== undefined || path === undefined) return { functions };
   watchRandomSources();
-  return { path, ...(await loadFunctions(path)) };
+  return { path, ...(await loadStoppableFunctions(path)) };
 }
 
 /** The result of reloading the module of functions. */
@@ -133,7 +132,7 @@ export class NodeFunctions {
       },
       observe: (run) => this.observe(run),
     });
-    if (source.functions !== undefined) this.use(source.functions);
+    if (source.functions !== undefined) this.use(source.functions, this.module?.lifetime);
     if ('path' in source) {
       logModuleWarnings(logger, source);
       refusals.start(source.hash, [...this.owners.values()]);
@@ -215,7 +214,7 @@ export class NodeFunctions {
     const { staged, module } = this;
     this.staged = undefined;
     staged?.end();
-    if (staged?.hasDisplacedWork && module?.lifetime !== undefined) await this.replace(module);
+    if (staged?.hasDisplacedWork && module?.lifetime.isOfFiles === false) await this.replace(module);
   }
 
   private inTurn<T>(change: () => Promise<T>): Promise<T> {
@@ -238,7 +237,7 @@ export class NodeFunctions {
     const lifetime = 'path' in source ? source.lifetime : undefined;
     this.use(functions, lifetime);
     // Mutations and queries are synchronous, and running actions have their own process, so no run needs what stops here.
-    this.module?.lifetime?.end();
+    this.module?.lifetime.end();
     lifetime?.putInForce(editionHas(functions, 'stopped-releases'));
     this.source = source;
     this.follower?.use(source);
@@ -252,16 +251,17 @@ export class NodeFunctions {
   }
 
   private async replace(module: Module, secrets?: SecretsChange | null): Promise<Reloaded> {
-    const { path, hash: previous, texts, lifetime: deployed } = module;
-    const lifetime = deployed && new Lifetime();
+    const { path, hash: previous, texts } = module;
+    const isDeployed = !module.lifetime.isOfFiles;
+    const lifetime = new Lifetime({ isOfFiles: !isDeployed });
     let files: readonly string[] = [path];
     try {
       // The module in force reads this process's environment too, and must not see a value that is then refused.
-      if (secrets) await this.follower?.tryWith?.({ path, ...(deployed && { texts }) }, secrets.environment);
+      if (secrets) await this.follower?.tryWith?.({ path, ...(isDeployed && { texts }) }, secrets.environment);
       secrets?.apply();
-      const loaded = lifetime
+      const loaded = isDeployed
         ? { ...(await this.announcing(() => loadFunctions(path, texts, lifetime))), path, hash: previous, lifetime }
-        : { path, ...(await loadFunctions(path)) };
+        : { path, lifetime, ...(await loadFunctions(path, undefined, lifetime)) };
       const { hash } = loaded;
       files = loaded.files;
       await this.follower?.prepare(loaded);
@@ -270,7 +270,9 @@ export class NodeFunctions {
       this.logger.write('info', 'reloaded the functions', { hash, previous });
       return { hash, problem: null, files };
     } catch (error) {
-      lifetime?.end();
+      if (isDeployed) lifetime.end();
+      // The refused files may have taken over jobs of the module in force, which is not loaded again to get them back.
+      else lifetime.endWith(module.lifetime);
       const thrown = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
       if (secrets) return { hash: previous, problem: secrets.refuse(thrown), files };
       const problem = this.maskSecrets(thrown);

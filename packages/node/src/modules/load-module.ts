@@ -107,8 +107,9 @@ export async function loadModule(
   const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
   await ready;
   const graph = new ModuleGraph(runMsMax, texts, lifetime);
-  const noteGlobals = lifetime && restoreGlobalsOnRefusal(lifetime);
-  const stopWatching = lifetime && watchClearedTimers(lifetime);
+  const release = lifetime?.isOfFiles ? undefined : lifetime;
+  const noteGlobals = release && restoreGlobalsOnRefusal(release);
+  const stopWatching = release && watchClearedTimers(release);
   try {
     const exports = await loadAs(
       subject === 'the machine' ? subject : 'the functions module',
