@@ -50,7 +50,10 @@ export const constraints: readonly Canary[] = [
     id: '81.2',
     name: 'a new check is not tested against the existing rows',
     patches: [
-      kernel('if (!addsChecks && !needsScan(draft, table, alteration))', 'if (!needsScan(draft, table, alteration))'),
+      kernel(
+        'if (addChecks === undefined && !needsScan(draft, table, alteration))',
+        'if (!needsScan(draft, table, alteration))',
+      ),
     ],
     caughtBy: { kind: 'checks' },
   },

@@ -1,6 +1,6 @@
 import { fc, test as property } from '@fast-check/vitest';
 import { expect, test } from 'vitest';
-import { workRowsMax } from '../src/index.ts';
+import { validateInVersion, workRowsMax } from '../src/index.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 
 /** More than one command checks at once. */
@@ -214,3 +214,30 @@ property.prop([fc.constantFrom('float', 'text', 'int'), fc.array(step, { minLeng
   kernel.do('Insert', 't', { row: { id: 0 } });
   kernel.restart();
 });
+
+test.each([3, 2 * large])(
+  'a purge removes the values of dropped columns from %i rows, beside writes and a restart',
+  (count) => {
+    const kernel = table(count, { secret: 'text', n: 'int' }, (n) => ({ secret: 'x'.repeat(50), n }));
+    const storedRows = () => kernel.state.tables.ascend().value.rows;
+    const secrets = (): number => {
+      let found = 0;
+      for (const at = storedRows().ascend(); at.key !== undefined; at.next()) if (at.value.cell(1) !== null) found++;
+      return found;
+    };
+    kernel.do('AlterTable', 't', { drop: ['secret'], add: { late: { type: 'int', default: 4 } } });
+    const purge = { type: 'AlterTable', tenantId: 1, table: 't', purge: true };
+    expect([5, 6].map((version) => validateInVersion(purge, version).ok)).toEqual([false, true]);
+    expect(validateInVersion({ ...purge, drop: ['n'] }, 6).ok).toBe(false);
+    kernel.version = 6;
+    const [, , ...untouched] = kernel.all('t');
+    expect(secrets()).toBe(count);
+    expect(kernel.do('AlterTable', 't', { purge: true })).toEqual({ state: count > large ? 'building' : 'ready' });
+    kernel.do('Delete', 't', { key: { id: 1 } });
+    kernel.restart();
+    kernel.do('Update', 't', { key: { id: 2 }, set: { n: 0 } });
+    kernel.finishWork();
+    kernel.restart();
+    expect([secrets(), kernel.all('t')]).toEqual([0, [{ id: 2, n: 0, late: 4 }, ...untouched]]);
+  },
+);

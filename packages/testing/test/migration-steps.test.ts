@@ -175,6 +175,7 @@ describe('steps', () => {
     ['the schema has no table "u"', { table: 'u', drop: ['n'] }],
     ['must have exactly one of', { drop: ['n'], require: ['n'] }],
     ['renames is not one of', { renames: { n: 'm' } }],
+    ['purge must be true', { purge: ['n'] }],
     ['drop must be a list', { drop: 'n' }],
     ['use no name twice', { rename: { n: 'age', age: 'n' } }],
     ['where must be an object', { backfill: { n: 1 }, where: undefined }],
@@ -193,6 +194,19 @@ describe('steps', () => {
     await expect(tenant.migrate(before, { steps: given })).rejects.toThrow(message);
     expect(await tenant.tables()).toHaveLength(1);
   });
+});
+
+test('a purge step frees the space of a column that an earlier step has dropped', async () => {
+  const tenant = await tenantWith(
+    table('t', { note: 'text' }),
+    range(10).map((id) => ({ id, note: 'x'.repeat(1000) })),
+  );
+  const usedBytes = async () => Number((await tenant.tables()).find((each) => each.table === 't')?.rowBytes);
+  const drop = { name: 'drop', table: 't', drop: ['note'] };
+  await tenant.migrate(table('t', {}), { steps: [drop] });
+  const before = await usedBytes();
+  await tenant.migrate(table('t', {}), { steps: [drop, { name: 'purge', table: 't', purge: true }] });
+  expect(before - (await usedBytes())).toBeGreaterThanOrEqual(10_000);
 });
 
 describe('a backfill', () => {

@@ -121,6 +121,7 @@ export function stepTiming(step: Step, tables: PlannedTables): Timing {
   if (add) return timing(phases.add, phases.add, named(table, Object.keys(add)), ['rows'], []);
   if (convert) return timing(late, late, named(table, Object.keys(convert)), ['rows'], ['rules', 'indexes']);
   if (drop) return timing(afterSwitch, late, named(table, drop), ['space'], ['rules', 'indexes']);
+  if (step.purge) return timing(afterSwitch, afterSwitch, [], [], ['space']);
   if (dropIndexes) {
     const own = dropIndexes.map(indexNamed);
     return dropIndexes.some((name) => tables.indexes.get(name)?.unique)

@@ -65,7 +65,8 @@ function failureOf(row: Row, command: AlterTable, position: number): Failure | n
   const failure = row['lastFailure'] as Failure | null;
   if (failure === null || failure.position < position) return null;
   if (failure.position === position) return failure;
-  if (hasChanges(tableShape(row), command)) return null;
+  // The schema does not show whether a purge has happened.
+  if (command.purge !== true && hasChanges(tableShape(row), command)) return null;
   const problem = `table "${command.table}" does not have the change, and a later alteration has replaced the reason`;
   return { position, code: 'StateTransitionFailed', problem, key: null };
 }

@@ -127,6 +127,11 @@ export class Tenant {
       readonly addChecks?: Readonly<Record<string, WhereInput>>;
       /** The checks to remove. */
       readonly dropChecks?: readonly string[];
+      /**
+       * Rewrites the rows without the values of columns that earlier calls have dropped. It needs space for a second copy of
+       * the table meanwhile. History and backups keep the values for their retention.
+       */
+      readonly purge?: boolean;
     },
     options?: WriteOptions,
   ): Promise<WriteResult> {

@@ -53,6 +53,8 @@ export interface MigrationStep {
   readonly dropReferences?: readonly string[];
   /** The checks to remove. */
   readonly dropChecks?: readonly string[];
+  /** Rewrites the table without the values of dropped columns, which otherwise take space until their row is written. */
+  readonly purge?: true;
 }
 
 /** A step that has passed `checkSteps`. */
@@ -63,7 +65,7 @@ export interface Step extends MigrationStep {
 const nameLengthMax = 128;
 const mapActions = ['rename', 'backfill', 'convert', 'add'] as const;
 const listActions = ['require', 'drop', 'dropIndexes', 'dropReferences', 'dropChecks'] as const;
-const actions = [...mapActions, ...listActions];
+const actions = [...mapActions, ...listActions, 'purge'] as const;
 const members: readonly string[] = ['name', 'table', 'where', 'overwrite', ...actions];
 
 const isNames = (value: unknown): boolean =>
@@ -76,7 +78,9 @@ function actionProblem(step: MigrationStep): string | null {
   const [action, second] = actions.filter((each) => step[each] !== undefined);
   if (action === undefined || second !== undefined) return `must have exactly one of ${actions.join(', ')}`;
   const given: unknown = step[action];
-  if (listActions.some((each) => each === action)) {
+  if (action === 'purge') {
+    if (given !== true) return 'purge must be true';
+  } else if (listActions.some((each) => each === action)) {
     if (!isNames(given)) return `${action} must be a list of different names`;
   } else if (!isRecord(given) || Object.keys(given).length === 0 || Object.values(given).includes(undefined)) {
     return `${action} must be an object that has a value for each of its columns`;

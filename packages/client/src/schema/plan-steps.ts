@@ -237,6 +237,7 @@ export function planStep(table: TablePlanning, step: Step, version?: number): vo
   if (rename !== undefined) planRename(planning, rename);
   else if (backfill !== undefined) planBackfill(planning, backfill);
   else if (convert !== undefined) planConvert(planning, convert);
+  else if (step.purge) alter(planning, `purge the dropped columns of ${step.table}`, { purge: true });
   else if (require !== undefined) {
     if (prepareColumns(planning, require)) for (const name of require) requireColumn(planning, name);
   } else if (add !== undefined) {

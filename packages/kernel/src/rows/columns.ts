@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import type { Cell, Column, StoredRow } from '@kimberlite/language';
 import { RowView } from '@kimberlite/language/packed';
 
-// AlterTable rewrites no row. A column keeps its place for the life of the table: a new column is appended, and a
+// Adding or dropping a column rewrites no row. A column keeps its place for good: a new column is appended, and a
 // dropped one leaves a nameless place. A row keeps the cells that it was written with, in the state, the hash and the
 // encoding. It may therefore lack cells for newer columns, or have one for a dropped column. Readers account for both.
 

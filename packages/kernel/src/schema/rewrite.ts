@@ -25,7 +25,14 @@ const isSameReference = (a: StoredReference, b: StoredReference): boolean =>
   a.table === b.table && a.places.join() === b.places.join() && a.name === b.name && a.onDelete === b.onDelete;
 
 /** `altered` is the table with its new schema. */
-export function makeAlteration(table: TableState, altered: TableState, created: number, filled = ''): Alteration {
+export function makeAlteration(
+  table: TableState,
+  altered: TableState,
+  created: number,
+  purges: boolean,
+  filled = '',
+): Alteration {
+  const purged = table.columns.flatMap((column, place) => (purges && isDropped(column) ? place : []));
   const differs = (by: 'type' | 'nullable'): number[] =>
     table.columns.flatMap((column, place) => (column[by] === altered.columns[place]?.[by] ? [] : place));
   const empty = { rows: emptyRows(table.seed), expiries: emptyEntries(), rowBytes: 0, digest: new Digest() };
@@ -34,8 +41,9 @@ export function makeAlteration(table: TableState, altered: TableState, created: 
     filled,
     target: { ...altered, ...empty, edit: null, alteration: null },
     added: altered.references.filter((wanted) => !table.references.some((each) => isSameReference(each, wanted))),
-    convertsRows: differs('type').length > 0,
-    rekeyed: [...differs('type'), ...differs('nullable')],
+    purges,
+    convertsRows: differs('type').length + purged.length > 0,
+    rekeyed: [...differs('type'), ...differs('nullable'), ...purged],
     indexes: new Map(),
   };
 }

@@ -73,6 +73,7 @@ export function constraintsPlain(table: TableState): Plain | undefined {
       alteration: {
         created: alteration.created,
         filled: alteration.filled,
+        ...(alteration.purges && { purges: true }),
         columns: columnsPlain(alteration.target.columns),
         ...listsPlain(alteration.target),
       },

@@ -37,11 +37,13 @@ export interface Alteration {
   readonly created: number;
   /** The last key that the scan has reached. */
   filled: string;
-  /** The table with its new schema. Derived: if a column changes its type, the converted rows up to `filled`. */
+  /** The table with its new schema. Derived: with `convertsRows`, the converted rows up to `filled`. */
   readonly target: TableState;
   /** Derived: the references that only `target` has. */
   readonly added: readonly StoredReference[];
-  /** Derived: whether a column changes its type, and the places whose key parts change. */
+  /** Whether it rewrites the rows to remove the values of dropped columns. */
+  readonly purges: boolean;
+  /** Derived: whether the rows are rewritten, and the places whose cells or key parts change. */
   readonly convertsRows: boolean;
   readonly rekeyed: readonly number[];
   /** Derived: by key, each index on such a place, with the new entries of the rows up to `filled`. */

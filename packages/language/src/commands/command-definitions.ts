@@ -113,6 +113,7 @@ export const commandDefinitions = {
     members: {
       1: [...ofTable, 'add', 'rename', 'drop'],
       3: ['change', 'addReferences', 'dropReferences', 'addChecks', 'dropChecks'],
+      6: ['purge'],
     },
     access: 'custom',
     addsData: true,

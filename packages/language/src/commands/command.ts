@@ -139,6 +139,8 @@ export interface AlterTable extends Idempotent {
   readonly dropReferences?: readonly string[];
   readonly addChecks?: Readonly<Record<string, Where>>;
   readonly dropChecks?: readonly string[];
+  /** Rewrites the rows without the values of dropped columns, as a change of type does. Needs protocol version 6. */
+  readonly purge?: boolean;
 }
 
 export interface DropTable extends Dropping {
@@ -433,7 +435,10 @@ export type CallFailureKind =
   | 'Conflict'
   /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
   | 'NotRun'
-  /** It would add data while the disks are nearly full. Needs protocol version 4. */
+  /**
+   * It would add data while the disks are nearly full. Needs protocol version 4. From version 6, the `result` `heap`
+   * means that a heap is full instead.
+   */
   | 'DiskFull'
   /** An `InvalidCommand` whose `result` is `{ message, fields }` as JSON. Needs protocol version 4. */
   | 'InvalidInput';
@@ -595,6 +600,8 @@ export interface TimerFired {
   readonly runs?: readonly TimerRun[];
   /** The disks are nearly full, so a timer whose commands would add data waits. Ignored before protocol version 4. */
   readonly isGrowthStopped?: true;
+  /** The disks cannot store the first due work, so the command only postpones that. Ignored before protocol version 6. */
+  readonly postponesFirst?: true;
 }
 
 /** One run of a timer's mutation. */

@@ -41,7 +41,7 @@ export type CommandResult =
   | { readonly indexedRows: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
   /** CreateProjection: the groups so far. `$projections` shows the progress of a build. */
   | { readonly groups: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
-  /** AlterTable with `change`, `addReferences` or `addChecks`. `$tables` shows how one that is building ends. */
+  /** AlterTable with `change`, `addReferences`, `addChecks` or `purge`. `$tables` shows how one that is building ends. */
   | { readonly state: 'ready' | 'building' }
   /** Schedule: when the timer is next due, in microseconds since 1970, and whether `ifNotExists` kept a pending one. */
   | { readonly dueAt: number; readonly skipped: boolean }

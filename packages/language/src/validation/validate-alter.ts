@@ -73,6 +73,8 @@ const constraintChecks: Readonly<Record<string, Check>> = {
   dropChecks: checkDropped,
 };
 
+const needsOwnCommand = 'cannot be combined with add, rename or drop; send it as a second AlterTable';
+
 /** Checks the changes of an AlterTable, which must have at least one. */
 export function checkAlterations(value: Unknowns, version: number): Result<Alterations, KernelError> {
   const found: { -readonly [K in keyof Alterations]: Alterations[K] } = {};
@@ -99,10 +101,12 @@ export function checkAlterations(value: Unknowns, version: number): Result<Alter
     const checked = check(value[member], member, version);
     if (!checked.ok) return checked;
     // A violation must leave the whole schema as it was, but columns are added, renamed and dropped at once.
-    if (changesColumns && check !== checkDropped) {
-      return invalid(member, ['rule', 'cannot be combined with add, rename or drop; send it as a second AlterTable']);
-    }
+    if (changesColumns && check !== checkDropped) return invalid(member, ['rule', needsOwnCommand]);
     if (Object.keys(checked.value).length > 0) Object.assign(found, { [member]: checked.value });
   }
+  const { purge = false } = value;
+  if (typeof purge !== 'boolean') return invalid('purge', ['flag', purge]);
+  if (purge && changesColumns) return invalid('purge', ['rule', needsOwnCommand]);
+  if (purge) found.purge = purge;
   return Object.keys(found).length > 0 ? ok(found) : invalid('', ['emptyAlter']);
 }

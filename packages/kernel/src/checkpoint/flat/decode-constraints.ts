@@ -66,7 +66,7 @@ function readAlteration(table: TableState, value: unknown): TableState['alterati
   if (!table.columns.every((column, place) => canBecome(column, columns[place], table.inKey[place] === true)))
     return undefined;
   const altered = readSchema(table, columns, value);
-  return altered && makeAlteration(table, altered, created, filled);
+  return altered && makeAlteration(table, altered, created, value['purges'] === true, filled);
 }
 
 function readFailure(value: unknown): AlterationFailure | null | undefined {

@@ -164,12 +164,15 @@ export function alterTable(draft: Draft, command: AlterTable): Failure {
   if (table.alteration !== null) return tableBusy(table, table.alteration.created);
   const schema = alteredSchema(draft, table, command);
   const altered = schema.ok ? withSchema(table, schema.value, draft.version) : schema;
-  return altered.ok ? alterSchema(draft, table, altered.value, command.addChecks !== undefined) : altered.error;
+  return altered.ok ? alterSchema(draft, table, altered.value, command) : altered.error;
 }
 
 export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
   const failure = alterTable(draft, command);
-  if (failure === undefined && (command.change ?? command.addReferences ?? command.addChecks) !== undefined) {
+  if (
+    failure === undefined &&
+    (command.change ?? command.addReferences ?? command.addChecks ?? command.purge) !== undefined
+  ) {
     draft.context.result = { state: draft.table(command.tenantId, command.table)?.alteration ? 'building' : 'ready' };
   }
   return failure;

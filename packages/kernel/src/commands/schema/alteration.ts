@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { alterationBytesPerRow, type KernelError, schemaBytesMax } from '@kimberlite/language';
+import { alterationBytesPerRow, type AlterTable, type KernelError, schemaBytesMax } from '@kimberlite/language';
 import { Digest, namedKey, type RowView } from '@kimberlite/language/packed';
 import { canonicalJson, toJson } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';
@@ -97,11 +97,16 @@ function needsScan(draft: Draft, table: TableState, alteration: Alteration): boo
 }
 
 /** Changes the schema at once, or starts to. `altered` is the table with that schema. */
-export function alterSchema(draft: Draft, table: TableState, altered: TableState, addsChecks: boolean): Failure {
+export function alterSchema(
+  draft: Draft,
+  table: TableState,
+  altered: TableState,
+  { addChecks, purge = false }: AlterTable,
+): Failure {
   const tooLarge = sizeProblem(draft, table, altered);
   if (tooLarge !== undefined) return tooLarge;
-  const alteration = makeAlteration(table, altered, draft.position);
-  if (!addsChecks && !needsScan(draft, table, alteration))
+  const alteration = makeAlteration(table, altered, draft.position, purge);
+  if (addChecks === undefined && !needsScan(draft, table, alteration))
     return replaceTable(draft, table, { ...altered, replaced: replacedBy(draft, table, altered) });
   return draft.atomically(() => {
     const failure = replaceTable(draft, table, { ...table, alteration });
