@@ -182,7 +182,7 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
   throw new Error(`no replica stayed primary long enough to be stopped, in ${stopAttemptsMax} attempts`);
 }
 
-/** Well below the shortest silence for which a replica gives up its view. */
+/** The timeout of a status request while the backups are paused. It is well below the shortest silence for which a replica gives up its view. */
 const statusTimeoutMs = 100;
 
 /** Null if the node was no longer the primary, or answered too slowly. */

@@ -27,7 +27,7 @@ interface RunningNode {
 
 /** A supervisor may wait a while before it restarts a node that keeps exiting. */
 const restartMsMax = 120_000;
-/** Nodes of the first releases show only their current hash, so they may never show one op while other clients write. */
+/** How long to look for an op at which all nodes show a hash, before skipping the comparison. Nodes of the first releases show only their current hash, so there may be none while other clients write. */
 const othersWriteMs = 5_000;
 
 /**

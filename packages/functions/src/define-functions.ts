@@ -51,7 +51,7 @@ export interface MutationDefiner<Context, Rejected> {
   use<Returned extends object | void>(
     middleware: ((context: PublicContext<Context>, input: unknown) => Returned) & Synchronous<Returned>,
   ): MutationDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
-  /** The same for a middleware that declares a plain context. */
+  /** Adds a middleware whose declared context excludes visitors. */
   use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
   ): MutationDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
@@ -82,7 +82,7 @@ export interface QueryDefiner<Context, Rejected> {
   use<Returned extends object | void>(
     middleware: ((context: PublicContext<Context>, input: unknown) => Returned) & Synchronous<Returned>,
   ): QueryDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
-  /** The same for a middleware that declares a plain context. */
+  /** Adds a middleware whose declared context excludes visitors. */
   use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
   ): QueryDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;

@@ -370,7 +370,7 @@ export class Host<State> {
   private annotate(message: Message): Message {
     if (message.type === 'prepare-ok') {
       const { type, from, view, op, id, round, checkpoint } = message;
-      // A report changes rarely, and costs more to decode than the rest. If this ack is lost, heartbeats' answers repeat it.
+      // Send each state report in only one ack: it changes rarely, and costs more to decode than the rest. If that ack is lost, the answers to heartbeats repeat the report.
       const report = message.report === this.ackedReport ? null : message.report;
       this.ackedReport = message.report;
       const ack = { type, from, view, op, id, round, checkpoint, report };

@@ -13,7 +13,7 @@ const usedShareMin = 2 / 3;
 /** Small packs are merged above this count. Otherwise each base would add one that stays until its data is replaced. */
 const smallPacksMax = 16;
 const smallPackBytes = packBytesMax / 32;
-/** Thirty days. Deleted rows must not stay forever in a pack that rarely changes. */
+/** Every thirty days, a base shares only the packs that it uses in full. Deleted rows could otherwise stay forever in a pack that rarely changes. */
 const purgeEveryMicros = 30 * 86_400_000_000;
 
 /** The bytes that a base uses in each pack. */

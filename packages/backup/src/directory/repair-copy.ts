@@ -6,10 +6,7 @@ import { nodeCrc32, nodeHasher, openDataDirectory } from '@kimberlite/node';
 import { completed } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
 
-/**
- * The second pass clears what the first one's repairs have made unused. The log is closed in between, because only that
- * waits for every repair to be written.
- */
+/** The number of repair passes. The second pass clears what the first one's repairs have made unused. The log is closed in between, because only that waits for every repair to be written. */
 const passes = 2;
 
 /**

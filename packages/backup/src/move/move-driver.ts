@@ -17,7 +17,7 @@ import { type Client, moveRecord } from './move-cluster.ts';
 import type { TenantParts } from './tenant-parts.ts';
 import type { Throttle } from './throttle.ts';
 
-/** Covers a failover. The mover then repeats the step or reads the records again. */
+/** The timeout of one call to a cluster, which covers a failover. After it, the mover repeats the step or reads the records again. */
 const callTimeoutMs = 10_000;
 /** The command gives up on a cluster after this long, unless it is switching. */
 const silenceMsMax = 300_000;

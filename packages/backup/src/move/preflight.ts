@@ -15,7 +15,7 @@ import { Sources } from '../network/sources.ts';
 import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
 import { type MoveCluster, moveRecord, tenantSize } from './move-cluster.ts';
 
-/** Covers a failover. */
+/** How long to wait for the nodes to answer. It covers a failover. */
 const profileWaitMs = 5000;
 
 interface Redirect {

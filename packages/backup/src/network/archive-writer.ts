@@ -24,7 +24,7 @@ import {
 import { removeDataFiles } from '../archive/claim-directory.ts';
 import { LocalFiles } from '../archive/local-files.ts';
 
-/** Bounds what pruning copies, and what a replay reads before it reaches its base. */
+/** The size at which a new log file is started. It bounds what pruning copies, and what a replay reads before it reaches its base. */
 const logFileBytesMax = 67_108_864;
 /**
  * How often the catalog is saved. It may lag behind the last log file, because a reader finds that file's later ops by

@@ -26,7 +26,7 @@ import { fetchSegments } from './fetch-segments.ts';
 import { requestFrames, SourceError, type SourceNode } from './node-requests.ts';
 import { Trimmed } from './sources.ts';
 
-/** If the nodes drop a checkpoint, its download moves on to the next one, and keeps the segments that it has. */
+/** The most checkpoints that one download tries. If the nodes drop a checkpoint, its download moves on to the next one, and keeps the segments that it has. */
 const attemptsMax = 5;
 const pollMs = 20;
 

@@ -27,7 +27,7 @@ const dayMs = 86_400_000;
 const retainMsDefault = 7 * dayMs;
 const uploadEveryMsDefault = 1000;
 const pruneEveryMsMax = 600_000;
-/** A base that failed is not downloaded again at once. */
+/** The longest pause before a base that has failed is downloaded again. */
 const baseRetryMsMax = 60_000;
 const baseRetryMs = ({ baseEveryMs }: Following): number => Math.min(baseEveryMs, baseRetryMsMax);
 /** The pause after the disk was full. It is long, because the next attempt downloads as much again. */

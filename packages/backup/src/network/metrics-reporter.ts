@@ -11,7 +11,7 @@ import type { Sources } from './sources.ts';
 /** The interval between reports. It is long because each report adds a line to a node's audit log. */
 export const reportEveryMs = 30_000;
 const pollMs = 250;
-/** Under load it reports after this much log, so that the nodes hold only a file or two for it. */
+/** Under load, the archiver also reports after this much log, so that the nodes hold only a file or two for it. */
 const reportEvery = { ops: 8192, bytes: 33_554_432 } as const;
 /** How long an archiver that is ending waits for a node. */
 export const lastReportMsMax = 1000;
@@ -50,7 +50,7 @@ export class MetricsReporter {
     this.sources = sources;
   }
 
-  /** Ops that cannot be restored are no success: those without a base, and all after a failed verification. */
+  /** Records that the archive has caught up, unless its newest ops cannot be restored: they have no base, or a verification has failed. */
   noteCurrent(): void {
     if (hasBase(this.writer.range) && !this.writer.catalog.isUnverified) this.currentAtMs = performance.now();
   }

@@ -79,7 +79,7 @@ export class Standby {
       last = { pulse, atMs, silentMs };
       const isOwn = this.noteWriter(head);
       if (silentMs < limitMs / 2) continue;
-      // After an outage of the cluster, the holder has half of the time to resume. A spool is uploaded even without the cluster.
+      // While the cluster cannot be reached, stay at half of the timeout, so that the holder has the other half to resume afterwards. If the last writer's spool is on this host, take over anyway: it can be uploaded without the cluster.
       if (!isOwn && !(await this.canFetch(signal))) last.silentMs = limitMs / 2;
       else if (silentMs >= limitMs) return { holder, timeoutMs, pulse };
     }
@@ -143,7 +143,7 @@ export class Standby {
 
   /** The reports also show this archiver's token to the nodes, which warn before it expires. */
   private async keepReporting(signal: AbortSignal): Promise<never> {
-    // A report without a problem says that it could take over.
+    // Wait for the first read of the store, because a report without a problem claims that this standby could take over.
     while (!this.hasRead && this.problem === undefined) await sleep(firstReadPollMs, undefined, { signal });
     for (;;) {
       await this.findNodes();

@@ -5,7 +5,7 @@ import { nameOf, statusOf } from './s3-requests.ts';
 // In a bucket with versioning, each deletion leaves the object and adds a delete marker. A backup does not delete versions
 // itself, because that would undo the protection for which versioning is turned on.
 
-/** The check is only advice, so it is tried once. */
+/** The timeout of the check. It only produces advice, so it is not retried. */
 const answerMsMax = 5000;
 
 /** Whether a rule applies to every object under the prefix. */

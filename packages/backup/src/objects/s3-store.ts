@@ -25,7 +25,7 @@ import { nameOf, type Request, retrying, statusOf } from './s3-requests.ts';
 const partBytes = 8_388_608;
 /** S3 allows 10,000 parts. The rest is for an object that is larger than expected. */
 const partsPlanned = 9000;
-/** A failed upload is aborted at once if the store answers, and otherwise by `abortWrites`. */
+/** How long to try to abort a failed upload. If the store does not answer, `abortWrites` cleans up later. */
 const abortMsMax = 2000;
 
 /**

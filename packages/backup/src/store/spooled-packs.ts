@@ -10,7 +10,7 @@ import type { Spool } from './spool.ts';
 
 /** How often a stored pack is read back and checked, because all later bases may depend on it. The modification time of its local copy records the last check. */
 const checkEveryMs = 7 * 86_400_000;
-/** A new base may have grown by this factor, and may share nothing. */
+/** The spool needs space for a new base of this many times the last one's size, since it may have grown and may share no pack. */
 const growthMax = 1.25;
 
 async function isIntact(files: ArchiveFiles, pack: Pack): Promise<boolean> {

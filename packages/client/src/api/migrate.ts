@@ -87,7 +87,7 @@ async function readReplaced(migrating: Migrating): Promise<Row[]> {
   }
 }
 
-/** The log is read before and after the system tables, because a plan needs both from the same stage of a migration. */
+/** Reads the system tables and the migration log. The log is read before and after them, because a plan needs both from the same stage of a migration. */
 export async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
   const read = (table: string): Promise<Row[]> => readAll(migrating, table);
   const stageOf = (log: readonly Entry[]): string =>
@@ -233,10 +233,7 @@ export interface Survey {
 const indexesCreatedBy = ({ works }: Stage): string[] =>
   works.flatMap((work) => (work.kind === 'command' && work.command.type === 'CreateIndex' ? work.command.index : []));
 
-/**
- * Needs no lock: a command that creates something fails if its target exists, and other work is claimed in the log. A client
- * that loses a race plans again, and so compares the winner's change with its own definition.
- */
+/** Migrates one tenant. It needs no lock: a command that creates something fails if its target exists, and other work is claimed in the migration log. A client that loses a race plans again, and so compares the winner's change with its own definition. */
 export class TenantMigration {
   private readonly goal: Goal;
   private readonly migrating: Migrating;

@@ -53,7 +53,7 @@ async function untilStalled(migrating: Migrating, key: EntryKey): Promise<Entry 
   return entry;
 }
 
-/** Of several clients, the one whose batch commits first continues. Returns false if another has finished the step. */
+/** Runs a backfill from its recorded progress. Of several clients, the one whose batch commits first continues. Returns false if another has finished the step. */
 async function runBackfill(
   migrating: Migrating,
   key: EntryKey,

@@ -19,7 +19,7 @@ export function targetOf(database: Executor, tenantId: number, table: string | T
   return { database, tenantId, name: table.name, mapping: mappingOf(database, table) };
 }
 
-/** A transaction asks for its tables' mappings on every call. */
+/** Caches the mapping of each definition, because a transaction asks for those of its tables on every call. */
 const mappings = new WeakMap<Executor, WeakMap<TableDefinition, ClientMapping>>();
 
 function mappingOf(database: Executor, table: TableDefinition): ClientMapping {

@@ -403,7 +403,7 @@ export class Tenant {
     return Object.assign(done, done.result) as WriteResult as Done;
   }
 
-  /** Callers replace a missing name with an empty one, which is rejected. Without a name, this would watch all tables. */
+  /** Subscribes to a topic or an inbox. Without either name it would watch all tables, so callers replace a missing name with an empty one, which is rejected. */
   private listen<M>(
     source: { readonly topic?: string; readonly inbox?: string },
     options?: WatchOptions,

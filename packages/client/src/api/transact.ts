@@ -73,10 +73,7 @@ function replayed({ result = {} }: WriteResult): unknown {
   throw new KimberliteError({ code: 'TenantNotFound', message, retryable: false, outcome: 'unknown' });
 }
 
-/**
- * A repeated call sees the first call's writes, and may throw because of them. So the key's outcome, if it has one, replaces
- * the error. The command that asks for it ends in a conflict, which is not remembered.
- */
+/** After a callback has thrown, returns the outcome that its idempotency key already has, or else rethrows. A repeated call sees the first call's writes, and may throw because of them. The lookup is a command that ends in a conflict, so it stores no outcome itself. */
 async function recall(call: Call, thrown: unknown): Promise<Ended> {
   const { tenantId, options, leftMs } = call;
   if (options.idempotencyKey === undefined || leftMs() === 0) throw thrown;

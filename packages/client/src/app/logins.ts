@@ -124,7 +124,7 @@ export class Logins {
     try {
       token = await (source as SessionToken)();
     } catch (error) {
-      // The results of a revoked token must go, even if the function cannot say who the user is now.
+      // Drop the results that were read with a revoked token, even if the token function cannot say who the user is now.
       if (login === this.current && login.identity && tokens.isSignedOut) this.#changed({ ...login });
       throw error;
     }
@@ -162,7 +162,7 @@ export class Logins {
     return token;
   }
 
-  /** A token that still works is kept, because a function may also return null for a failed request. */
+  /** Handles null from the token function. A token that still works is kept, because a function may also return null for a failed request. */
   #signOut(login: Login, source: Token): void {
     const { tokens, identity } = login;
     if (identity === null || tokens.current() !== null) return;

@@ -1,7 +1,7 @@
 import type { CallResult } from '../session/session-types.ts';
 import { sleep } from '../transport/timers.ts';
 
-/** Far longer than an op usually takes to commit. */
+/** How long a read at a recent time is retried, which is far longer than an op usually takes to commit. */
 const waitMsMax = 1_000;
 const pollMs = 20;
 

@@ -13,7 +13,7 @@ const isUndefined = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
     ? 'ifVersion' in given && given['ifVersion'] === undefined
     : 'version' in given && given['version'] === undefined;
 
-/** 1973 in microseconds. A current time in milliseconds is far below it, and would expire the row at once. */
+/** The lowest accepted `expiresAt`, which is in 1973. It catches a time that was given in milliseconds by mistake, and would expire the row at once. */
 const expiresAtMin = 100_000_000_000_000;
 
 function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | null {
@@ -45,7 +45,7 @@ const mistakeInParts = ({ if: conditions, commands }: Members): string | null =>
  */
 const writeOptions: readonly string[] = ['ifVersion', 'idempotencyKey', 'ttlMs', 'expiresAt', 'timeoutMs', 'signal'];
 
-/** Tables move these into the command. If the command has no such field, the option would be silently ignored. */
+/** The options that a table moves into its command. One that the command lacks is an error, because it would otherwise be silently ignored. */
 const rowOptions: readonly string[] = ['ifVersion', 'ttlMs', 'expiresAt'];
 
 /** Returns a failure for an option that the call would ignore, or null. */

@@ -24,7 +24,7 @@ export interface Loaded {
 
 type Insert = (rows: readonly object[], options: WriteOptions) => Promise<WriteResult>;
 
-/** The primary commits a batch of this size together with other clients' writes. */
+/** The most rows in a batch: few enough that the primary commits it together with other clients' writes. */
 const batchRowsMax = 1_000;
 const batchBytesMax = requestBodyBytesMax / 2;
 /** The most that a value takes in a request, apart from its text or its members. */

@@ -29,7 +29,7 @@ export type JsonCallReport =
     }
   | { readonly ok: false; readonly error: JsonCallError; readonly position?: number };
 
-/** A bigint is always text, so that a member's JSON type does not depend on its value. */
+/** Converts a value to plain JSON. A bigint is always text, so that a member's JSON type does not depend on its value. */
 function plain(value: unknown): JsonValue {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value : null;

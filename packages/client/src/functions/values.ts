@@ -6,7 +6,7 @@ import { preciseDate, restUsOf } from '../calls/dates.ts';
 // so is an object that has a member named `$`. The empty text stands for `undefined`. Timers store this text, so it is a format.
 // A Date's microseconds are a third member, `us`, which the SDKs and nodes of 0.3.0 ignore.
 
-/** Ends the walk of a value that contains itself. */
+/** The deepest nesting that is encoded. It also catches a value that contains itself. */
 const depthMax = 64;
 /** Bytes that become text in one call: its arguments are on the stack. */
 const chunkBytes = 4_096;

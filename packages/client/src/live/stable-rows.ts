@@ -20,7 +20,7 @@ class Level {
     this.related = relations.flatMap(([name, member]) => (member === undefined ? [] : [[name, new Level(member)]]));
   }
 
-  /** Equal rows of one list stay distinct objects. */
+  /** Replaces each unchanged row with its object from the previous result. Equal rows of one list stay distinct objects. */
   keepRows(fresh: readonly unknown[]): unknown[] {
     const occurrences = new Map<string, number>();
     return fresh.map((row) => {

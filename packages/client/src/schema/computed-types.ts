@@ -26,7 +26,7 @@ type ColumnTags<Column> = 'json' extends ([Column] extends [never] ? 'json' : Ty
       | (Column extends { readonly mayBeInt: true } ? 'number' : TypeOf<Column>)
       | (null extends NullOf<Column> ? 'null' : never);
 
-/** JSON of another kind is read as null. */
+/** Whether an operand can make the result null. A JSON operand can, because a value of an unexpected kind is read as null. */
 type NullIn<T> = T extends 'null' | 'json' ? 'null' : never;
 
 type NumberOf<T> = 'decimal' extends T

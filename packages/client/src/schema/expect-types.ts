@@ -10,7 +10,7 @@ import type { TableLayout } from './table-layout.ts';
 type Members = Readonly<Record<string, unknown>>;
 type Use = keyof Compatible;
 
-/** Well above the relations that validation accepts. It ends the walk of a `with` that contains itself. */
+/** The most levels of a `with` that are visited, well above what validation accepts. It stops at a `with` that contains itself. */
 const visitedLevelsMax = 256;
 
 const none: readonly unknown[] = [];

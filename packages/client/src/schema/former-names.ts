@@ -97,10 +97,7 @@ const misfits = ({ columns }: TableDefinition, { toStored, unused }: Naming, sto
     return unused.has(name) || (type !== defined && !conversions[defined]?.includes(type as ColumnType));
   }).length;
 
-/**
- * A module that lacks a step is older than it, unless its `version` shows that it has removed the step. The step's own version
- * shows nothing, because its author may not have raised it. The module is then older if it lacks a renamed column.
- */
+/** Whether a module is older than a rename. It is if it lacks the step, unless a higher `version` shows that it has removed the step. An equal version shows nothing, because the step's author may not have raised it: the module is then older if it lacks a renamed column. */
 function predates(
   { steps, version }: ExportedSchema,
   rename: RecordedRename,

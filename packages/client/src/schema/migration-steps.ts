@@ -85,7 +85,7 @@ function actionProblem(step: MigrationStep): string | null {
   } else if (!isRecord(given) || Object.keys(given).length === 0 || Object.values(given).includes(undefined)) {
     return `${action} must be an object that has a value for each of its columns`;
   }
-  // After a crash, the schema must show whether the rename happened, which a swap would hide.
+  // Refuse a step that swaps names. After a crash, the schema would not show whether the swap had happened.
   if (step.rename !== undefined && !isNames(Object.entries(step.rename).flat())) {
     return 'rename must map each name to a new one, and use no name twice; split it into several steps';
   }

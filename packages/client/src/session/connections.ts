@@ -74,7 +74,7 @@ export class Connections {
   readonly #emit: (output: SessionOutput) => void;
   readonly #pacing: DialPacing;
   #nextNumber: number;
-  /** A session with a scout gets a tick every few milliseconds. */
+  /** Detects stalls of this process. A session with a scout gets a tick every few milliseconds, so a longer gap is one. */
   readonly #stalls = new StallDetector(stallMs);
   /** Connections replaced for being silent since a request was last answered quickly. */
   #silences = 0;

@@ -75,10 +75,7 @@ export function onRefused(
   failOnFullDisk(state, refusal, request, nowMs);
 }
 
-/**
- * A write waits while another replica may still take over. After that it fails if it certainly was not admitted, so
- * that later calls, above all reads, do not wait for disk space.
- */
+/** Handles a refusal for a full disk. A write waits while another replica may still take over. After that it fails if it certainly was not admitted, so that later calls, above all reads, do not wait for disk space. */
 function failOnFullDisk(state: SessionState, refusal: Refusal, request: Request | undefined, nowMs: number): void {
   if (!state.refusals.diskStaysFull(refusal, nowMs)) return;
   if (request !== undefined && !certainlyNotAdmitted(request)) return;

@@ -5,7 +5,7 @@ const fading = 0.95;
 
 /** A connection for watches and live queries. */
 export class WatchLink extends MeasuredLink {
-  /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
+  /** If set, the reason to drop this connection once the current frame has been handled. Dropping it at each ended watch would take a reconnect per watch. */
   declare leaveFor?: string;
   /** The tenants whose watches were handed over from this connection. */
   readonly left = new Set<number>();

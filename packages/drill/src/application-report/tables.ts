@@ -124,9 +124,9 @@ export function tablesOf({ invariants, calls, live, work }: ApplicationReport): 
 export const describeRun = ({ file, users, seed, release }: ApplicationReport): string =>
   listed(file, counted(users, 'user'), `seed ${seed}`, `release ${release}`);
 
-/** A long drill may have many faults and failovers between the first related call and the violation. */
+/** The most faults and failovers that are shown before a violation. A long drill may have many. */
 const eventsShownMax = 4;
-/** The drill polls for views, so a new primary may answer calls before it is seen. */
+/** How much later than it happened a failover may be recorded. The drill polls for views, so a new primary may answer calls before it is seen. */
 const sightingDelayMs = 250;
 
 interface ClusterEvent {

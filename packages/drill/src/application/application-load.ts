@@ -71,7 +71,7 @@ export class ApplicationLoad {
     if (ledger.answered === 0) throw new WorkloadError(ledger.whyIdle() ?? '');
   }
 
-  /** Lets the users meet a fault. It does not throw for the module, because the repair must follow. */
+  /** Lets the users act while a fault is in force. An error of the workload module is not thrown here, because the fault must still be repaired. */
   async actDuringFault(): Promise<void> {
     await this.answers(answersMsMax);
   }

@@ -13,7 +13,7 @@ import { roundsDefault } from '../index.ts';
 import { probeEveryMs } from '../probe.ts';
 import { aboutOf, type DrillFlags, type DrillName, rateOf } from './flags.ts';
 
-/** A healthy node can lag for a moment. */
+/** How long to wait for the cluster to be healthy, because even a healthy node can lag for a moment. */
 const healthMsMax = 5000;
 
 export const faultsOf = (names: readonly DrillName[]): readonly HostFault[] =>

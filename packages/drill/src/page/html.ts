@@ -13,7 +13,7 @@ export class Html {
 
 export type Content = Html | string | number | null | readonly Content[];
 
-/** A problem may quote every node's status. The terminal and `--json` have the full text. */
+/** Longer texts are cut, because a problem may quote every node's status. The terminal and `--json` have the full text. */
 const textCharactersMax = 4_000;
 
 function markupOf(content: Content): string {

@@ -47,7 +47,7 @@ export interface Timeline extends Span {
   readonly errors: readonly ErrorCount[];
 }
 
-/** About four pixels each on a desktop, and one on a phone. */
+/** The most intervals in a timeline. Each is about four pixels wide on a desktop, and one on a phone. */
 export const bucketsMax = 240;
 const bucketMsMin = 50;
 /** A bucket with less load than this has too few calls for a rate. */

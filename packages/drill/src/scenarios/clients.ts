@@ -49,7 +49,7 @@ export const reconnectStorm: RiggedInject = async (stage) => {
 /** The number of flooding sessions. Together they send four times as many requests as the primary can queue. */
 const flooders = (4 * requestQueueMax) / sessionWindowMax;
 const burstsMin = 3;
-/** Bounds the history, which the verdict holds in memory. */
+/** Bursts stop after this many once a request has been refused. That bounds the history, which is checked in memory. */
 const burstsMax = 8;
 /** A cluster may drain its queue as fast as one process fills it. Each burst without a refusal slows its syncs by this. */
 const syncDelayStepMs = 200;

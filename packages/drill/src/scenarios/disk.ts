@@ -8,9 +8,9 @@ import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 // Faults of the primary's disk.
 
 const syncDelayMs = 500;
-/** A cache miss on a slow network volume. */
+/** The delay of each read, like that of a cache miss on a slow network volume. */
 const readDelayMs = 2;
-/** Several delayed syncs in a row, however quickly the clients make progress. */
+/** The least time that the disk stays slow. It covers several delayed syncs in a row, however quickly the clients make progress. */
 const slowMsMin = 4 * syncDelayMs;
 
 export const slowDisk: RiggedInject = async (stage) => {

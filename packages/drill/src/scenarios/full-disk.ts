@@ -9,7 +9,7 @@ const ballast = 'x'.repeat(250_000);
 /** Overwrites of one row between two looks at the node. */
 const ballastWrites = 4;
 
-/** The load's watchers follow their whole tenant, so the rows that fill the disks have their own. */
+/** The rows that fill the disks have a tenant of their own, because the load's watchers follow every change in the load's tenant. */
 const tenantId = 1_000_001;
 /** Each volume is this much larger than the fullest data directory. The rows then take well over the space that stays free. */
 const addedBytes = 640 * 2 ** 20;
@@ -17,7 +17,7 @@ const addedBytes = 640 * 2 ** 20;
 const kinds = { all: 4, deleted: 2 } as const;
 const rowsPerInsert = 400;
 const text = 'x'.repeat(2_000);
-/** A first refusal can end by itself, when a checkpoint has freed the log. */
+/** The disks count as full after this many refusals in a row. A first refusal can end by itself, when a checkpoint has freed the log. */
 const refusalsInARow = 8;
 const patient = { timeoutMs: answerMsMax } as const;
 

@@ -17,7 +17,7 @@ export const steadyView: Setup = { settings: { failureTimeoutMs: 1_000 } };
 const markMs = 2_000;
 /** Long enough for a failure timeout and a view change. */
 const electionMs = 3_000;
-/** A paused process may still be finishing a call to the file system. */
+/** How long to wait after pausing a node, which may still be finishing a call to the file system. */
 const pauseMs = 200;
 const attemptsMax = 5;
 

@@ -15,7 +15,7 @@ const downloadsAtOnce = 102;
 /** A download pauses after each of its first chunks, and is then abandoned. */
 const slowReads = { count: 4, pauseMs: 250 } as const;
 const downloadsMs = 2000;
-/** Between two visits of one kind, so that two cores carry the load. */
+/** The pause between two visits of one kind, which keeps the load within what two cores can carry. */
 const pauseMs = 250;
 
 const pipeline: Visit = async (rig, replica, localAddress) => {

@@ -4,7 +4,7 @@ import type { Setup } from '../rig/rig.ts';
 import { hostsIn } from './confine-network.ts';
 import { applicationPreload } from './repeat-preload.ts';
 
-/** The drill's own load has tenant 1. */
+/** The application's tenant on a scratch cluster. The drill's own load has tenant 1. */
 export const scratchTenantId = 2;
 
 const unsuited: Readonly<Record<string, string>> = {

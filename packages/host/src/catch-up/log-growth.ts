@@ -1,4 +1,4 @@
-/** At the monitors' interval these span 17 minutes. Beyond that, the older ones are thinned out. */
+/** The most samples that are kept, which span 17 minutes at the monitors' interval. Beyond that, the older ones are thinned out. */
 const samplesMax = 4096;
 
 interface Sample {

@@ -1,9 +1,9 @@
 import { type Caller, callerFields } from '@kimberlite/base';
 import type { Ports } from '../context/ports.ts';
 
-// Per caller and second, so that one caller can neither flood the log nor hide another's entries.
+// The most denials that are logged per caller and second, so that one caller can neither flood the log nor hide another's entries.
 const denialsMax = 20;
-/** Does not apply to an admin of all tenants. */
+/** The most commands that are logged per caller and second. An admin of all tenants has no limit. */
 const commandsMax = 200;
 /** Anyone can be a visitor, so all of them share one count, which lasts a minute. */
 const visitorsKey = 'visitors';

@@ -17,7 +17,7 @@ interface Connection {
   outcomes: Map<RequestNumber, SessionNumber> | null;
 }
 
-/** A quarter of the default `clientQueueBytes`, at which a node disconnects the client. */
+/** The default limit on a client's unread query results: a quarter of the default `clientQueueBytes`, at which a node disconnects the client. */
 const answerBytesMaxDefault = 16_777_216;
 
 /**

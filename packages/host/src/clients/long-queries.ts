@@ -1,7 +1,7 @@
 import type { ClientId } from '@kimberlite/base';
 import { clientsWithRunningQueries, type Event, type Replica } from '@kimberlite/vsr';
 
-/** Well below the client's timeout for a silent node (`silenceMs`). */
+/** The interval between keep-alives, well below the client's timeout for a silent node (`silenceMs`). */
 const intervalUs = 100_000;
 
 export interface LongQueriesOptions {

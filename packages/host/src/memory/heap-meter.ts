@@ -88,7 +88,7 @@ export class HeapMeter<State> implements Meter<State> {
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */
   read(replica: Replica<State>): number {
     this.smallest = smallestLimit(replica, this.options.heap.limitBytes, this.options.peerLimits);
-    // New garbage must not cause the refusal of a request that fits the last measurement.
+    // Reuse the last measurement while no op has been applied, so that new garbage does not cause the refusal of a request that fits.
     const isUnchanged = replica.applied === this.last.applied && replica.now <= this.last.expiresUs;
     const usedBytes = isUnchanged ? this.last.liveBytes : this.options.heap.usedBytes() + this.pending.bytes(replica);
     if (usedBytes < this.fullBytes) this.isFull = false;

@@ -11,7 +11,7 @@ import { PendingEstimate } from './pending-estimate.ts';
 import { QuorumSpace, type VoterVitals } from './quorum-space.ts';
 import { SpaceCleanup, type SpaceCleanupOptions } from './space-cleanup.ts';
 
-/** What admitted requests may take of the reserve. It holds the estimate of the largest write. */
+/** How far admitted requests may exceed the spare space. It is enough for the estimate of the largest write. */
 const slackBytes = 16 * mebibyte;
 /** With this much more spare space than data, no request or build can exhaust it, so none is estimated. */
 const ampleBytes = 1024 * mebibyte;
@@ -72,7 +72,7 @@ export class SpaceMeter<State> implements Meter<State> {
 
   growth(state: State, request: ClientRequest): RequestGrowth {
     const { bytes, keepsSize, isCall } = this.options.model.budgetGrowth(state, request);
-    // A mutation may only delete, so the primary judges it after its run.
+    // Let every mutation through, because it might only delete. The primary checks its growth after running it.
     return { bytes, keepsSize: (index) => isCall?.(index) === true || keepsSize(index) };
   }
 

@@ -6,7 +6,7 @@ import type { ConnectionId } from '../context/ports.ts';
 export interface Watch<State> {
   readonly connection: ConnectionId;
   readonly number: number;
-  /** Watches with the same filter share their batches. It is the checksum of the filter, or the reader of a live call. */
+  /** The key by which watches share their batches: the checksum of the filter, or the reader of a live call. */
   filter: Checksum | ChangeReader<State>;
   /** Set if the watch follows a query or a query function. It is then sent results instead of changes. */
   readonly call: LiveCall<State> | null;

@@ -115,10 +115,7 @@ export class NodeActions {
     await Promise.all([this.runs.stop(graceMs), this.port.stop()]);
   }
 
-  /**
-   * The runs whose process a module's started actions share, or null. A module without an edition may pass data from a started action
-   * to a route in a variable, so its default keeps them together.
-   */
+  /** Returns the routes' runs if the module's started actions share their process, or null if they get their own. A module without an edition shares by default, because it may pass data from a started action to a route in a variable. */
   private sharedWith(functions: object): ActionRuns | null {
     const byEdition = editionHas(functions, 'own-actions-process') ? 'own' : 'shared';
     return (this.options.config.startedActionsProcess ?? byEdition) === 'own' ? null : this.runs;

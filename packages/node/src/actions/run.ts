@@ -42,7 +42,7 @@ export interface RunRequest {
   readonly finishesSignOut?: boolean;
 }
 
-/** A class, because V8 may come to allocate a literal in the old generation, where each run would keep its whole request alive. */
+/** The node's record of one run. It is a class, because V8 may come to allocate a literal in the old generation, where each run would keep its whole request alive. */
 export class Run implements RunRequest {
   readonly id: number;
   readonly resolve: (end: RunEnd) => void;

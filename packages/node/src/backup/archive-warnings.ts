@@ -3,7 +3,7 @@ import type { StatusWarning } from '@kimberlite/wire';
 import { type BackupRecords, isPresent, type KnownArchive, type KnownArchiver } from '../storage/backup-records.ts';
 import { readOps, trustedSource } from './source.ts';
 
-/** An archiver reports every 30 seconds, and a node that does not answer delays it by a few more. */
+/** How long an archiver may be silent before it counts as late. An archiver reports every 30 seconds, and a node that does not answer delays it by a few more. */
 const silenceMsMax = 50_000;
 /** The further time that a standby gets to take over and report. */
 const takeoverMsMax = 40_000;

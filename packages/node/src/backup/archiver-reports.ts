@@ -2,7 +2,7 @@ import type { StatusRow } from '@kimberlite/wire';
 import { type BackupRecords, isPresent, type KnownArchive } from '../storage/backup-records.ts';
 import { archiveName, locationLengthMax, problemLengthMax, type Report } from './protocol.ts';
 
-/** The threshold of the alert KimberliteArchiveBehind. */
+/** How far an archive may lag before a warning. It equals the threshold of the alert KimberliteArchiveBehind. */
 const lagMsMax = 300_000;
 
 export const reportNumbers = [

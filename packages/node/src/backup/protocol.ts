@@ -139,7 +139,7 @@ export interface Report extends Partial<ArchiveName> {
   readonly verifiedAgeMs?: number;
   /** What that verification found. */
   readonly damage?: string | undefined;
-  /** What a restore drill has measured that has just passed. */
+  /** The measurements of a restore drill that has just passed. */
   readonly recoveryMs?: number;
   readonly lossMs?: number;
 }

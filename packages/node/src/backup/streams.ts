@@ -20,7 +20,7 @@ const busyPollMs = 25;
 const idlePollMs = 100;
 /** An idle stream repeats its progress this often, so that the caller can distinguish it from a stalled node. */
 const repeatMs = 1000;
-/** Reads share the disk's threads with log writes. This also bounds the memory of a stream. */
+/** The most segments that a stream reads at once, which also bounds its memory. Reads share the disk's threads with log writes. */
 const segmentsAtOnceMax = 8;
 
 /** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */

@@ -260,7 +260,7 @@ export class ClientNetwork implements Clients {
     return { address: this.options.visitors.addressOf(request), publicEndpoint };
   }
 
-  /** Returns whether to log it too. Refusals with equal `text` count as repeats. */
+  /** Counts a refusal, and returns whether to log it too. Refusals with equal `text` count as repeats. */
   private countRefusal(reason: string, text = ''): boolean {
     this.options.metrics.countReason('client_refusals_total', reason);
     const throttle = this.throttles.get(reason) ?? new LogThrottle();

@@ -10,7 +10,7 @@ import type { LoadedConfig, NodeConfig } from './config.ts';
 /** Reads the configuration again, from the sources that the node started with. */
 export type RereadConfig = () => Result<LoadedConfig, readonly ConfigProblem[]>;
 
-/** Clients refuse a status row with a long text. */
+/** A problem's text is cut to this size, because clients refuse a status row with a long text. */
 const problemBytesMax = 2000;
 
 const subjectLimitsOf = (config: NodeConfig): SubjectLimits => ({

@@ -87,6 +87,6 @@ export function exposures(config: NodeConfig): ReadonlyMap<string, ConfigProblem
   return warnings;
 }
 
-/** An admin port that was opened for probes and metrics must not give away data that the client port keeps local. */
+/** Whether to withhold data from this remote caller. An admin port that was opened for probes and metrics must not give away data that the client port keeps local. */
 export const keepsDataFrom = (config: NodeConfig, remoteAddress = ''): boolean =>
   authModeOf(config) !== 'require' && isLoopback(config.client.host) && !isLoopback(remoteAddress);

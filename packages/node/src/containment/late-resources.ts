@@ -37,9 +37,9 @@ function finishTimers({ report }: LateResourceOptions): void {
 }
 
 function postpone(options: LateResourceOptions, task: Task, run: () => void, restore?: () => void): boolean {
-  // As the node's own code, this cannot be terminated halfway.
+  // Run this as the node's own code, so that it cannot be terminated halfway.
   return runAs(null, () => {
-    // It keeps the application's `AsyncLocalStorage` context.
+    // Capture the application's `AsyncLocalStorage` context for the postponed callback.
     const context = new AsyncResource('LateCallback');
     const isWaiting = options.budget.postpone(() => context.runInAsyncScope(runInTick, null, task, run));
     if (afterTimers === null) process.nextTick(finishTimers, options);
@@ -54,7 +54,7 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
   const task: Task = { owner: parent.owner, isTimer: true, terminations: 0, lifetime: parent.lifetime };
   const { _onTimeout: callback } = timer;
   const { terminations } = parent;
-  // A callback that sets its next timer and then loops would otherwise go on like an interval.
+  // Also stop a timer if the callback that set it has since been terminated. One that sets its next timer and then loops would otherwise repeat forever.
   const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations !== terminations);
   let isWaiting = false;
   timer[taskKey] = task;
@@ -66,7 +66,7 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();
-    // Node 24 removes the callback of a timer that has fired, after which clearing it would leave no trace.
+    // `restore` puts the timer's callback back while it waits. Node 24 removes it once the timer has fired, and a later `clearTimeout` could then not be detected.
     isWaiting = postpone(options, task, run, restore);
   };
   const restore = (): void => {
@@ -124,9 +124,9 @@ function assign(type: string, resource: Resource, task: Task, options: LateResou
 
 /** Gives a new asynchronous resource to the task that has created it. */
 export function adopt(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
-  // A timer that is refreshed is announced again.
+  // Assign a resource only once. Node calls the async hook again for a timer that is refreshed.
   if (resource[taskKey] === undefined) {
-    // `isShared` reads the stack, which costs more than a timer does.
+    // Call `isShared` only if the answer matters, because it reads the stack, which costs more than creating a timer.
     const outlivesRelease = task.lifetime?.isStoppable === true && isShared(type, adopt, task.lifetime);
     assign(type, resource, outlivesRelease ? { ...task, lifetime: undefined } : task, options);
   }

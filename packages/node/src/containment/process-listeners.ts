@@ -62,7 +62,7 @@ function containAdding(report: Report, endlessMs: number): void {
         call(task, event, () => Reflect.apply(listener, process, args));
       };
       wrappers.add(Object.assign(wrapper, { listener }));
-      // The first listener of a signal creates its handle, which the node's listeners share.
+      // Add the listener as the node's own code. The first listener of a signal creates a handle that the node's listeners share, so the application must not own it.
       runAs(null, () => emitter[adder](event as string, wrapper));
       // The listener may belong to a package that would not add it again.
       if (task.lifetime?.isOfFiles) return process;
@@ -100,7 +100,7 @@ export function containProcessListeners(report: Report, endlessMs: number): void
     if (!stopEvents.includes(event)) return original(event, ...args);
     return applicationListeners(event).map((listener) => listener(...args)).length > 0;
   });
-  // The callback would receive the node's own errors too, in place of the listener that ends the process.
+  // Ignore this method. Its callback would receive the node's own errors too, in place of the listener that ends the process.
   intercept('setUncaughtExceptionCaptureCallback', () => {});
   syncBuiltinESMExports();
 }

@@ -14,7 +14,7 @@ import { watchdog } from './watchdog.ts';
 export const crashFile = 'crashed-functions';
 
 const code = 'function-crashed';
-/** Clients refuse a status row with a long text. */
+/** The list of refused functions is cut to this size, because clients refuse a status row with a long text. */
 const namesBytesMax = 1000;
 
 const lineOf = (hash: string, { name }: Owner): string => `${hash} ${JSON.stringify(name)}`;

@@ -95,11 +95,11 @@ function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetim
   const holder = (): Holder => holderOf(reference.deref() ?? {});
   // Reading a UDP socket's `_handle` is deprecated.
   const isOpen = (): boolean => reference.deref() !== undefined && (type === 'UDPWRAP' || holder()._handle !== null);
-  // Node opens stdout and stderr for the first code that uses them.
+  // Never close stdout or stderr. Node opens them for the first code that uses them, which may be the application's.
   const isActive = (): boolean => isOpen() && !holder()._isStdio;
   const close = (): void => {
     if (!isActive()) return;
-    // A client that reconnects whenever its socket closes would never come to rest.
+    // Silence a socket that was opened after the release had stopped. Otherwise a client that reconnects on every close would loop forever.
     if (isLate) holder().emit = () => false;
     try {
       Reflect.get(holder(), method).apply(holder(), args);
@@ -109,7 +109,7 @@ function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetim
   };
   lifetime.add(reference, { isActive, stop: () => soon(task, close) });
   if (!type.endsWith('SERVERWRAP')) return;
-  // Node creates an accepted connection outside any task.
+  // Node creates an accepted connection outside any task, so give it the task of its server.
   const accept = ({ _handle: accepted }: Holder): void => {
     if (!accepted) return;
     accepted[taskKey] ??= task;
@@ -124,7 +124,7 @@ export function trackResource(type: string, resource: object, task: Task | undef
   if (type !== 'Timeout') return trackHandle(type, resource, task, task.lifetime);
   task.lifetime.add(resource, {
     isActive: () => Reflect.get(resource, '_destroyed') !== true,
-    // A new timer is not yet in Node's lists.
+    // Clear it only in the next tick, because a timer that is just being created is not yet in Node's lists.
     stop: () => soon(task, () => clearTimeout(resource as NodeJS.Timeout)),
   });
 }

@@ -6,10 +6,10 @@ import { z } from 'zod';
 // itself as JSON. Before protocol version 5 it reaches the node's own cluster, by a local socket that a forwarding node proves to its
 // peer. It also finishes an action whose tenant has just moved: it follows with its node's proof, and is trusted for that tenant.
 
-/** Starts each such token, so that text from a user that a relay passes on can never name a caller. */
+/** The secret prefix of the tokens in which this node's relay names a caller. A user does not know it, so a token that the relay only passes on can never name one. */
 export const ownRelayKey = randomBytes(16).toString('hex');
 
-/** By itself, a relay can only ask for the kinds of the functions. */
+/** The rights of a relay's own connection, which allow only asking for the kinds of the functions. */
 export const relayCaller: Caller = {
   role: 'call',
   tenantId: 'all',

@@ -41,13 +41,13 @@ interface Failure {
   readonly mayHaveRun: boolean;
 }
 
-/** Ends a loop of records that point at each other. */
+/** The most clusters that may forward one request, in case their records point at each other. */
 const hopsMax = 8;
 /** The time allowed for connecting, including the TLS handshake. */
 const connectTimeoutMs = 2_000;
 /** How long a request waits for the other cluster to activate the tenant, and the pauses between its attempts. */
 const switchWait = { totalMs: 10_000, firstMs: 20, longestMs: 250 } as const;
-/** Lets the other cluster report a timeout itself. */
+/** Added to a forwarded request's timeout, so that the other cluster can report a timeout itself. */
 const marginMs = 2_000;
 /** An endpoint that has failed is tried last for this long. */
 const avoidMs = 10_000;

@@ -52,9 +52,9 @@ export interface Reloaded {
   readonly files: readonly string[];
 }
 
-/** Must change modules in the same moment as the mutations and queries, which it calls. */
+/** The part of the node that runs actions and routes. It must switch to a new module at the same moment as the mutations and queries that they call. */
 interface Follower {
-  /** A reload waits for it, and fails if it rejects. */
+  /** Gets ready to use a module. A reload waits for this, and fails if it rejects. */
   readonly prepare: (source: FunctionSource) => Promise<void>;
   readonly use: (source: FunctionSource) => void;
   /** Rejects unless the module loads in another process with this environment. */
@@ -65,7 +65,7 @@ interface Follower {
 const loadNotice = { everyMs: 250, pauseMs: 2000 } as const;
 
 const code = 'functions-reload-failed';
-/** A module's error may have any length, and clients refuse a status row with a long text. */
+/** A module's error is cut to this size, because clients refuse a status row with a long text. */
 export const problemBytesMax = 2000;
 
 /** A node's functions: it reloads their module, and reports their runs. */
@@ -168,7 +168,7 @@ export class NodeFunctions {
     return this.warning === null ? [] : [this.warning];
   }
 
-  /** A deployed release runs again as it is. Null without a module. Never rejects. */
+  /** Loads the module again: from its files, or for a deployed release from the same texts. Resolves with null if there is no module, and never rejects. */
   reload(rereadSecrets?: () => SecretsChange | null): Promise<Reloaded | null> {
     return this.inTurn(async () => {
       const secrets = rereadSecrets?.();
@@ -190,7 +190,7 @@ export class NodeFunctions {
       try {
         const source = await this.announcing(() => load(lifetime));
         await this.follower?.prepare(source);
-        // Deploying the release in force again switches nothing, but refuses nothing either: this load may have taken over its jobs.
+        // Deploying the release in force again causes no switch. Still keep what this load has started, because it may have taken over the timers of the running copy.
         const isInForce = 'path' in source && source.hash === this.module?.hash;
         if (isInForce && !editionHas(source.functions, 'stopped-releases')) lifetime.putInForce(false);
         return source;
@@ -223,7 +223,7 @@ export class NodeFunctions {
     return result;
   }
 
-  /** The top level of a large package runs for longer than the failure timeout. */
+  /** Sends pause notices to the peers while `load` runs, because the top level of a large package can outlast the failure timeout. */
   private announcing<T>(load: () => Promise<T>): Promise<T> {
     const announce = (): void => this.mayBlock?.(loadNotice.pauseMs);
     const timer = setInterval(announce, loadNotice.everyMs).unref();
@@ -243,7 +243,7 @@ export class NodeFunctions {
     this.follower?.use(source);
     this.warning = null;
     if (!('path' in source)) return;
-    // The first module may be the one in which the previous process has died.
+    // A reload accepts all functions again. The first load must not, because the previous process may have died in this very module.
     if (!isFirst) this.refusals.clear();
     this.refusals[isFirst ? 'start' : 'watch'](source.hash, [...this.owners.values()]);
     this.refusals.announce();

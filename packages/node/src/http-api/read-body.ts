@@ -150,7 +150,7 @@ export function* parseBody(body: Buffer, acceptsLines: boolean): Steps<Result<un
   return Array.isArray(parsed.value) && parsed.value.length > commandsMax ? err(tooManyCommands()) : parsed;
 }
 
-/** A call to a function has five members, and its input is text. */
+/** A body with more values than this cannot be a call to a function, which has five members and takes its input as text. */
 const callValuesMax = 64;
 
 /** Refuses a large command or query that the role cannot allow, before the cost of validating and encoding it. */

@@ -74,7 +74,7 @@ function find(method: string, url: URL, { actions }: ActionCallers): Result<Targ
   return err({ ...refusal(405, 'WrongUsage', `this path takes only ${allow}`), headers: { allow } });
 }
 
-/** A route comes before the site, unless it begins with `*` or a parameter, and so would hide the site's files. */
+/** Whether a route takes precedence over a file of the site. One that begins with `*` or a parameter does not, or it would hide all the files. */
 const hidesFile = ({ route }: Target): boolean => !/ \/[*:]/.test(route.pattern);
 
 function mayBeFile({ method, headers, socket }: HttpRequest, found: Target | null, options: RoutesOptions): boolean {

@@ -12,7 +12,7 @@ import type { OrderInput, OrderStep } from './order-thread.ts';
 // The thread that makes one attempt at an order. The node ends it at a deadline, and decides when to try again.
 
 const requestTimeoutMs = 30_000;
-/** Far more than a chain of certificates. */
+/** The size limit of the CA's responses, far above that of a chain of certificates. */
 const responseBytesMax = 131_072;
 const pollMs = { first: 250, max: 5000 } as const;
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 
 // Records hold private keys, so they are no part of the replicated state, which tokens and backups can read.
 
-/** Enough to return to an earlier domain or CA without a new order. */
+/** The most records that are kept, which is enough to return to an earlier domain or CA without a new order. */
 export const recordsMax = 8;
 
 const pairSchema = z.object({ cert: z.string(), key: z.string() });

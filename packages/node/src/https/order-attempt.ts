@@ -10,7 +10,7 @@ import { certificatesPerWeek, failedValidationsPerHour, renewalAtMs, weekMs } fr
 import type { OrderInput, OrderStep } from './order-thread.ts';
 import type { SharedRecords } from './shared-records.ts';
 
-/** Clients refuse a status row with a long text. */
+/** A problem's text is cut to this size, because clients refuse a status row with a long text. */
 const problemBytesMax = 1000;
 
 export const noMajority = 'most voters cannot save the order; check that they run, have `domains` and have disk space';

@@ -39,7 +39,7 @@ const pauses: readonly (readonly [attemptsMax: number, pauseMs: number])[] = [
 export const renewalAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 3);
 export const warningAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 6);
 
-/** A time that a wrong clock has recorded must not postpone renewals for years. */
+/** Whether a recorded time is less than a day ahead. A time that a wrong clock has recorded must not postpone renewals for years. */
 const isPlausible = (atMs: number, nowMs: number): boolean => atMs < nowMs + dayMs;
 
 /** When fewer than `count` of the times lie within the last `windowMs`. */

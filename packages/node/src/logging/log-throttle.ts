@@ -1,5 +1,5 @@
 const windowMs = 60_000;
-/** Characters of distinct messages in that time. A message counts as at least `lineLengthMin`, so at most 100 fit. */
+/** The most characters of distinct messages that are logged in one period. A message counts as at least `lineLengthMin`, so at most 100 fit. */
 const lengthMax = 25_600;
 const lineLengthMin = 256;
 

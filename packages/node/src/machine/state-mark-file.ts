@@ -22,7 +22,7 @@ import { syncDirectory } from '../storage/machine-marker.ts';
 
 export const stateMarksFile = 'state-marks';
 
-/** Divides a disk sector, so that a torn write cannot reach another line. */
+/** The length of a line. It divides the size of a disk sector, so that a torn write cannot reach another line. */
 const slotBytes = 256;
 /** Level n holds every 2^(n+1)th mark, so that the file has all of the newest 16 and ever fewer of the older ones. */
 const levels = 16;

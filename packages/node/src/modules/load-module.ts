@@ -75,7 +75,7 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>, lifet
   return new Promise<T>((resolve, reject) => {
     owner.failLoad = reject;
     timer = setTimeout(() => reject(new Error(`it was still awaiting after ${loadMsMax} ms`)), loadMsMax);
-    // The module's pending microtasks finish first, because the termination of one would discard the caller's too.
+    // Settle only after the module's pending microtasks have run, because terminating one of them would discard the caller's too.
     const later = (settle: (value: never) => void) => (value: unknown) => void setImmediate(settle, value as never);
     runAs(owner.task, load).then(later(resolve), later(reject));
   }).finally(() => {

@@ -44,7 +44,7 @@ interface Trial {
 const checkMs = { waiting: 25, serving: 1000 } as const;
 /** The interval between attempts to load the release in force, whose missing package may be installed meanwhile. */
 const retryMs = { min: 2000, max: 60_000 } as const;
-/** Frees the process of an abandoned deploy. A deploy asks again after its migration. */
+/** How long a release stays on trial without a request from its deploy, after which its process is freed. A deploy that is only slow asks again after its migration. */
 const trialMsMax = 900_000;
 /** After this, a deploy must ask again. It is well within the timeout of an operator's action. */
 const answerMsMax = 5000;

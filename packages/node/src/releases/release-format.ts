@@ -7,9 +7,9 @@ import { nodeHasher } from '../platform/checksums.ts';
 
 /** The release in force and the earlier ones, whose scripts open pages may still ask for. */
 export const releasesKept = 5;
-/** The kept releases and one more must fit `releasesBytesMax`. */
+/** The size limit of one release. The kept releases and one more must fit `releasesBytesMax`. */
 export const releaseBytesMax = 268_435_456;
-/** A node parses the manifest in one piece. */
+/** The most files in a release. The limit is needed because a node parses the manifest in one piece. */
 export const releaseFilesMax = 50_000;
 
 /** Whether a path stays inside its directory on every system. Windows drops the dots and spaces that end a name. */

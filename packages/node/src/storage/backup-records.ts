@@ -5,7 +5,7 @@ import { SavedFile } from '../platform/saved-file.ts';
 
 /** The default limit on held log. It fits two million small ops, each of which takes a block of 4 KiB. */
 const holdBytesDefault = 8 * 2 ** 30;
-/** Bounds the file. One more replaces the archive that has been silent longest. */
+/** The most archives that are remembered. One more replaces the archive that has been silent longest. */
 const archivesMax = 64;
 /** How long before its expiry a token is due for renewal. */
 const renewalMs = 14 * 86_400_000;
@@ -74,7 +74,7 @@ export interface BackupRecordsOptions {
   readonly logger: Logger;
 }
 
-/** A short-lived token that replaces another comes from a program, which is late only near the token's end. */
+/** Decides when to warn that an archiver's token needs renewal. A short-lived token that replaces another is being rotated by a program, so the warning waits for the last tenth of its life. */
 function tokenAfter(before: KnownArchive['token'], expiresAtMs: number, nowMs: number): KnownArchive['token'] {
   if (before?.expiresAtMs === expiresAtMs) return before;
   const leftMs = expiresAtMs - nowMs;
@@ -88,7 +88,7 @@ export const isPresent = ({ isStopped, reportedAtMs }: KnownArchive | KnownArchi
 
 /** What backups and archivers have reported to this node. They report to every node, so a failover changes nothing. */
 export class BackupRecords implements LogHold {
-  /** The one that reported last comes first. */
+  /** The known archivers, starting with the one that reported last. */
   archivers: readonly KnownArchiver[] = [];
   private readonly state: z.infer<typeof saved>;
   private readonly file: SavedFile;
@@ -103,7 +103,7 @@ export class BackupRecords implements LogHold {
       data?.cluster === cluster ? data : { cluster, backupAtMs: null, archives: [], isRetired: false, erasedOp: 0 };
   }
 
-  /** The one that reported last comes first. */
+  /** The known archives, starting with the one that was reported last. */
   get archives(): readonly KnownArchive[] {
     return this.state.archives;
   }

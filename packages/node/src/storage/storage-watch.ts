@@ -22,7 +22,7 @@ export interface StorageListener {
 /** Bounds how long a node acknowledges writes into lost files. A check costs one `stat` per file. */
 const checkIntervalMs = 500;
 
-/** The log gives a file such a name by a rename, once it has its final size. */
+/** The names of the files that are watched. The log gives a file such a name by a rename, once it has its final size. */
 const watchedName = /^(superblock|(segment|headers)-\d{8}\.wal|checkpoint-\d{16}\.ckp|pack-\d{12}\.pack)$/;
 /** Packs checked at once, in rotation, because a large state has thousands. */
 const packsPerCheck = 32;

@@ -51,7 +51,7 @@ export class NodeUsage {
     return replica?.execution.stateLoaded === true ? (replica.state as KernelState) : null;
   }
 
-  /** The kernel's topics end with their tenant's id. */
+  /** Charges a slice of work on watches to the tenant, whose id is the end of the topic's name. */
   readonly timeWatches = (topic: string, slice: () => number): number =>
     this.meter.during(new Work('live', Number(topic.slice(topic.indexOf('/') + 1)) || 0), slice);
 

@@ -8,10 +8,10 @@ import {
 import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { Notice } from './ledger.ts';
 
-/** Chat services refuse long messages. */
+/** Messages are cut to this size, because chat services refuse long ones. */
 const messageBytesMax = 1500;
 
-/** A warning has not ended if `status` only shows a worse one in its place. */
+/** For a warning's code, the worse one that can replace it. A warning has not ended if `status` only shows a worse one in its place. */
 const worseCodes: Readonly<Record<string, string>> = { 'no-spare': 'writes-stopped', 'disk-nearly-full': 'disk-full' };
 
 /** What a node tells its peers about itself. */

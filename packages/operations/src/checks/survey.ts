@@ -60,7 +60,7 @@ export interface Survey {
   readonly domains: readonly Domain[];
 }
 
-/** A node sends nothing unasked, so the wait for a probe's greeting is short. */
+/** How long to wait for a probe's greeting after connecting. It is short, because the port may belong to a node, which sends none. */
 const greetingMsMax = 1500;
 
 function dial(address: Address): Promise<Dialled> {
@@ -115,7 +115,7 @@ async function linkFromHere(to: Measured): Promise<readonly BrokenLink[]> {
   return listener && code ? [{ from: null, to, listener, code }] : [];
 }
 
-/** Behind a NAT, no host knows its public address. Only dialling a record shows where it leads. */
+/** Finds which host each of a domain's addresses leads to, by dialling it. Comparing addresses would not do, because a host behind a NAT does not know its public one. */
 async function surveyDomain(name: string, hosts: readonly Measured[]): Promise<readonly Domain[]> {
   const ports = [...new Set(hosts.flatMap(({ opened }) => opened.filter(isWeb).map(({ port }) => port)))];
   if (ports.length === 0) return [];

@@ -89,7 +89,7 @@ const rowsOf = (status: StatusDocument | null) => status?.replicas.filter((row) 
 /** Each node's view of each archive. A node learns of an archive once it can be restored. */
 export const knownArchives = (status: StatusDocument | null) => rowsOf(status).flatMap(({ archives = [] }) => archives);
 
-/** Nodes of release 0.5.0 know nothing of archivers. */
+/** Whether any node reports on archivers. Those of release 0.5.0 do not. */
 const knowsArchivers = (status: StatusDocument | null): boolean =>
   rowsOf(status).some(({ hasBackup }) => hasBackup !== undefined);
 

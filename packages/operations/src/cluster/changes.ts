@@ -11,9 +11,9 @@ const { unit } = layout.node;
 const pollMs = 250;
 /** How often a wait looks whether the service has ended. */
 const pollsPerLook = 4;
-/** Covers a view change, and a node that an interrupted run has just restarted. */
+/** How long to wait until writes could go on without the node. It covers a view change, and another node that an interrupted run has just restarted. */
 const spareMsMax = 30_000;
-/** A starting node first replays its log. */
+/** How long a started node may take to answer. It first replays its log. */
 const answerMsMax = 180_000;
 /** How long a node that answers may be without a primary. */
 const contactMsMax = 45_000;
@@ -21,7 +21,7 @@ const contactMsMax = 45_000;
 const catchUpMsMax = 6 * 3_600_000;
 const reloadMsMax = 10_000;
 const reportEveryMs = 15_000;
-/** Long enough for a service to fail on its files. */
+/** How long to wait before checking a started service: long enough for it to fail if its files are wrong. */
 const serviceTrialMs = 2000;
 
 /**
@@ -78,7 +78,7 @@ export class MemberChanges {
     const { control, member } = this;
     const { changed, isEnabled, pending } = member.node;
     await this.stage(changed);
-    // systemd may have started it since it was observed.
+    // Ask again, because systemd may have started the node since the host was observed.
     const { isActive } = await control.serviceFacts(unit);
     const isUnchanged = changed.length === 0 && pending === null;
     if (!member.node.isActive && isUnchanged) return this.start();
@@ -101,7 +101,7 @@ export class MemberChanges {
     if (!isEnabled) await control.service('enable', unit);
     if (effect === null) return;
     await this.stage(files);
-    // SIGHUP ends a process that has only just started.
+    // Wait until the node answers, because SIGHUP would end a process that has only just started.
     const before = await this.poll(reloadMsMax, (status) => rowOf(status, member.replica) !== undefined);
     await control.commit(unit, files, effect);
     const known = pending === null ? reloadFailures(before, member.replica) : [];
@@ -146,7 +146,7 @@ export class MemberChanges {
   private async stage(files: readonly DesiredFile[]): Promise<void> {
     const { facts, config } = this.member;
     await this.control.stage(unit, files);
-    // A module may need the service's environment, which the check lacks.
+    // Check the module of functions only if that key has changed. It may need the service's environment to load, which the check lacks.
     const ignored = changedKeys(facts.config, config).includes('functions') ? [] : ['functions'];
     if (files.length > 0) await this.control.checkStaged(this.software, ignored);
   }
@@ -243,7 +243,7 @@ export class MemberChanges {
       hasAnswered ||= row !== undefined;
       if (nowMs >= Math.min(untilMs, startMs + catchUpMsMax)) {
         const problem = `The node on ${name} ${trouble}${this.silence}.`;
-        // Its files are not at fault if the others have no quorum, and another restart would not help.
+        // Blame the node's new files only if the cluster can commit. Without a quorum they are not at fault, and reverting them would not help.
         if (status?.canCommit === true && !isFollowing) throw await this.control.failure(unit, problem);
         throw fail('NodesNotReady', problem, 'Look at `kimberlite status`, and run the command again.');
       }

@@ -96,7 +96,7 @@ function missedHosts(session: Session): readonly string[] {
     .map(({ name }) => name);
 }
 
-/** Returns whether a running node has taken them. */
+/** Gives one member the secrets, and returns whether its running node has taken them. */
 async function giveTo(session: Session, member: MemberState, wanted: Secrets): Promise<boolean> {
   const [current, digest] = [await secretsOn(member), secretsDigest(wanted)];
   const inForce = rowOf(session.observation.status, member.replica)?.secretsDigest ?? digest;

@@ -98,7 +98,7 @@ function serviceSteps(member: MemberState): readonly Step[] {
   });
 }
 
-/** Nodes that do not count go first, because the others may be waiting for them. Then comes one that was interrupted. */
+/** The order of a rolling restart. Unhealthy nodes go first, because the others cannot stop until those work. Then comes any whose change was interrupted, and the primary is last. */
 function inRollingOrder({ status }: Observation, members: readonly MemberState[]): readonly MemberState[] {
   const rank = ({ replica, node }: MemberState): number => {
     if (troubleOf(status, replica) !== null) return 0;

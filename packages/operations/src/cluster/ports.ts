@@ -4,7 +4,7 @@ import type { Cluster, DesiredFile, Effect, HostFacts, HostRecord, Member, Servi
 
 /** All that the engine does on a host. Each operation may be interrupted and repeated. */
 export interface HostControl {
-  /** `dataDir` is that of the member whose host this is, if any. */
+  /** Examines the host. `dataDir` is the data directory of its member, if it has one. */
   facts(dataDir: string | undefined): Promise<HostFacts>;
   fileStates(paths: readonly string[]): Promise<ReadonlyMap<string, FileState>>;
   serviceFacts(unit: string): Promise<ServiceFacts>;

@@ -66,7 +66,7 @@ export function refuseOccupiedHosts(targets: readonly RestoreTarget[], answers: 
   if (held.length > 0) throw fail('DirectoryNotEmpty', held.join('\n'), setAsideAdvice);
 }
 
-/** The latest state of an archive that ends in a gap is known to be outdated, so the operator must ask for it. */
+/** Throws if the archive does not hold the target. If it ends in a gap, its latest state is known to be outdated, so the operator must name that state explicitly. */
 export function refuseUnreachableTarget({ expectTarget, gaps, location }: FoundArchive, until: Until): void {
   expectTarget(until);
   const open = gaps.find(({ beforeOp }) => beforeOp === null);

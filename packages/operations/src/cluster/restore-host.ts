@@ -23,7 +23,7 @@ import type { Until } from './restore-source.ts';
 
 const { user, stateDirectory, configDirectory } = layout.node;
 
-/** A host downloads and replays the whole state. */
+/** The timeout of a restore on one host, which downloads and replays the whole state. */
 const replayMsMax = 24 * 3_600_000;
 
 /**

@@ -21,7 +21,7 @@ class NodeAccess {
   private readonly ssh: Ssh;
   private readonly context: { readonly directory: string; readonly env: Cluster['env'] };
   private readonly tunnels = new Map<string, Promise<number>>();
-  /** The way on which a node last answered. */
+  /** Whether the nodes last answered through ssh instead of directly. That way is tried first. */
   private isTunnelled = false;
 
   constructor(ssh: Ssh, directory: string, env: Cluster['env']) {

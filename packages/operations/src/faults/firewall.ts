@@ -48,7 +48,7 @@ function matchAddress(end: End, address: string): string {
 
 const match = (end: End, { host, port }: Address): string => `${matchAddress(end, host)}tcp ${end}port ${port}`;
 
-/** TCP stops sending without acknowledgements, so a one-way partition lets segments without data in. None is over 100 bytes. */
+/** The rule that admits bare acknowledgements, none of which is over 100 bytes. Without them, TCP would stop sending in the open direction of a one-way partition too. */
 const acceptEmpty = 'tcp flags & psh == 0 meta length <= 100 accept';
 
 /** The input of `nft -f` for one of the `struck` replicas. */

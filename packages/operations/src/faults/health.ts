@@ -31,7 +31,7 @@ export function troublesOf(status: StatusDocument | string, nodes: readonly Omit
     : [];
 }
 
-/** The primary works without the links between backups, but its successor needs them. */
+/** Describes each pair of nodes without contact. The primary works without the links between backups, but its successor needs them. */
 function missingLinks(status: StatusDocument, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
   return nodes.flatMap(({ replica, host }) => {
     const contacts = rowOf(status, replica)?.health?.contacts;

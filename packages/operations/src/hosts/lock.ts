@@ -51,7 +51,7 @@ fi
 shift 3
 (exec "$@" 8>&-)`;
 
-/** Above the longest command that an interrupted holder can leave behind, which installs packages. */
+/** How long to wait for commands that the lock's last holder has left running. It exceeds the longest of them, which installs packages. */
 const drainTimeoutMs = 20 * 60_000;
 
 interface Claim {

@@ -15,7 +15,7 @@ const closeTimeoutMs = 3000;
 /** Far above any configuration file or journal excerpt. */
 const outputBytesMax = 256 * 1024 * 1024;
 
-/** All else, such as users, keys, jump hosts and the checking of host keys, comes from the user's configuration. */
+/** The options that every ssh command gets. All else, such as users, keys, jump hosts and the checking of host keys, comes from the user's configuration. */
 const settings = [
   // Never prompt, because several hosts would do so at once.
   'BatchMode=yes',

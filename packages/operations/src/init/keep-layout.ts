@@ -29,7 +29,7 @@ function nodesOn(hosts: readonly string[], old: readonly OldNode[]): readonly Ol
   return found.length === hosts.length ? found : null;
 }
 
-/** A key that the file leaves out keeps the value that it had by default. */
+/** An old node's addresses as configuration keys. A key that the file leaves out keeps the value that it had by default. */
 function addressesOf({ config, values }: OldNode): ConfigValues {
   const advertised = (key: string, scheme: string, port: number): string =>
     String(values[key] ?? `${scheme}://${formatAddress({ host: peerOf({ config, values }).host, port })}`);

@@ -42,7 +42,7 @@ export class Roster {
     return this.rows?.some((row) => row.replica === replica) ?? this.lists().some((list) => replica < list.length);
   }
 
-  /** Prefers a number that was never used, because a node that is not yet added has only its files. */
+  /** The replica number for a new node. It must have no configuration in the directory, because that may belong to a node that has not been added yet. */
   nextFree(): number {
     const free = Array.from({ length: replicasMax }, (_, replica) => replica).filter(
       (replica) => !this.isMember(replica),

@@ -30,7 +30,7 @@ export class RequestError extends Error {
 
 export interface Outgoing {
   readonly method: string;
-  /** With the query. */
+  /** The path, including the query. */
   readonly path: string;
   readonly headers: Headers;
   readonly body: Buffer;

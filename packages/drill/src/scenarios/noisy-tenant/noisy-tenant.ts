@@ -44,7 +44,7 @@ async function createTenant({ rig }: RiggedStage, tenantId: number, name: string
   return { tenant: db.tenant(tenantId), remove: () => db.deleteTenant(tenantId) };
 }
 
-/** A new process runs each kind of work several times slower until it has compiled the code. That is not a tenant's doing. */
+/** Runs the noise once without measuring. A new process runs each kind of work several times slower until it has compiled the code, which is not the noisy tenant's doing. */
 async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
   const { tenant, remove } = await createTenant(stage, stage.tenantId + 1, 'usual');
   const noise = new Noise(stage, tenant, scale);

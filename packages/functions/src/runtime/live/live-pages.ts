@@ -10,7 +10,7 @@ import {
 
 /** Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole range. */
 const slicesMax = 8;
-/** A longer page costs more to find again than it is likely to save. */
+/** Only queries with a lower `limit` are narrowed. Finding the end of a longer page costs more than it is likely to save. */
 const limitMax = 1_000;
 
 interface Order {

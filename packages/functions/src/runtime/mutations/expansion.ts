@@ -34,7 +34,7 @@ interface Request {
   readonly hasCalls: boolean;
 }
 
-/** The endings that rest on what the run has read and written. The others are logged without that. */
+/** Whether the ending depends on what the run has read and written, so that its recording must be logged with it. */
 const isRecorded = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'FunctionFailed' || failure === 'Conflict';
 
@@ -44,11 +44,11 @@ const takesKey = ({ ending, retryRejected }: Ran, { rejection }: Recording): boo
     ? ending.failure === undefined && rejection === undefined
     : isRemembered(ending) && rejection?.retryable !== true;
 
-/** Whether the log will do with a command what the fork has done. */
+/** Whether applying the logged command will have the same effect that it had on the fork. */
 const isForeseen = (ran: Ran | undefined): boolean =>
   ran !== undefined && (ran.recording === null ? ran.ending !== notRun : ran.isLogged === true);
 
-/** UTF-16 units of an op's results that are sure to fit its replies. Only the log rejects a run whose result does not. */
+/** UTF-16 units of an op's results that are sure to fit its replies. Beyond that, applying the op may reject a run that succeeded on the fork. */
 const fittingResultsMax = 131_072;
 
 /**
@@ -90,7 +90,7 @@ export class Expansion {
   /** Null stands for the scheduled command. */
   private readonly requests: readonly (Request | null)[];
   private readonly timerRuns: RanTimer[] = [];
-  /** The run that a termination belongs to. */
+  /** The run in progress, which is blamed if the sandbox terminates the work. */
   private current: Ran | null = null;
   private beganMs = 0;
   /** Null if the sandbox has terminated the work. */
@@ -99,7 +99,7 @@ export class Expansion {
   private readonly machine: KernelStateMachine;
   /** The tenants that the op calls functions of. */
   private readonly tenants = new Set<number>();
-  /** The idempotency keys that the op's runs take, each after its tenant, with their fingerprints. */
+  /** The idempotency keys that the op's runs take, each prefixed with its tenant, and their fingerprints. */
   private readonly keys = new Map<string, string | undefined>();
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
@@ -137,7 +137,7 @@ export class Expansion {
           ? this.runner.startedCalls.identityOf(tenantId, callerOf(holder), key)
           : undefined,
     };
-    // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
+    // Drop the idempotency key of a call that will be denied. A subject's tokens share their keys, so it could otherwise get another token's stored outcome.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
       return { call, ending: notRun, recording: null };
     if (retryRejected === true && !isInForce('retry-rejected', this.op.version))
@@ -176,7 +176,7 @@ export class Expansion {
       if (request === null) return encodeTimerRuns(this.timerRuns, runner, op.isGrowthStopped);
       return (request.hasCalls ? encodeRequest(request.body, request.runs, runner) : null) ?? body;
     });
-    // A termination leaves the fork in an unknown state.
+    // Keep the fork only if the sandbox has not terminated the work, which would leave it in an unknown state.
     if (this.endedMs !== null) this.keep(forecast, bodies);
     runner.report();
     return bodies;
@@ -200,7 +200,7 @@ export class Expansion {
     if (request === null) {
       const last = this.timerRuns.at(-1);
       if (last?.ending === notRun || last?.recording?.isStale === true) this.timerRuns.pop();
-      // Expiries may have taken the time, and only the log removes them.
+      // Keep the op if slow reads stopped it before any timer ran. Expired rows may have taken the time, and only logging the op removes them.
       if (this.timerRuns.length === 0 && (last !== undefined || unavailable.reason === 'lost')) this.started = 0;
     } else if (request.runs[0] === this.current) this.started -= 1;
     if (this.started > 0) return;

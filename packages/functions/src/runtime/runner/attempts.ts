@@ -18,7 +18,7 @@ const idleAttemptsMax = 4;
 const idleShare = 0.05;
 /** The handler's own time in all attempts. It ends an endless loop on a busy host, where no one attempt reaches the limit. */
 const ownMsMax = 2.5 * handlerMsMax;
-/** A call that has not come back by then is forgotten. It exceeds the longest rest of a caller. */
+/** How long a terminated call is remembered while it waits for its next attempt. That is longer than any caller has to rest. */
 export const keptMs = 5_000;
 
 /** What is known of an attempt that was terminated. */

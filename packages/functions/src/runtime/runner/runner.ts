@@ -44,7 +44,7 @@ export interface FunctionRunnerOptions {
   readonly mayBlock?: (timeoutMs: number) => void;
   /** Returns the host's reads. It is needed if the sandbox can terminate a handler that reads segments. */
   readonly reads?: () => SegmentReads;
-  /** The work after which a query function is left at its next query. The simulator's tables need a smaller one than the default. */
+  /** The work after which a query function's run is abandoned at its next query, which then continues in slices. The simulator's small tables need a lower value than the default. */
   readonly inlineWorkMax?: number;
   /** Receives what each tenant's functions and live queries cost. */
   readonly meter?: UsageMeter | undefined;
@@ -124,7 +124,7 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
 
 const waitedTooLong = `it waited for the disk for more than ${diskWaitMsMax} ms; read less in one call, or raise cacheBytes`;
 
-/** Leaves a batch, which runs again when none of its queries is held. */
+/** Thrown to abandon a batch when `beforeRun` holds back one of its queries. The whole batch runs again later. */
 const heldPart = new Error('a query of the batch is held');
 
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
@@ -267,7 +267,7 @@ export class FunctionRunner {
       ending = notRun;
     } else if (typeof end === 'object') {
       const { error } = end;
-      // A stack overflow in the middle of a write can leave the fork unusable. Without one, the error is a bug of the node.
+      // A handler's stack overflow in the middle of a write can leave the fork unusable, and cause later errors. If no handler is running or has failed, the error is a bug of the node.
       if (this.running === null && this.finished.every(({ outcome }) => outcome !== 'failed')) throw error;
       if (this.running !== null) ending = this.failed(this.running.call, describeError(error, this.running.site), 0);
     } else if (this.running !== null) {
@@ -383,7 +383,7 @@ export class FunctionRunner {
       return { result: 'the token was revoked while the call waited; get a new one', failure: 'PermissionDenied' };
     const denial = call.isInternal === true ? null : denialOf(name, caller, definition);
     if (denial !== null) return { result: denial, failure: 'PermissionDenied' };
-    // What follows its first `await` would run outside the sandbox, without a time limit.
+    // Never start an async handler: the code after its first `await` would run outside the sandbox, without a time limit.
     if (isAsync(definition.handler)) throw returnedPromise();
     const input = parseInput(definition.input, call.input);
     if (!input.ok) {
@@ -438,7 +438,7 @@ export class FunctionRunner {
       rejected?.isWrite === true ? { rejectedWrite: true, ...described } : described,
       tookMs,
     );
-    // The log has the write's rejection, or repeats the write, and gives that to the caller.
+    // If the kernel rejected a write, the caller gets that rejection in place of this ending. It is either logged, or arises again when the write is applied.
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }
 

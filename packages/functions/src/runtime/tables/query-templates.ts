@@ -10,7 +10,7 @@ import { isRecord, type KernelError, type Query, queryLimitMax, validateQuery, t
 const templatesMax = 16;
 const formLengthMax = 128;
 const textLengthMax = 128;
-/** Well below the limit on cursors. */
+/** The longest cursor that a template accepts, well below the limit that validation enforces. */
 const cursorLengthMax = 4_096;
 
 const { hasOwnProperty } = Object.prototype;

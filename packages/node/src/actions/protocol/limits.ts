@@ -1,6 +1,6 @@
 const mebibyte = 1_048_576;
 
-/** Runs at once on a node. One caller gets half, which is enough for a thousand. */
+/** The default limit on the actions and routes that run at once on a node. One caller gets half, which is enough for a thousand. */
 export const actionsMaxDefault = 2048;
 /** The resident memory of the child process. */
 export const actionMemoryBytesDefault = 512 * mebibyte;

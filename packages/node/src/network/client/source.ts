@@ -40,7 +40,7 @@ export function formatSource({ address, relayKey, cluster, publicEndpoint }: Sou
   return publicEndpoint === undefined ? address : address + publicMark + publicEndpoint;
 }
 
-/** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
+/** Identifies a caller by its connection if its address is unknown. Such callers would otherwise all share the limits of their proxy's address. */
 const connectionOf = ({ socket }: HttpRequest): string => `${socket.remoteAddress}#${socket.remotePort}`;
 
 /** The request's proof must have been checked. A node of protocol version 3 sends no source. */
