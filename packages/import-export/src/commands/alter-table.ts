@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isObject } from '@kimberlite/base/internal';
 import type { Database } from '@kimberlite/client';
 import { ask, type ErrorReport, type ExecRow, executeOne, reportOf } from '@kimberlite/tooling';
-import { isObject } from '../files/json-source.ts';
 import { constraintConflict, withoutExisting } from './definition-conflict.ts';
 
 type Row = Readonly<Record<string, unknown>>;

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '@kimberlite/base/internal';
 import type { Derived } from '@kimberlite/client';
 import { commandsIn } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import { isObject } from '../files/json-source.ts';
 import { textOf } from '../files/text.ts';
 
 // The commands of a file, and what an import needs to know about one before the cluster has validated it.

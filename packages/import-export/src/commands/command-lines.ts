@@ -1,8 +1,8 @@
+import { isObject } from '@kimberlite/base/internal';
 import { fail } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import { Numeral } from '../files/field.ts';
 import { isInexact } from '../files/json-numbers.ts';
-import { isObject } from '../files/json-source.ts';
 import { type JsonItem, jsonItems } from '../files/json-values.ts';
 import { notText, textOf } from '../files/text.ts';
 

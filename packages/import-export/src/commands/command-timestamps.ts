@@ -1,5 +1,5 @@
+import { isObject } from '@kimberlite/base/internal';
 import { type ColumnTypes, type Reader, tableTypes } from '@kimberlite/tooling';
-import { isObject } from '../files/json-source.ts';
 import { type Tally, valueFailure } from '../rows/value-failure.ts';
 import { Problem } from '../values/problem.ts';
 import { isRoundedTime, readUnambiguousDate, type TimeFlags } from '../values/timestamps.ts';

@@ -1,6 +1,6 @@
+import { isObject } from '@kimberlite/base/internal';
 import type { Database } from '@kimberlite/client';
 import { type ExecRow, executeOne } from '@kimberlite/tooling';
-import { isObject } from '../files/json-source.ts';
 import { tenantOf } from './command-items.ts';
 
 type Options = { readonly signal: AbortSignal };

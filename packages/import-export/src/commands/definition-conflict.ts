@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '@kimberlite/base/internal';
 import type { Column, Command, CreateTable } from '@kimberlite/kernel';
 import { ask, type ColumnShape, type Reader } from '@kimberlite/tooling';
 import { toJson, validate } from '@kimberlite/wire';
-import { isObject } from '../files/json-source.ts';
 
 // An import skips a table, index or projection whose name is taken. That is right only if the existing one serves the same
 // purpose: under another primary key, for example, the imported rows would overwrite each other.

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
+import { isObject } from '@kimberlite/base/internal';
 import { askWhole, type Reader } from '@kimberlite/tooling';
-import { isObject } from '../files/json-source.ts';
 import { linksOf, type TableLinks } from '../references/table-links.ts';
 import type { RowCommand } from '../references/waiting-rows.ts';
 

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isObject } from '@kimberlite/base/internal';
 import { type Database, type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
 import {
   CliFailure,
@@ -17,7 +18,7 @@ import {
   withClient,
 } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import { isCommand, isObject } from '../files/json-source.ts';
+import { isCommand } from '../files/json-source.ts';
 import { notText, textOf } from '../files/text.ts';
 import { WaitingRows } from '../references/waiting-rows.ts';
 import { Tally } from '../rows/value-failure.ts';

@@ -1,11 +1,9 @@
+import { isObject } from '@kimberlite/base/internal';
 import { commandTypes } from '@kimberlite/kernel';
 import { fail } from '@kimberlite/tooling';
 import { type Field, type FileRecord, quoted, type RecordSource } from './field.ts';
 import { type JsonItem, jsonItems, unwrapFix } from './json-values.ts';
 import { fileColumnsMax } from './limits.ts';
-
-export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Whether a value has the type of a command. */
 export const isCommand = (value: unknown): boolean =>
