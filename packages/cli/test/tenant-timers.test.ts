@@ -5,6 +5,7 @@ import { Database, KimberliteError } from '@kimberlite/client';
 import type { CommandInput, Query } from '@kimberlite/kernel';
 import { askWhole } from '@kimberlite/tooling';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { cronInMonths } from '../../../test/support/calendar.ts';
 import { defineFunctions, mutation, z } from '../../functions/src/index.ts';
 import { startDatabase, type TestDatabase } from '../../testing/src/index.ts';
 import { run } from './harness.ts';
@@ -122,7 +123,7 @@ describe('an export', () => {
     await schedule('say', { afterMs: hourMs }, { type: 'Publish', topic: 't', message: deep });
     await schedule('done', { afterMs: 0 }, { type: 'Send', inbox: 'ada', message: 1 });
     await from.tenant(7).schedule('call', { afterMs: 3 * hourMs }, 'note', { text: 'call' });
-    await from.tenant(7).schedule('cron', { cron: '0 3 29 2 *', timeZone: 'Asia/Tokyo' }, 'note', { text: 'cron' });
+    await from.tenant(7).schedule('cron', { cron: cronInMonths(6), timeZone: 'Asia/Tokyo' }, 'note', { text: 'cron' });
     await exec(from, { type: 'SetQuota', quotaRows: 1, quotaCommandsPerSecond: 1 });
     await from.advanceTime(1);
 
