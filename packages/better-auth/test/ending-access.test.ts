@@ -139,3 +139,24 @@ test.each([
   expect({ session: (await rowsOf('session')).length, user: (await rowsOf('user')).length }).toEqual(left);
   expect(await statusOf(token)).toBe(401);
 });
+
+test.each([
+  ['may call', 'done', ({ auth }) => auth.context().call('me', {})],
+  ['cannot sign a token', 'revoked', ({ auth }) => auth.context().signToken({ subject: 'other' })],
+  [
+    "cannot call after an operator's revocation",
+    'revoked',
+    async ({ auth, db }, subject) => {
+      await db.exec({ type: 'RevokeTokens', subject });
+      await auth.context().call('me', {});
+    },
+  ],
+])('a request that has signed out its own token %s', async (_, expected, work) => {
+  let outcome: Promise<string> | undefined;
+  const afterDelete = ({ id }) => (outcome = work(site, id).then(() => 'done', String));
+  const site = await startAccounts({ user: { deleteUser: { enabled: true, afterDelete } } });
+  const tab = await site.enter('up');
+  const { status } = await tab.send('delete-user', {}, { authorization: `Bearer ${await tab.token()}` });
+  expect(await outcome).toContain(expected);
+  expect(status === 200).toBe(expected === 'done');
+});
