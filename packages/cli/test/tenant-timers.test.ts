@@ -284,11 +284,11 @@ describe('an import', () => {
 
     const holdOf = async () => (await rowsOf(to, '$tenants', { select: ['heldAt'] }))[0]?.['heldAt'];
     await exec(to, { type: 'HoldWork', held: true });
-    await succeeds(to, 'import t.jsonl');
+    expect(await succeeds(to, 'import t.jsonl')).toContain('kimberlite work release --tenant 7');
     expect(await holdOf()).not.toBeNull();
     // This is what an import leaves if it is killed before its last batch.
     writeFileSync(path('t.jsonl.progress'), saved);
-    await succeeds(to, 'import t.jsonl --resume');
+    expect(await succeeds(to, 'import t.jsonl --resume')).not.toContain('stay held');
     expect(await holdOf()).toBeNull();
   });
 

@@ -37,7 +37,8 @@ export class WorkPause {
         { tenantId, table: '$tenants', select: ['heldAt'] },
         connection.options,
       );
-      if (rows[0]?.['heldAt'] !== null) return;
+      if (rows[0] === undefined) return;
+      if (rows[0]['heldAt'] !== null) return this.tenants.has(tenantId) ? undefined : this.warnOfHold(tenantId);
       this.tenants.add(tenantId);
       this.saveProgress();
       await setHold(connection, tenantId, true);
@@ -55,5 +56,12 @@ export class WorkPause {
       await setHold(connection, tenantId, false);
       this.tenants.delete(tenantId);
     }
+  }
+
+  /** Without --resume, the hold of a killed import looks like an operator's. */
+  private warnOfHold(tenantId: number): void {
+    this.reporter.note(
+      `Warning: the timers and actions of tenant ${tenantId} stay held, as an operator or a killed import has left them. To run them, use \`kimberlite work release --tenant ${tenantId}\`.`,
+    );
   }
 }
