@@ -25,7 +25,11 @@ const openFilesMax = 48;
  * Bytes of zeros written and synced at a time while a file is created, so that concurrent appends still sync quickly.
  */
 const zerosBytes = 1_048_576;
-const zeros = new Uint8Array(zerosBytes);
+/**
+ * The zeros of one system call. Linux may cache them as one unit, and then visits every block of that unit for each later append,
+ * so larger calls would slow the appends.
+ */
+const zeros = new Uint8Array(262_144);
 
 const codes: Readonly<Record<string, DiskError['code']>> = {
   ENOENT: 'missing',
@@ -248,15 +252,21 @@ class FileDiskImpl implements FileDisk {
 
   private writeZeros(file: string, fd: number, offset: number, sizeBytes: number, done: Completion<void>): void {
     if (offset >= sizeBytes) return done(ok(undefined));
-    const piece = zeros.subarray(0, Math.min(zerosBytes, sizeBytes - offset));
-    this.writeAll(file, fd, offset, piece, (written) => {
-      if (!written.ok) return done(written);
-      if (offset + piece.length >= sizeBytes) return done(ok(undefined));
+    const end = Math.min(offset + zerosBytes, sizeBytes);
+    let waiting = Math.ceil((end - offset) / zeros.length);
+    let outcome: Result<void, DiskError> = ok(undefined);
+    const written: Completion<void> = (result) => {
+      if (outcome.ok) outcome = result;
+      if (--waiting > 0) return;
+      if (!outcome.ok || end === sizeBytes) return done(outcome);
       fs.fdatasync(fd, (cause) => {
         if (cause !== null) return done(err(this.error(file, cause)));
-        this.writeZeros(file, fd, offset + piece.length, sizeBytes, done);
+        this.writeZeros(file, fd, end, sizeBytes, done);
       });
-    });
+    };
+    // All at once, because each call in a row would wait for an iteration of a busy event loop.
+    for (let at = offset; at < end; at += zeros.length)
+      this.writeAll(file, fd, at, zeros.subarray(0, end - at), written);
   }
 
   size(file: string, completion: Completion<number>): void {
