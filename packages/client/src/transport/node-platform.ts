@@ -8,8 +8,10 @@ import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } 
 import { WebSocket as NodeSocket } from 'ws';
 import { BackupReads } from '../session/backup-reads.ts';
 import { AuthoritySource, parseAuthorities } from './authority-source.ts';
+import { writeDirectly } from './direct-write.ts';
 import { paceTlsDials } from './paced-dials.ts';
 import { SilentAddresses } from './silent-addresses.ts';
+import { receiveSmallFrames, smallFrame } from './small-frames.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
@@ -26,21 +28,11 @@ function refusalOf(statusCode: number | undefined, text: string): string {
 
 /** Bytes up to which copying a payload after its header costs less than writing the two separately. */
 const copiedBytesMax = 4_000;
-const finalBinary = 0x82;
-const masked = 0x80;
-/** From this length on, the length follows in 16 bits. */
-const extendedLength = 126;
 
-/** A client's binary WebSocket frame (RFC 6455, 5.2) in one buffer, with a mask of zeros. */
-function webSocketFrame(payload: Uint8Array): Buffer {
-  const { length } = payload;
-  const maskAt = length < extendedLength ? 2 : 4;
-  const frame = Buffer.allocUnsafe(maskAt + 4 + length);
-  frame[0] = finalBinary;
-  frame[1] = masked | Math.min(length, extendedLength);
-  if (length >= extendedLength) frame.writeUInt16BE(length, 2);
-  frame.set(payload, frame.writeUInt32BE(0, maskAt));
-  return frame;
+function sendSmall(stream: Duplex, payload: Uint8Array): void {
+  const frame = smallFrame(payload, true);
+  const written = writeDirectly(stream, frame);
+  if (written < frame.length) stream.write(written === 0 ? frame : frame.subarray(written));
 }
 
 function createResolver(): NameResolver {
@@ -96,6 +88,7 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
     let stream: Duplex | undefined;
     socket.once('upgrade', (response) => (stream = response.socket));
     socket.on('open', () => {
+      receiveSmallFrames(socket);
       lostTrust.opened(endpoint);
       listener.onOpen();
     });
@@ -122,8 +115,7 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
       send: (frame) => {
         if (address !== undefined) silent.asked(address);
         // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
-        if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN)
-          stream.write(webSocketFrame(frame));
+        if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN) sendSmall(stream, frame);
         else socket.send(frame);
       },
       unsentBytes: () => socket.bufferedAmount,

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { receiveSmallFrames } from '@kimberlite/client/embedded';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
 import type { ActionConnection } from '../actions/action-connection.ts';
@@ -57,6 +58,7 @@ export class ClientLink {
     this.raw = options.raw;
     this.source = options.source;
     this.queueBytesMax = options.queueBytesMax;
+    receiveSmallFrames(socket);
     socket.on('message', (data: Buffer, isBinary: boolean) => {
       if (this.closing) return;
       this.hasSentFrame = true;

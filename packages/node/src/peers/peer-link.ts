@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { receiveSmallFrames } from '@kimberlite/client/embedded';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../network/close-codes.ts';
 import { cork } from '../network/cork-socket.ts';
@@ -97,6 +98,7 @@ export class PeerLink {
   /** Call it once the WebSocket is open, with its underlying stream. */
   opened(raw: Duplex): void {
     this.raw = raw;
+    receiveSmallFrames(this.socket);
     // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
     raw.on('data', ({ length }: Buffer) => {
       this.silentTicks = 0;
