@@ -1,4 +1,5 @@
 import { nestingMax, requestBodyBytesMax } from '@kimberlite/base';
+import { setMember } from '@kimberlite/language/shapes';
 import { isRecord } from '@kimberlite/language/values';
 import { toDate, toMicros } from './dates.ts';
 
@@ -45,7 +46,7 @@ export function copyInput<T>(input: T): T {
 export function copyMembers(command: Record<string, unknown>): object {
   for (const name in command) {
     const member = command[name];
-    if (typeof member === 'object' && hasOwnProperty.call(command, name)) command[name] = copyInput(member);
+    if (typeof member === 'object' && hasOwnProperty.call(command, name)) setMember(command, name, copyInput(member));
   }
   return command;
 }

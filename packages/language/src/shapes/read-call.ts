@@ -76,6 +76,18 @@ export function blankWrite(type: unknown, tenantId: unknown, table: unknown): It
   };
 }
 
+/** A store with a computed name takes a hash lookup, so the members of most writes have their own. */
+export function setMember(item: Item, name: string, value: unknown): void {
+  if (name === 'key') item['key'] = value;
+  else if (name === 'row') item['row'] = value;
+  else if (name === 'set') item['set'] = value;
+  else if (name === 'add') item['add'] = value;
+  else if (name === 'where') item['where'] = value;
+  else if (name === 'commands') item['commands'] = value;
+  else if (name === 'if') item['if'] = value;
+  else item[name] = value;
+}
+
 /** Reads and validates the calls that `CallWriter` wrote into one request. Deterministic, and never throws. */
 export class CallReader {
   readonly bytes: Uint8Array;
@@ -154,7 +166,7 @@ export class CallReader {
       const slot = slots[i] as Slot;
       const value = this.member(slot, shape);
       if (value === undefined) return null;
-      item[slot.name] = value;
+      setMember(item, slot.name, value);
     }
     return item;
   }

@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '@kimberlite/base';
 import { ColumnList } from '../packed/packed-fields.ts';
+import type { Member, Members } from './members.ts';
 import { type PreparedShape, prepareShape } from './prepare-shape.ts';
 
 // Finds the shape of a call while its values are written, without building anything. Each name or constant of the call is a
@@ -33,6 +34,9 @@ export class Step {
   private children: Map<unknown, Step> | null = null;
   /** What the steps up to here stand for. Its type depends on the root. */
   known: unknown = undefined;
+  /** The last result of `memberIn`, and its argument. */
+  private member: Member | undefined = undefined;
+  private members: Members | null = null;
 
   constructor(parent: Step | null, token: unknown) {
     this.parent = parent;
@@ -43,6 +47,15 @@ export class Step {
   to(token: unknown): Step {
     const { last } = this;
     return last !== null && last.token === token ? last : this.branch(token);
+  }
+
+  /** The member that this step names. */
+  memberIn(members: Members): Member | undefined {
+    if (this.members !== members) {
+      this.member = members.get(this.token as string);
+      this.members = members;
+    }
+    return this.member;
   }
 
   private branch(token: unknown): Step {

@@ -153,9 +153,9 @@ export class CallWriter {
   }
 
   private member(before: Step, known: Members, name: string, value: unknown, type: unknown): Step | null {
-    const member = known.get(name);
-    if (member === undefined) return null;
     const step = before.to(name);
+    const member = step.memberIn(known);
+    if (member === undefined) return null;
     this.stepsLeft = stepsMax;
     switch (member.kind) {
       case 'constant':
