@@ -156,6 +156,10 @@ export const features = {
   'prepared-handovers': 6,
   /** A client can ping a node, and a status says whether the node has just lost a peer. */
   'client-pings': 6,
+  /** Due work that the disks cannot store is postponed, so that the work behind it runs. */
+  'postponed-due-work': 6,
+  /** A full heap refuses a mutation only after a run that has added data. */
+  'full-heap-calls': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

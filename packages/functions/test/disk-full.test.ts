@@ -14,14 +14,21 @@ const app = defineFunctions({
     tx.table('vault').insert({ owner: owner[0], secret: 0 });
     tx.table('vault').delete({ owner });
   }),
+  clear: mutation(z.string(), ({ tx }) => void tx.table('wide').deleteWhere({ old: true })),
   later: mutation(z.any(), ({ tx }, [name, owner, afterMs]) => void tx.schedule(owner, { afterMs }, name, owner)),
 });
 
 /** Applies the commands, and then leaves no disk any spare space. */
 function start(...commands) {
   let freeBytes = plenty;
+  let heapBytes = 0;
   const { hosts, runners, runs } = new Cluster(0, 0, {
-    heap: () => ({ limitBytes: plenty, memoryLimitBytes: plenty, usedBytes: () => 0, collect: () => {} }),
+    heap: (_, later) => ({
+      limitBytes: plenty,
+      memoryLimitBytes: plenty,
+      usedBytes: () => heapBytes,
+      collect: (done) => later(() => done(heapBytes)),
+    }),
     disk: (disk) => {
       const free = disk.free.bind(disk);
       disk.free = (done) => free(() => done(ok(freeBytes)));
@@ -42,10 +49,14 @@ function start(...commands) {
     freeBytes = bytes;
     hosts.run(9_000);
   };
+  const fillHeap = (share: number): void => {
+    heapBytes = share * plenty;
+    hosts.run(1_000);
+  };
   for (const runner of runners) runner.load(app);
   expect(exec(...commands)).toEqual(commands.map(() => 'ok'));
   setFree(2 ** 23);
-  return { hosts, runs, exec, rows, setFree, owners: () => rows('vault').map(({ owner }) => owner) };
+  return { hosts, runs, exec, rows, setFree, fillHeap, owners: () => rows('vault').map(({ owner }) => owner) };
 }
 
 test('nearly full disks refuse only the mutations that add data, and leave their keys unused', () => {
@@ -55,6 +66,21 @@ test('nearly full disks refuse only the mutations that add data, and leave their
   expect(runs.map(({ outcome }) => outcome)).toEqual(['ok', 'refused', 'ok']);
   expect(owners()).toEqual(['b']);
   setFree(plenty);
+  expect([exec(add), owners()]).toEqual([['ok'], ['b', 'cy']]);
+});
+
+test('a full heap refuses only the mutations that add data, and leaves their keys unused', () => {
+  const { hosts, exec, owners, setFree, fillHeap } = start(put('ada', 1), put('bob', 1));
+  setFree(plenty);
+  fillHeap(0.75);
+  const add = call('add', 'cy', { idempotencyId: 'key' });
+  expect(exec(call('remove', 'ada'), add, call('shorten', 'bob'))).toEqual(['ok', 'QuotaExceeded', 'ok']);
+  hosts.run(1_000);
+  hosts.send([add]);
+  expect(decodeOutcomes(hosts.replies().at(-1).body).value).toMatchObject([
+    { error: { scope: 'heap', retryable: true } },
+  ]);
+  fillHeap(0);
   expect([exec(add), owners()]).toEqual([['ok'], ['b', 'cy']]);
 });
 
@@ -92,4 +118,37 @@ test.each([
     ['a', 'b'],
     [done, done, done],
   ]);
+});
+
+const wide = { tenantId: 1, table: 'wide' };
+
+test.each([
+  [
+    'commands',
+    {
+      type: 'Schedule',
+      tenantId: 1,
+      timer: 'large',
+      afterMs: 20_000,
+      commands: [{ type: 'DeleteWhere', ...wide, where: { old: true } }],
+    },
+  ],
+  ['a mutation', calling('clear', 'large', 20_000)],
+])('a timer with %s that would rewrite more than the disks hold lets later work pass', (_, large) => {
+  const columns = { id: 'int', old: 'bool', text: 'text' };
+  const { hosts, exec, rows, owners, setFree } = start({ type: 'CreateTable', ...wide, columns, primaryKey: ['id'] });
+  setFree(plenty);
+  // Each leaf has a row to delete.
+  const rowOf = (id: number) => ({ id, old: id % 10 === 0, text: 'x'.repeat(1000) });
+  for (let first = 0; first < 3000; first += 500)
+    exec({ type: 'InsertMany', ...wide, rows: Array.from({ length: 500 }, (_, i) => rowOf(first + i)) });
+  exec(large, put('small', 1), storing('remove', 'small', 20_100), { ...put('expiring', 1), ttlMs: 20_100 });
+  setFree(2 ** 23);
+  setFree(2 ** 20);
+  hosts.run(20_000);
+  const waiting = { timer: 'large', state: 'pending', lastError: 'DiskFull', runs: 0 };
+  expect([owners(), rows('$timers')]).toMatchObject([[], [waiting, { state: 'done' }]]);
+  setFree(plenty);
+  hosts.run(15_000);
+  expect(rows('$timers')[0]).toMatchObject({ timer: 'large', state: 'done', runs: 1, failures: 0 });
 });

@@ -5,10 +5,12 @@
 // For example, with a heap of 1,000 MiB a reading above 680 MiB starts a collection. If 650 MiB or more survive, writes
 // that add data are refused.
 
+import { isInForce } from '@kimberlite/base';
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
 import {
+  admittingCalls,
   isPaged,
   knowsBudget,
   mebibytes,
@@ -61,6 +63,8 @@ export class HeapMeter<State> implements Meter<State> {
   readonly reason = 'heap-full';
   isFull = false;
   isCollecting = false;
+  /** The protocol version in force, as of the last `read`. */
+  private version = 0;
   /** The smallest limit in the group, as of the last `read`. */
   private smallest: MemberLimit;
   private readonly options: HeapMeterOptions<State>;
@@ -81,12 +85,19 @@ export class HeapMeter<State> implements Meter<State> {
     return this.smallest.bytes * (this.isFull ? heapShares.updateCeiling : heapShares.ceiling);
   }
 
+  /** Whether the heap is full, and the log can refuse a mutation for that after its run. */
+  get judgesCallsLater(): boolean {
+    return this.isFull && isInForce('full-heap-calls', this.version);
+  }
+
   growth(state: State, request: ClientRequest): RequestGrowth {
-    return this.options.model.growth(state, request, this.isFull);
+    const growth = this.options.model.growth(state, request, this.isFull);
+    return this.judgesCallsLater ? admittingCalls(growth) : growth;
   }
 
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */
   read(replica: Replica<State>): number {
+    this.version = replica.versions.inForce;
     this.smallest = smallestLimit(replica, this.options.heap.limitBytes, this.options.peerLimits);
     // Reuse the last measurement while no op has been applied, so that new garbage does not cause the refusal of a request that fits.
     const isUnchanged = replica.applied === this.last.applied && replica.now <= this.last.expiresUs;

@@ -30,6 +30,7 @@ export interface MemoryGuardsOptions<State> {
 export class MemoryGuards<State> {
   private readonly model: HeapModel<State>;
   private readonly space: SpaceMeter<State>;
+  private readonly heap: HeapMeter<State>;
   private readonly meters: readonly Meter<State>[];
   private readonly guards: readonly (BulkPacer<State> | GrowthGuard<State>)[];
 
@@ -37,7 +38,7 @@ export class MemoryGuards<State> {
     const { heap, model, clock, cacheBytes, tableBytes, spareSpace, voterVitals, peerLimits, post } = options;
     const limitBytes = heap.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
     this.model = model;
-    const heapMeter = new HeapMeter({
+    this.heap = new HeapMeter({
       heap,
       model,
       clock,
@@ -55,10 +56,10 @@ export class MemoryGuards<State> {
         propose: (body) => post({ type: 'system-command', body }),
         peerLimits: (replica) => peerLimits(replica, 'memoryLimitBytes'),
       }),
-      heapMeter,
+      this.heap,
     ];
     const allocatedBytes = (): number => (heap.bufferBytes === undefined ? 0 : heap.bufferBytes() + heap.usedBytes());
-    const pacer = new BulkPacer({ model, allocatedBytes, collector: heapMeter });
+    const pacer = new BulkPacer({ model, allocatedBytes, collector: this.heap });
     this.guards = [pacer, ...this.meters.map((meter) => new GrowthGuard(meter))];
   }
 
@@ -78,6 +79,7 @@ export class MemoryGuards<State> {
     let admitted = requests;
     for (const guard of this.guards) admitted = guard.filter(replica, admitted, refuse);
     replica.intake.isGrowthStopped = this.space.isFull;
+    replica.intake.isHeapFull = this.heap.judgesCallsLater;
     if (admitted.length < requests.length) this.model.dropCaches();
     return admitted;
   }
@@ -88,6 +90,7 @@ export class MemoryGuards<State> {
     this.space.update(replica);
     if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
     replica.intake.isGrowthStopped = replica.intake.serving && this.space.isFull;
+    replica.intake.isHeapFull = replica.intake.serving && this.heap.judgesCallsLater;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

@@ -50,3 +50,9 @@ export const isPaged = <State>({ machine, versions }: Replica<State>): boolean =
 
 export const mebibyte = 1_048_576;
 export const mebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);
+
+/** Lets mutation calls pass a full meter. A mutation might only delete, so the primary judges it after its run. */
+export const admittingCalls = ({ bytes, keepsSize, isCall }: RequestGrowth): RequestGrowth => ({
+  bytes,
+  keepsSize: (index) => isCall?.(index) === true || keepsSize(index),
+});

@@ -6,7 +6,7 @@
 
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
-import { isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
+import { admittingCalls, isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
 import { QuorumSpace, type VoterVitals } from './quorum-space.ts';
 import { SpaceCleanup, type SpaceCleanupOptions } from './space-cleanup.ts';
@@ -71,9 +71,7 @@ export class SpaceMeter<State> implements Meter<State> {
   }
 
   growth(state: State, request: ClientRequest): RequestGrowth {
-    const { bytes, keepsSize, isCall } = this.options.model.budgetGrowth(state, request);
-    // Let every mutation through, because it might only delete. The primary checks its growth after running it.
-    return { bytes, keepsSize: (index) => isCall?.(index) === true || keepsSize(index) };
+    return admittingCalls(this.options.model.budgetGrowth(state, request));
   }
 
   describeShortage(neededBytes = 0): string {

@@ -35,7 +35,8 @@ function readTimerRun(value: unknown, version: number): TimerRun | null {
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }
 
-function readTimerFired({ runs, isGrowthStopped }: Unknowns, version: number): TimerFired | null {
+function readTimerFired({ runs, isGrowthStopped, postponesFirst }: Unknowns, version: number): TimerFired | null {
+  if (postponesFirst === true && rulesIn(version).postponesDueWork) return { type: 'TimerFired', postponesFirst };
   const fired: TimerFired = {
     type: 'TimerFired',
     ...(isGrowthStopped === true && rulesIn(version).mayStopTimerGrowth && { isGrowthStopped }),

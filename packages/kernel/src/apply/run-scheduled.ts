@@ -144,10 +144,15 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
 }
 
 /** Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs little. */
-function waitForSpace(draft: Draft, tenantId: number, key: string, { dueAt, scheduledAt, lastError }: TimerRow): void {
-  const { timestamp } = draft;
-  const waitedUs = timestamp - Math.max(dueAt ?? 0, scheduledAt);
-  const retryAt = timestamp + Math.max(timerRetries.backoffUsMin, Math.min(waitedUs, timerBackoffUsMax));
+export function waitForSpace(
+  draft: Draft,
+  tenantId: number,
+  key: string,
+  { dueAt, scheduledAt, lastError }: TimerRow,
+  delayFrom: number = draft.timestamp,
+): void {
+  const waitedUs = delayFrom - Math.max(dueAt ?? 0, scheduledAt);
+  const retryAt = delayFrom + Math.max(timerRetries.backoffUsMin, Math.min(waitedUs, timerBackoffUsMax));
   const table = draft.table(tenantId, timersTable);
   // Only the first try adds to the history.
   if (lastError === 'DiskFull' && table !== undefined) postponeExpiry(draft, table, key, retryAt);

@@ -15,7 +15,7 @@ import { intOfKey, namedKey } from '@kimberlite/language/packed';
 import { expireAction } from '../commands/due/apply-actions.ts';
 import { isCall, readTimer } from '../commands/due/timer-row.ts';
 import { expireRow } from '../commands/rows/cascade.ts';
-import { areTimersPaused, endTurn } from '../commands/tenants/pause.ts';
+import { areTimersPaused, endTurn, pauseDueWork, pauseTimers } from '../commands/tenants/pause.ts';
 import type { Draft } from '../draft/draft.ts';
 import { dueTenants, firstTable, nextExpiry, overdueTables } from '../draft/expiry.ts';
 import { rowsWork, spend } from '../draft/write-limits.ts';
@@ -23,13 +23,15 @@ import { tracing } from '../query/tracing.ts';
 import { actionsTable, timersTable } from '../rows/internal-tables.ts';
 import { isWorkHeld } from '../state/gates.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
-import { type Firing, type RunOf, runScheduled } from './run-scheduled.ts';
+import { type Firing, type RunOf, runScheduled, waitForSpace } from './run-scheduled.ts';
 
 // Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
 // is due, so a late, early or repeated TimerFired is harmless.
 
 /** The one timer that the primary arms: for the first row to expire, which may be a row of `$timers`. */
 const name = 'expiry';
+/** How long a tenant rests after work that the disks cannot store. Each try costs the primary several dry runs. */
+const withoutSpaceUs = 10_000_000;
 
 /** The table with this key, if its first row is due. */
 function dueTable(draft: Draft, key: string): TableState | undefined {
@@ -132,9 +134,29 @@ export function fireInTurns(draft: Draft, firing: Firing): void {
   }
 }
 
+/**
+ * Takes the place of a turn that the disks cannot store, even at its shortest. The likely cause is the tenant's first due
+ * timer, which then waits behind the others. Without one, the cause is an expiry that cascades. A row's expiry must not
+ * move, so the whole tenant waits.
+ */
+function postponeFirst(draft: Draft): void {
+  const [tenantId] = dueTenants(draft, draft.timestamp, 1);
+  if (tenantId === undefined) return;
+  const restEnd = draft.timestamp + withoutSpaceUs;
+  const timers = dueTable(draft, namedKey(tenantId, timersTable));
+  if (timers === undefined) return pauseDueWork(draft, tenantId, restEnd);
+  const key = timers.expiries.ascend().value;
+  const timer = readTimer(timers, key);
+  assert(timer !== undefined, 'a due timer exists');
+  if (timer.dueAt !== null) waitForSpace(draft, tenantId, key, timer, restEnd);
+  pauseTimers(draft, tenantId, restEnd);
+}
+
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
-export function fireTimers(draft: Draft, { runs = [], isGrowthStopped }: TimerFired): undefined {
-  if (draft.rules.hasFairShares) fireInTurns(draft, { runOf: loggedRuns(runs), mayGrow: isGrowthStopped !== true });
+export function fireTimers(draft: Draft, { runs = [], isGrowthStopped, postponesFirst }: TimerFired): undefined {
+  if (postponesFirst) postponeFirst(draft);
+  else if (draft.rules.hasFairShares)
+    fireInTurns(draft, { runOf: loggedRuns(runs), mayGrow: isGrowthStopped !== true });
   else fireInOrder(draft);
   return undefined;
 }

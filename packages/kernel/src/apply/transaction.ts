@@ -24,7 +24,7 @@ import { applySignOut } from '../commands/tenants/sign-out.ts';
 import type { Draft } from '../draft/draft.ts';
 import { reserveReturned, returnedProblem, spend, surcharge } from '../draft/write-limits.ts';
 import { isCurrent, storeChanges } from '../mutations/store-mutation.ts';
-import { callFailure, conflict, diskFull } from '../rejections/reject-call.ts';
+import { callFailure, conflict, diskFull, heapFull } from '../rejections/reject-call.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { shownKey } from '../rows/shown-key.ts';
@@ -203,6 +203,7 @@ const resultOverheadBytes = 32;
  */
 function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, json: string): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (failure === 'DiskFull' && json === 'heap' && draft.rules.reportsFullHeap) return heapFull();
   if (failure !== undefined) return callFailure(tenantId, failure, json);
   if (json === '') return undefined;
   const problem = reserveReturned(draft, Math.min(returnedBytesMax, utf8Length(json) + resultOverheadBytes));

@@ -27,6 +27,19 @@ export const diskFull = defineRejection('diskFull', () => ({
   scope: 'disk',
 }));
 
+/**
+ * Needs protocol version 6. Clients know this error from a refusal at admission. `KernelError` omits its scope, because a
+ * new member would break a released program's `switch`. It is retryable, and so never stored.
+ */
+export const heapFull = (): KernelError =>
+  ({
+    code: 'QuotaExceeded',
+    message:
+      "the call would add data, but a node's heap is full; drop tables, lower cacheBytes or restart the nodes with a larger --max-old-space-size",
+    retryable: true,
+    scope: 'heap' as string,
+  }) as KernelError;
+
 type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull' | 'InvalidInput'>;
 
 /** `text` comes from the log, so it is equal on all replicas. */

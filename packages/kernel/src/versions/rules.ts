@@ -42,6 +42,8 @@ function rulesOf(version: number) {
     hasKeyShares: since('key-shares'),
     // Protocol 6
     keepsFailedTimers: since('failed-timers'),
+    postponesDueWork: since('postponed-due-work'),
+    reportsFullHeap: since('full-heap-calls'),
     signsOutWhenFull: since('full-sign-outs'),
     hasStableRunIds: since('stable-run-ids'),
   });

@@ -48,6 +48,8 @@ export interface DueCommand {
   /** The earliest timestamp of the op that carries it, in microseconds since 1970. */
   readonly atUs: number;
   readonly body: Uint8Array;
+  /** From protocol version 6: proposed instead if the disks cannot store the command. It lets later work go first. */
+  readonly postponement?: Uint8Array;
   /** Whether the command must be expanded if it is proposed at this time. It then waits for an empty pipeline. */
   readonly needsExpansion?: (timestampUs: number) => boolean;
 }
@@ -78,6 +80,8 @@ export interface ProposedOp {
   readonly inFlight?: readonly OpInFlight[];
   /** From protocol version 4: the disks are nearly full, so expanded requests must not add data. */
   readonly isGrowthStopped?: boolean;
+  /** From protocol version 6: a heap is full, so the expanded requests of clients must not add data. */
+  readonly isHeapFull?: boolean;
   /** Receives the time spent on each request in order, and that of its longest handler. */
   readonly spent?: (request: ProposedRequest, tookMs: number, longestMs: number) => void;
 }

@@ -73,7 +73,7 @@ function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   const system = takeSystemOp(r, r.head + 1);
   if (system === null || command !== null) return takeBatch(r, timestamp, command);
   const { logged } = next?.type === 'command' ? fitOp(r, timestamp, [system]) : { logged: [system] };
-  if (logged.length === 0) postponeDue(r);
+  if (next?.type === 'command' && logged.length === 0) postponeDue(r, next.body);
   else r.intake.prepared = withSystemOp(r.intake.prepared, r.applied, r.head + 1);
   return logged;
 }

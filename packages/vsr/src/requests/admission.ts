@@ -166,7 +166,7 @@ export function takeBatch<S>(
   const batch = isExpanded ? leastUsedFirst(r, fair) : fair;
   const { count, logged, excess } = fitOp(r, timestamp, isExpanded ? expandBatch(r, timestamp, command, batch) : batch);
   if (excess !== undefined) {
-    if (command !== null) postponeDue(r);
+    if (command !== null) postponeDue(r, command);
     else if (r.space.wantedBytes === null) refuseExcess(r, batch[0] as WeighedRequest, excess);
     return [];
   }

@@ -1,3 +1,4 @@
+import { isInForce } from '@kimberlite/base';
 import { agreedClockUs, nextTimestamp } from '../clock/agreement.ts';
 import { shouldRecordTime } from '../clock/log-time.ts';
 import { armTimer, cancelTimer, setTimer } from '../core/timers.ts';
@@ -17,6 +18,8 @@ import { createDue } from './state.ts';
 const stepMs = 1000;
 /** How long a command that cannot fit the disks leaves them to the clients, whose deletes may make space for it. */
 const withoutSpaceMs = 10_000;
+/** The same pause if the state machine postpones that work, so that the next command is a different one. */
+const afterPostponementMs = 2000;
 
 /** Queues a due command, or background work if the primary is idle. */
 export function considerDue<S>(r: Replica<S>): void {
@@ -46,12 +49,20 @@ function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
   return true;
 }
 
-/** Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. */
-export function postponeDue<S>(r: Replica<S>): void {
+/**
+ * Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. If waiting
+ * cannot help, its postponement is proposed instead, or it would block all later work.
+ */
+export function postponeDue<S>(r: Replica<S>, body: Uint8Array): void {
+  const { latest } = r.intake.due;
   r.intake.due = createDue();
   if (r.space.wantedBytes !== null) return;
-  r.space.dueAfterUs = r.now + withoutSpaceMs * 1000;
-  setTimer(r, 'due', withoutSpaceMs + 1);
+  const mayPostpone = latest?.body === body && isInForce('postponed-due-work', r.versions.inForce);
+  const postponement = mayPostpone ? latest.postponement : undefined;
+  if (postponement !== undefined) proposeSystemOp(r, { type: 'command', body: postponement });
+  const pauseMs = postponement === undefined ? withoutSpaceMs : afterPostponementMs;
+  r.space.dueAfterUs = r.now + pauseMs * 1000;
+  setTimer(r, 'due', pauseMs + 1);
   armTimer(r, 'rest', 0);
 }
 
@@ -100,6 +111,7 @@ function readDue<S>(r: Replica<S>): SystemOp | null {
   if (timestamp === null) wantRound(r);
   if (timestamp !== null && timestamp >= next.atUs) {
     r.mark('timer-due');
+    r.intake.due.latest = { body: next.body, postponement: next.postponement };
     const needsExpansion = canExpand(r) && next.needsExpansion?.(timestamp) === true;
     return needsExpansion ? { type: 'command', body: next.body, needsExpansion } : commandOf(next.body);
   }

@@ -27,6 +27,8 @@ export interface Due {
    * clients.
    */
   proposed: boolean;
+  /** The command that last fell due, and what to propose if the disks cannot store it. */
+  latest?: { readonly body: Uint8Array; readonly postponement: Uint8Array | undefined };
 }
 
 /** The number and size of requests that wait to be prepared. */
@@ -74,6 +76,8 @@ export interface IntakeState {
   due: Due;
   /** The host sets this while the disks are nearly full. It covers the work that admission cannot judge. */
   isGrowthStopped: boolean;
+  /** The host sets this while a heap is full and it admits mutation calls all the same. */
+  isHeapFull: boolean;
   /** The host sets this while it lets a voter catch up. */
   pace?: Pace | undefined;
 }
@@ -93,6 +97,7 @@ export const createIntakeState = (): IntakeState => ({
   admissions: new Map(),
   due: createDue(),
   isGrowthStopped: false,
+  isHeapFull: false,
   pace: undefined,
 });
 

@@ -326,11 +326,14 @@ function apply(
 
 const timerFired = encodeCommands([{ type: 'TimerFired' }]);
 const timerFiredWithoutGrowth = encodeCommands([{ type: 'TimerFired', isGrowthStopped: true }]);
+const postponement = encodeCommands([{ type: 'TimerFired', postponesFirst: true }]);
 
 function due(state: KernelState, isGrowthStopped = false): DueCommand | null {
   const atUs = nextExpiry(state);
   const body = isGrowthStopped ? timerFiredWithoutGrowth : timerFired;
-  return atUs === null ? null : { atUs, body, needsExpansion: (timestampUs) => hasDueCall(state, timestampUs) };
+  return atUs === null
+    ? null
+    : { atUs, body, postponement, needsExpansion: (timestampUs) => hasDueCall(state, timestampUs) };
 }
 
 /** Whether a rejected query may have examined the maximum number of rows. */

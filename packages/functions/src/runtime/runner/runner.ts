@@ -466,11 +466,11 @@ export class FunctionRunner {
     return this.failedOutside(call, message, counted?.tookMs);
   }
 
-  /** Reports that the disks have no space for what the latest run has written. */
-  refuseGrowth(): Ending {
+  /** Reports that the disks or the heap have no space for what the latest run has written. */
+  refuseGrowth(scope: 'disk' | 'heap'): Ending {
     const run = this.finished.pop();
     if (run !== undefined) this.finished.push({ ...run, outcome: 'refused' });
-    return { result: '', failure: 'DiskFull' };
+    return { result: scope === 'heap' ? scope : '', failure: 'DiskFull' };
   }
 
   /**

@@ -13,6 +13,11 @@ export function pauseTimers(draft: Draft, tenantId: number, timersUntil: number)
   setPause(draft, tenantId, { allUntil: 0, timersUntil });
 }
 
+/** Holds back all of the tenant's due work until `allUntil`. It then queues behind the tenants that are waiting. */
+export function pauseDueWork(draft: Draft, tenantId: number, allUntil: number): void {
+  setPause(draft, tenantId, { allUntil, timersUntil: draft.tenant(tenantId)?.pause?.timersUntil ?? 0 });
+}
+
 export const areTimersPaused = (draft: Draft, tenantId: number): boolean =>
   (draft.tenant(tenantId)?.pause?.timersUntil ?? 0) > draft.timestamp;
 
