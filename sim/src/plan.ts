@@ -151,12 +151,12 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const projects = isFree && randomChance(random, projectRunsRate) ? { projectRate: 0.4 } : {};
   const mayStartActions = isFree && options.actions !== false && options.startVersion === undefined;
   const actions = mayStartActions && randomChance(random, actionRunsRate) ? { actionRate: 0.2 } : {};
-  // Only in those runs, so that a seed that is pinned without actions stays the same.
+  // Add searches and tickets only to runs with actions, so that a seed that is pinned without actions keeps its run.
   const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
   const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
   // A gateway reaches another cluster with SDK clients, which are not simulated.
   const requests = 'actionRate' in actions && options.moves !== true ? { requestsPerSecond: 30 } : {};
-  // Their checkers follow one cluster's log.
+  // Leave out accounts if tenants move, because their checkers follow a single cluster's log.
   const accounts = 'actionRate' in actions && options.moves !== true ? { accountRate: 0.15 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
   const withActions = { ...actions, ...searches, ...tickets, ...requests, ...accounts };

@@ -2,7 +2,7 @@ import type { Checker, World } from './checkers/checker.ts';
 import { replicationQuorumOf } from './checkers/commits.ts';
 import { Disks } from './checkers/durable-bytes.ts';
 
-/** More than the number of ops that can be waiting for a disk at once. */
+/** How many recent ops are tracked: more than can be waiting for a disk at once. */
 const opsWatched = 64;
 
 /** For one op or one read round, when each replica's acknowledgement was available to the primary. */

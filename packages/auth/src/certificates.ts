@@ -31,9 +31,9 @@ export const authorityDaysDefault = 3650;
 /** Apple's platforms refuse server certificates that last over 825 days, even from a private CA. */
 export const certificateDaysDefault = 730;
 export const dayMs = 86_400_000;
-/** Lets a host whose clock is behind accept a new certificate. */
+/** How far a certificate's start is backdated, so that a host whose clock is behind accepts it. */
 const backdateMs = 3_600_000;
-/** X.509's limit. */
+/** The longest common name that X.509 allows. */
 const commonNameLengthMax = 64;
 
 const p256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

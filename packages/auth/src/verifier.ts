@@ -78,7 +78,7 @@ interface Signer {
 
 /** Checks a token's signature, audience, lifetime and claims. */
 export class TokenVerifier {
-  /** Of `keys`, not of the provider's. A token is used at its login, and whenever `lapsed` finds it valid. */
+  /** Records the use of `keys`, but not of the provider's keys. A token counts as used at its login, and whenever `lapsed` finds it valid. */
   readonly usage = new KeyUsage();
   private readonly options: VerifierOptions;
   private readonly ownSigner: Signer;

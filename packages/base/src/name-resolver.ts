@@ -22,7 +22,7 @@ export const slowLookupMs = 1_000;
 const freshWaitMs = 100;
 /** How long an answer that took longer than `freshWaitMs` is reused without another lookup. */
 const reuseMs = 5_000;
-/** A lookup blocks one of the four threads that also do file I/O, and cannot be cancelled. */
+/** The most concurrent lookups. Each blocks one of the four threads that also do file I/O, and cannot be cancelled. */
 const runningLookupsMax = 2;
 /** Names whose last answer is kept: several clusters' worth. */
 const answersMax = 256;

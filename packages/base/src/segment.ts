@@ -7,7 +7,7 @@ import type { Checksum } from './ids.ts';
 //
 // Little-endian: branches u16 · leaves u16 · 16 for each branch's name · 16 for each leaf's name · payload
 
-/** Holds the largest record, a remembered outcome whose returned JSON packs into just over 2 MiB, and fits a frame. */
+/** The largest segment. It fits a frame, and holds the largest record: a remembered outcome whose returned JSON packs into just over 2 MiB. */
 export const segmentBytesMax = 2_621_440;
 
 const countsBytes = 4;

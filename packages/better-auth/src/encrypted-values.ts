@@ -11,13 +11,10 @@ import type { Perform } from './transaction.ts';
 
 type Key = Parameters<typeof symmetricEncrypt>[0]['key'];
 
-/**
- * A nonce, a text and a tag, perhaps with a version, in quotes or followed by a count of attempts. Other text of this form stays as it
- * is, because no secret fits its tag.
- */
+/** Matches a value that better-auth has encrypted: a nonce, a ciphertext and a tag in hex. It may have a version prefix, and be quoted or followed by a count of attempts. Other text of this form stays as it is, because no secret fits its tag. */
 const encrypted = /^("?)(\$ba\$\d+\$)?([\da-f]{80}[\da-f]*)("|:\d+)?$/;
 
-/** Each is needed only until its request ends. */
+/** How many stored forms of converted values are remembered. Each is needed only until its request ends. */
 const originalsMax = 1000;
 
 const isEncrypted = (value: unknown): value is string => typeof value === 'string' && encrypted.test(value);

@@ -52,7 +52,7 @@ async function revokeRemaining({ adapter, internalAdapter, options, returned, se
   for (let from = 0; from < others.length; from += step) {
     const tokens = others.slice(from, from + step).map(({ token }) => token);
     await internalAdapter.deleteSessions(tokens);
-    // A hook that keeps one session stops the deletion of the whole list.
+    // If a hook keeps one session, better-auth deletes none of the list. Delete them one by one then.
     if ((await adapter.count({ model, where: [{ field: 'token', operator: 'in', value: tokens }] })) > 0)
       for (const token of tokens) await internalAdapter.deleteSession(token);
   }

@@ -35,7 +35,7 @@ export async function deleteSessions(alone: Perform, perform: Perform, filter: F
   return count + (await perform({ type: 'end', model, query: query(pageRowsMax) })).rows.length;
 }
 
-/** A ban makes the user's row larger. In a full tenant, it takes the space of sessions that better-auth would delete next. */
+/** Bans a user in a tenant that is full. A ban enlarges the user's row, so this first frees space by deleting sessions that better-auth would delete next anyway. */
 export const banWhenFull = (call: Call, filter: Filter, set: Row, userColumn: string): Promise<Row | null> =>
   transact(call, async (perform) => {
     const target = { model: 'user', query: { ...filter, limit: 1 } };

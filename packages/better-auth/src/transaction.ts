@@ -5,7 +5,7 @@ import { digestOf, type Found, type Operation, type Step, type storeFunctions } 
 export type Call = CallFunction<ReturnType<typeof storeFunctions>>;
 export type Perform = (operation: Operation) => Promise<Found>;
 
-/** With pauses that double from 10 ms, these take up to ten seconds. */
+/** The most attempts of a transaction. With pauses that double from 10 ms, they take up to ten seconds. */
 const attemptsMax = 10;
 
 class Conflict extends Error {
@@ -63,7 +63,7 @@ export async function transact<T>(call: Call, work: (perform: Perform) => Promis
       if (hasEnded) return performAlone(call, operation);
       hasWritten ||= operation.type !== 'find';
       const before = operation.type === 'end' ? withoutListing(steps, operation.query) : steps;
-      // A later page of sessions must not check the earlier pages either.
+      // A read runs alone if no earlier write can affect it. Otherwise each page of sessions would repeat and check the earlier pages.
       const isAlone =
         operation.type === 'find' && (operation.model === 'session' ? !steps.some(writesSessions) : !hasWritten);
       const found = await (isAlone ? performAlone(call, operation) : write(call, [...before, { operation }], false));

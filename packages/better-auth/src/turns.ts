@@ -1,4 +1,4 @@
-/** A request that hangs, as in a hook, must not hold up the others for longer. */
+/** The longest that one request keeps its turn, so that a request that hangs, as in a hook, does not block the others. */
 const turnMsMax = 10_000;
 
 interface Queue {

@@ -3,7 +3,7 @@ import { containApplication } from '@kimberlite/node';
 import type { Context } from './context.ts';
 import { line } from './terminal.ts';
 
-/** Lets the command's output drain. */
+/** The wait before the process exits, which lets the command's output drain. */
 const exitAfterMs = 500;
 
 /** Runs a command that loads an application's module only to check it. The module's timers and sockets neither end nor prolong it. */

@@ -23,7 +23,7 @@ export interface ProjectFlags {
   readonly login?: Endpoints;
 }
 
-/** Outlasts any drill. The tokens are for a tenant that is deleted afterwards. */
+/** The lifetime of a drill's tokens, which outlasts any drill. They are for a tenant that is deleted afterwards. */
 const tokenTtlMs = 7 * 24 * 3_600_000;
 
 export function addProjectOptions(command: Command): void {

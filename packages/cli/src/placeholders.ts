@@ -16,7 +16,7 @@ export function checkPlaceholders(file: string): readonly ConfigProblem[] {
     if (!statSync(file).isFile()) return [];
     text = decodeTextFile(readFileSync(file));
   } catch {
-    // Loading the configuration reports that.
+    // Loading the configuration reports an unreadable or malformed file.
     return [];
   }
   const values = parseConfigText(text, file);

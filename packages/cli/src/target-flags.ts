@@ -14,7 +14,7 @@ export function parseMoment(text: string, flag: '--at' | '--since' = '--at'): Un
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
   // Date.parse alone finds a year in "position 4711" too.
   const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
-  // It also reads February 30 as a day in March.
+  // Date.parse also accepts February 30, as a day in March, so check the day separately.
   const day = text.slice(0, 10);
   if (Number.isNaN(ms) || !new Date(day).toISOString().startsWith(day))
     throw new UsageFailure(

@@ -40,7 +40,7 @@ export interface PackSpace {
   readonly sizeBytes: () => number;
   /** Free space that checkpoints must leave: for their own file, for copying one pack, and for the next log file. */
   readonly workingBytes: () => number;
-  /** Gives an upper bound on the segments that no checkpoint has stored yet. A new log file leaves no more space for them. */
+  /** Reports an upper bound on the bytes of segments that no checkpoint has stored yet. When it creates a log file, the log reserves at most that much for them. */
   readonly expect: (unstoredBytes: number) => void;
   readonly isReclaiming: () => boolean;
   /** Starts a round of reclaiming although little has been written. */

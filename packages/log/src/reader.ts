@@ -64,7 +64,7 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
             const readCheckpointPart: LogReader['readCheckpointPart'] = (ref, number, found) =>
               files.readPart(ref, number, found);
             const reader = { superblock, headers, ...completed.value, read, checkpoints, readCheckpointPart };
-            // Last, because a running node writes a checkpoint's packs before its file.
+            // Open the packs last, because a running node writes a checkpoint's packs before its file.
             openPackReader(options, (packs) => done(packs.ok ? ok({ segments: packs.value, ...reader }) : packs));
           });
         });
@@ -112,7 +112,7 @@ function completeHeaders(
     eachInTurn(logFiles, scan, (scanned) => {
       if (!scanned.ok) return done(scanned);
       if (!isEndKnown(headers, found, last)) return finish({ cutOff: [], damagedGaps: [] });
-      // A trimmed prepare had a header record, which may be gone.
+      // A trimmed prepare was certainly durable, although its header record may be deleted. The uncertain tail starts after it.
       const trimmed = found.findLast(({ header }) => header.op < trim.op)?.place;
       inspectTail({ disk, identity }, found, trimmed !== undefined && isAfter(trimmed, last) ? trimmed : last, finish);
     });

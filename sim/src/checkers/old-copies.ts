@@ -48,7 +48,7 @@ export function oldCopies(groups: Groups, fail: Fail): Checker {
       if (code === 'log-conflict' || (code === 'old-copy' && !rolledBack.has(replica)))
         falseAlarm ??= `replica ${replica} wrongly reports that ${message}`;
     },
-    // Another bug can make the alarm true, and its own checker names the cause better.
+    // Fail only at the end. Another bug may have caused a real conflict, and its own checker should report first, because it names the cause.
     ended: ({ replicas }) => {
       if (falseAlarm !== undefined && replicas.length > 0) fail('old-copies', falseAlarm);
     },

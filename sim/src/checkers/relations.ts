@@ -35,7 +35,7 @@ interface Logged {
   readonly table?: string;
   readonly references?: Readonly<Record<string, { readonly onDelete?: OnDelete }>>;
   readonly commands?: readonly ProjectStep[];
-  /** Only a mutation has one. */
+  /** The result's text, which only a mutation has. */
   readonly result?: string;
 }
 

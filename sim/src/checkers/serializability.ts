@@ -208,7 +208,7 @@ class Serializability {
     this.update(tenantId, { timers: new Map(timers).set(timer, failed) });
   }
 
-  /** A timer that waits for a retry keeps its due time. Most are replaced before the end of the run would show that one is missing. */
+  /** Checks that each timer that waits for a retry is still pending with its due time. A check at the end of the run would be too late, because most timers are replaced by then. */
   onState(state: KernelState): void {
     if (state.position !== this.states.end) return;
     for (const [tenantId, { timers }] of this.tenants) {

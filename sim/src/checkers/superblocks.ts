@@ -44,7 +44,7 @@ export function readSuperblock(copy: Uint8Array): SuperblockView | null {
     reader.raw(headerBytes);
     suffix.push({ op, id: (flags & 1) === 0 ? null : id });
   }
-  // The interval, and the checkpoint that a quorum has.
+  // Skip the checkpoint interval and the stable checkpoint.
   reader.raw(4 + 8 + 16);
   const incarnation = reader.u32();
   // Whether the replica started without its previous state.

@@ -25,7 +25,7 @@ interface Logged {
   readonly row?: { readonly owner: number };
   readonly add?: readonly { readonly default: number }[] | { readonly label: { readonly default: number } };
   readonly where?: { readonly owner: { readonly lte: number } };
-  /** Only a mutation has one. */
+  /** The result's text, which only a mutation has. */
   readonly result?: string;
 }
 

@@ -23,7 +23,7 @@ export interface RudeSetup {
   readonly struck: () => void;
 }
 
-/** Distinct from the numbers of the workload's clients, which faults use to cut or stall connections. */
+/** The client number of misbehaving clients. It differs from those of the workload's clients, whose connections faults cut or stall. */
 export const rudeClientNumber = 1000;
 const noRow = 1_000_000_000;
 /** A session number that no op of a run has. */

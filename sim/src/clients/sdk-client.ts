@@ -258,7 +258,7 @@ function endOfCommand(result: CallResult): CommandEnd {
   if (clientCodes.has(code)) return { type: outcome };
   // The `moves` checker judges whether the tenant was frozen. For the workloads, the command is as good as never sent.
   if (code === 'TenantFrozen') return { type: 'not-applied' };
-  // A later call has overtaken it after an aborted move.
+  // The SDK failed this call itself, because a later call overtook it after an aborted move.
   if (code === 'TenantMoved' && position === undefined) return { type: outcome };
   assert(position !== undefined, () => `a rejection has a position: ${code} ${message}`);
   return { type: 'outcome', op: null, outcome: { ok: false, position, error: errorOf(result.failure) } };

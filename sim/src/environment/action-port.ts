@@ -55,7 +55,7 @@ export function simulatedActions(
       const isRunning = (): boolean => machine.incarnation === incarnation && running.has(attempt);
       const finish = (): void => {
         if (!isRunning()) return;
-        // A charge ends like a handler that calls a mutation. On a primary that is cut off, it thus outlives its lease.
+        // The `charge` action ends only when the log's head has committed, like a handler that calls a mutation. On an isolated primary it therefore outlives its lease.
         const { head = 0, commit = 0 } = machine.host?.inspect() ?? {};
         if (attempt.name === 'charge' && commit < (awaitedOp ??= head)) {
           logger.write('debug', attemptWaits, { ...attempt });

@@ -172,7 +172,7 @@ export class Cluster {
     this.archive = new SegmentArchive(this.hasher);
     const { startVersion, upgradesVia = [] } = setup.options;
     const drawn = setup.upgrades === true ? drawUpgradePath(this.scheduler.random('releases')) : [];
-    // Caches matter only in the newest version, which few runs reach through several upgrades.
+    // A run with small caches gets at most one upgrade. Caches matter only in the newest version, which few runs would reach through several.
     const path = setup.cachesBytes === undefined ? drawn : drawn.slice(0, 1);
     this.releases = new Releases(startVersion === undefined ? path : [startVersion, ...upgradesVia]);
     this.codec = createCodec({ hasher: this.hasher });
@@ -330,7 +330,7 @@ export class Cluster {
           stateMachine,
           seed,
           nonce,
-          // A run must be able to fill the table.
+          // Use the small session table, so that a run can fill it.
           sessionLimits: smallSessionTable,
           allowsDeploys: true,
           ports: {

@@ -10,7 +10,7 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 
-/** Holds any simulated state. */
+/** A cache size that holds any simulated state. */
 const ampleCacheBytes = 2 ** 26;
 
 function finish<Result>(steps: Iterator<unknown, Result>): Result {

@@ -28,7 +28,7 @@ import {
   sizeOf,
 } from '../index.ts';
 
-/** The trace file has all events. */
+/** How many lines of the trace are printed. The trace file has all events. */
 const traceLinesPrinted = 30;
 /** When this time is up, shrinking keeps the smallest run found so far. */
 export const shrinkSecondsDefault = 60;

@@ -14,7 +14,7 @@ function countArraysAsHeap(): void {
   if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
-/** A hundred times a normal run, so a run that reaches it is stuck. */
+/** The time limit of a run. It is a hundred times a normal run, so a run that reaches it is stuck. */
 const runSecondsMax = 600;
 
 export interface WorkerRunner extends Runner {

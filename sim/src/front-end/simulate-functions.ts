@@ -35,7 +35,7 @@ type Simulation = Pick<FunctionsRunOptions, 'functions' | 'schema' | 'setup' | '
 const attemptsMax = 30;
 /** Calls in a row without such an input, after which the module must supply the inputs. */
 const missesMax = 10;
-/** Far above a node's limit, so that a busy machine does not change a run. */
+/** The time limit of a handler. It is far above a node's, so that a busy machine does not change a run. */
 const handlerTimeoutMs = 5_000;
 
 const invalid = (problem: string, example: string): Error =>
@@ -121,7 +121,7 @@ function runSeed(seed: number, simulation: Simulation, { nodes, faults }: Applic
       try {
         return simulation.inputFor(name, sources);
       } catch (error) {
-        // The run would report it as a failure of the cluster.
+        // Remember an error from generating inputs, or it would be reported as a failure of the cluster.
         throw (unusable = error);
       }
     },

@@ -3,7 +3,7 @@ import { type CommandInput, type MoveAnswer, type MoveRequest, type MoveStatus, 
 import { SdkClient } from '../clients/sdk-client.ts';
 import type { Cluster } from '../environment/cluster.ts';
 
-/** Above the numbers of the workload's clients and watchers. */
+/** The first client number of the movers, above those of the workload's clients and watchers. */
 const firstClientNumber = 10_000;
 const timeoutUs = 1_500_000;
 /** A part is this much older than the source's state when the mover gets it, at most. */
@@ -17,7 +17,7 @@ export class MoverLinks {
   readonly client: SdkClient;
   private readonly tenantId: number;
   private readonly random: RandomState;
-  /** The first is in flight. */
+  /** The queued commands, of which the first is in flight. */
   private readonly commands: (readonly [CommandInput, Answered])[] = [];
 
   constructor(clusters: readonly Cluster[], cluster: Cluster, tenantId: number) {
@@ -41,7 +41,7 @@ export class MoverLinks {
     });
   }
 
-  /** Movers share a session here, which would put their steps into one request. So it gets one at a time. */
+  /** Sends commands one at a time. The simulated movers share a session, which would otherwise batch their steps into one request. */
   command(command: CommandInput, answered: Answered): void {
     if (this.commands.push([command, answered]) === 1) this.submit(command, answered);
   }

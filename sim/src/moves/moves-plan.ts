@@ -24,7 +24,7 @@ export interface MovesPlan {
   readonly mishapRate: number;
 }
 
-/** Each adds about as many ops as the workload has. */
+/** The most tenants that move in one run. Each adds about as many ops as the workload has. */
 export const movingTenantsMax = 3;
 
 /**

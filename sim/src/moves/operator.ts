@@ -29,13 +29,13 @@ const pauseUsMax = {
 } as const;
 /** A killed mover's last command may arrive during a later move. */
 const lateCommandUsMax = 3_000_000;
-/** The documents are far larger than the other tenants. */
+/** Multiplies the size of a part for the tenant with the documents, which is far larger than the others. */
 const documentPartFactor = 16;
 const moversMax = 3;
 /** A fence that ends too soon lets writes pass between the last part and the release. */
 const shortFence = { rate: 0.3, ms: [1, 10, 100] } as const;
 const abortRate = 0.25;
-/** Copying takes most of a move's steps, and would otherwise get most of its mishaps. */
+/** Makes mishaps rarer while copying. That stage takes most of a move's steps, and would otherwise get most of its mishaps. */
 const copyingMishapFactor = 0.05;
 const unfinishedPhases: ReadonlySet<unknown> = new Set(['leaving', 'released', 'arriving']);
 

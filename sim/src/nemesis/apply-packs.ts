@@ -7,7 +7,7 @@ import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 /** How soon damage that is not possible yet is tried again. */
 const retryUs = 200_000;
-/** Covers the frame before a segment. */
+/** An upper bound on the frame that precedes a segment in a pack. */
 const frameBytesMax = 16;
 /** At least this much of a pack's end is index and trailer. */
 const tailBytes = 40;

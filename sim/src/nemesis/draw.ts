@@ -164,7 +164,7 @@ export class FaultDraws {
         return [{ kind, atUs, replica, readUs: randomPick(random, [200, 1_000, 5_000]), forUs: 500_000 + 2 * forUs }];
       case 'rot-segment':
       case 'lose-pack':
-        // The replica that has the other copy may be about to leave.
+        // If members can change, damage only weak replicas. The replica that has the other copy of a segment may be about to leave.
         return this.plan.faults.includes('change-members')
           ? this.onWeak((weak) => this.damagePacks(kind, atUs, weak, forUs))
           : this.damagePacks(kind, atUs, replica, forUs);

@@ -6,7 +6,7 @@ import type { Judge, Scenario, Stage } from './scenario.ts';
 // catch up with one state sync, and the primary must then trim what it held. The checks read only messages.
 
 const checkpointInterval = 8;
-/** More ops than a peer keeps in memory, so that the backup cannot repair its log. */
+/** How many ops the backup misses. That is more than a peer keeps in memory, so the backup cannot repair its log. */
 const missedOps = 80;
 /** Each stage of the transfer lasts for at least this many checkpoints. Peers keep only two for themselves. */
 const checkpointsPerStage = 4;

@@ -10,10 +10,10 @@ import type { RunPlan } from '../plan.ts';
 /** The share of freely planned runs that have an archiver. */
 const runsRate = 0.2;
 const pollUs = 20_000;
-/** The chance that it stops after a poll, and for how long at most. Replicas trim several times in that span. */
+/** The chance that the archiver stops after a poll, and for how long at most. Replicas trim several times in that span. */
 const outage = { rate: 0.15, usMax: 3_000_000 } as const;
 const batch = { opsMax: 32, bytesMax: 1_048_576 } as const;
-/** It accepts a gap after this many refusals in a row. */
+/** The archiver accepts a gap in the log after this many refusals in a row. */
 const refusalsMax = 10;
 
 /** These damage held files, or make a checkpoint fail, after which a replica frees all the space that it can. */

@@ -12,14 +12,14 @@ const target = { tenantId: 100_009, table: 'events' } as const;
 const kinds = 4;
 const text = '.'.repeat(2_000);
 const rowsPerInsert = 100;
-/** A first refusal can end by itself, when a checkpoint has freed the log. */
+/** The disks count as full after this many refusals in a row. A single refusal can end by itself, when a checkpoint has freed the log. */
 const refusalsInARow = 4;
 /** The time allowed for one command: several times what freeing space and a failover take together. */
 const commandSecondsMax = 30;
 /** Hosts read their free space four times a second. At the simulator's speed, a small disk would fill between two readings. */
 const insertSeconds = 0.1;
 const crashRate = 0.15;
-/** Above the indexes of all other clients. */
+/** The index of this phase's client, above those of all other clients. */
 const clientIndex = 20;
 
 class FullDisks {
@@ -87,7 +87,7 @@ class FullDisks {
     return undefined;
   }
 
-  /** After a refusal it waits for a second. */
+  /** Inserts a batch of rows. If it is refused, waits for a second and returns false. */
   private insert(): boolean {
     const rows = Array.from({ length: rowsPerInsert }, (_, i) => this.nextId + i).map((id) => ({
       id,

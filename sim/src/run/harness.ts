@@ -30,7 +30,7 @@ import { Archiver, withArchiver } from './archiver.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
 const busyScrubSeconds = 2;
-/** Two are enough for the calls of one to run ahead with those of the other. */
+/** The most clients with live queries. Two are enough for one client's calls to be run early, together with the other's. */
 const liveClientsMax = 2;
 
 /** What each watcher and subscriber of a run follows. */
@@ -182,7 +182,7 @@ export class Harness {
       .slice(0, liveClientsMax)
       .map((index) => create(index, liveProjects, () => this.workload.projects?.acknowledged ?? null));
     if (workload.ticketRate === undefined) return related;
-    // The first follows the clients, the watchers and the reader at any replica.
+    // The index of the first live client. It follows those of the clients, the watchers and the client that reads from any replica.
     const index = clients.length + feedsOf(this.plan).length + 1;
     const acknowledged = (): number | null => this.workload.tickets.acknowledged;
     return [...related, ...[index, viewerClient].map((each) => create(each, liveTickets, acknowledged))];

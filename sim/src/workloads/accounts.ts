@@ -18,7 +18,7 @@ export const retriedKeyPrefix = 'retried-';
 
 /** How often a payment's key is sent, by any clients. */
 const usesOfKey = 4;
-/** A wrong clock must not make a sign-out expire. */
+/** Sign-outs get the longest time to live, so that a wrong clock cannot make one expire. */
 const ttlMs = ttlMsMax;
 const tenantId = accountTenant;
 const table = 'credits';
@@ -52,7 +52,7 @@ export class Accounts {
     const commands: readonly Input[] = [
       { type: 'CreateTenant', tenantId, name: 'accounts' },
       { type: 'CreateTable', tenantId, table, columns: { id: 'int' }, primaryKey: ['id'] },
-      // It is rejected until protocol version 5 is in force.
+      // This command is rejected until protocol version 5 is in force, so the setup waits for that version.
       { type: 'SignOut', tenantId, sessions: ['setup'], ttlMs },
     ];
     this.setup = new Setup(commands as readonly CommandInput[], random);

@@ -73,7 +73,7 @@ export class ActionCalls {
     const commands = actionTenants.flatMap((tenantId) => [
       { type: 'CreateTenant', tenantId, name: `actions${tenantId}` } as const,
       ...(hasGateways ? [createCounter(tenantId)] : []),
-      // It is rejected until the protocol version in force has actions.
+      // This command is rejected until the protocol version in force has actions, so the setup waits for that version.
       { type: 'CancelAction', tenantId, runId: 'none' } as const,
     ]);
     this.setup = new Setup(commands, random);

@@ -11,7 +11,7 @@ export const followedTopic = 'news';
 /** The inbox of one of the timers, which a client reads. */
 export const followedInbox = 'once-1';
 
-/** Short enough that every timer has finished by the time the cluster must be idle. */
+/** The longest delay of a timer. Every timer has then finished by the time the cluster must be idle. */
 const delayMsMax = 300;
 
 /** The table exists, so a timer with this write is accepted, and rejected only when it runs. */

@@ -71,7 +71,7 @@ export class Orders {
       }
       done();
     });
-    // An alteration has copied the first of many lines when this arrives.
+    // Write to the first row of `lines` right after the AlterTable. In a large table, the alteration has then already copied that row, and must update its copy.
     if (command.type === 'AlterTable' && command.table === 'lines') client.submit(this.writeToFirstLine(), () => {});
   }
 

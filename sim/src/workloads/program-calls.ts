@@ -69,7 +69,7 @@ type Finish = (end: ProgramEnd) => void;
 const transactionAttemptsMax = 4;
 const keyedRate = 0.15;
 const burstCallsMax = 10;
-/** Shorter than most commits. */
+/** The longest pause between overlapping calls, which is shorter than most commits. */
 const overlapUsMax = 1_000;
 
 const table = itemTable;
@@ -121,7 +121,7 @@ export class ProgramCalls {
   private readonly options: ProgramCallsOptions;
   private readonly random: RandomState;
   private readonly programs: Programs;
-  /** By tenant. */
+  /** For each tenant, the highest position that its calls have received. */
   private readonly floors = new Map<number, number>();
   /** Calls whose idempotency key is yet to be used again. */
   private readonly keyed: Pick<Made, 'tenantId' | 'program'>[] = [];

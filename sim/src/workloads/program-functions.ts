@@ -46,7 +46,7 @@ import { type KernelState, namedKey } from '@kimberlite/kernel';
 const wrongGroupRate = 0.3;
 /** The share of expansions in those boots that get the rows of the previous one. */
 const laggingRate = 0.3;
-/** In half of the boots, a query function is left after each query, as if its tables were large. */
+/** The `inlineWorkMax` of half of the boots. A query function is then suspended after each query, as if its tables were large. */
 const oneQueryWork = 1;
 /** The chance of one more bad release in a boot, and when and for how long it is loaded. */
 const badRelease = { rate: 0.6, afterUsMax: 2_000_000, forUsMax: 400_000 } as const;
@@ -193,7 +193,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
   const kernel = createKernelStateMachine();
   const isPublic = (_tenantId: number, name: string | null): boolean => name === null || runner.isPublic(name);
   if (randomChance(random, 0.5)) return { isPublic, ...checkingForks(withFunctions(kernel, runner), options) };
-  // Guards and checked reads then meet conflicts equally often.
+  // Choose at random between guarding a run and checking its reads, so that both meet conflicts equally often.
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
   if (weigh === undefined || expand === undefined) return { isPublic, ...machine };

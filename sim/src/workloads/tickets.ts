@@ -18,7 +18,7 @@ export const ticketCounts = 'ticket_counts';
 const ownerMax = 3;
 const target = { tenantId: ticketTenant, table } as const;
 
-/** It is rejected until protocol version 3 is in force. */
+/** Creates the table. The command is rejected until protocol version 3 is in force. */
 const createTable: CommandInput = {
   type: 'CreateTable',
   ...target,
@@ -84,7 +84,7 @@ export class Tickets {
       case 'schema':
         return this.send(client, this.drawSchemaChange(), done);
       case 'burst': {
-        // The uuids of one op share a counter, which passes from a mutation's fork to the next command.
+        // Send an insert between two mutations. The uuids of one op share a counter, which must carry over from a mutation to the next command.
         let waiting = 3;
         const ended = (): void => (--waiting === 0 ? done() : undefined);
         this.mutate(client, ended);
@@ -140,7 +140,7 @@ export class Tickets {
     return { type: 'issue', owner, count };
   }
 
-  /** Some replace a column, a projection or the table by another of the same name, which no round may see apart. */
+  /** Draws commands that change the schema. Some replace a column, a projection or the table by another of the same name, and live queries may never see the state in between. */
   private drawSchemaChange(): readonly CommandInput[] {
     const { random } = this.options;
     const label = { type: 'int', default: randomInt(random, 1, 9) } as const;

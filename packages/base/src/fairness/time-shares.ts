@@ -50,7 +50,7 @@ interface Use {
 interface TenantUse {
   usedMs: number;
   readonly callers: Map<string, Use>;
-  /** Its bulk writes and slow handlers take turns, so that another tenant's call does not wait for both. */
+  /** Whose turn it is within the tenant. Its bulk writes and slow handlers alternate, so that another tenant's call does not wait for both. */
   turn: 'slow' | 'bulk' | 'bulk-awaited' | 'after-bulk';
   /** When the current turn ends. Slow callers wait until then if it is a bulk turn, and bulk writes wait otherwise. */
   turnEndsMs: number;

@@ -27,7 +27,7 @@ export interface WorkloadOptions {
 const keys = 10_000;
 const accounts = 100_000;
 const accountsPerInsert = 5_000;
-/** More than any run can withdraw, so that no transfer is rejected. */
+/** Each account's first balance. It is more than any run can withdraw, so that no transfer is rejected. */
 const openingBalance = 1_000_000_000;
 
 /** The item for a number, round-robin. */

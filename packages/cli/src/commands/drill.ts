@@ -51,9 +51,9 @@ import { line } from '../terminal.ts';
 import { version } from '../version.ts';
 import { addDrillRestore } from './drill-restore.ts';
 
-/** Below this, the pauses between calls would show as write gaps. */
+/** The lowest rate of calls. Below it, the pauses between calls would show as write gaps. */
 const rateMin = 50;
-/** Keeps the budget that a drill sets within its limit. */
+/** The largest size in MiB, which keeps the budget that a drill sets within its limit. */
 const sizeMibMax = 262_144;
 /** The number of users is limited, because each has connections of its own, all in one process. */
 const usersMax = 1_000;

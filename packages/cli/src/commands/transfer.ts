@@ -16,7 +16,7 @@ import { line } from '../terminal.ts';
 /** Transfers before giving up. Each one makes only the next replica in order the primary. */
 const stepsMax = 12;
 const replicaMax = 5;
-/** A view change takes a few hundred milliseconds. */
+/** How long to wait for a new primary. A view change takes a few hundred milliseconds. */
 const waitMs = 3000;
 const lookMs = 50;
 /** How long the chosen replica may take to connect, as after a restart. */

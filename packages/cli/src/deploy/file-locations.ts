@@ -56,8 +56,7 @@ async function withLocation({ esbuild }: PluginBuild, source: string, variable: 
     require: `${variable}_require`,
   };
   const { code } = await esbuild.transform(source, { define, platform: 'node', logLevel: 'silent' });
-  // Only a call with a computed argument keeps the replacement, because esbuild must see the others to bundle them. An array
-  // is an AMD call, which does not run on Node.
+  // Restore `require` for literal arguments, which esbuild must see to bundle them, and redirect only computed ones. An array argument is an AMD call, which does not run on Node.
   const literal = String.raw`\s*(/\*.*\*/\s*|//.*\n\s*)*([^?\n]*\? )?["\x60[]`;
   const computed = new RegExp(String.raw`${define.require}\((?!${literal})`, 'g');
   return code.replace(computed, `${variable}.require(`).replaceAll(define.require, 'require');

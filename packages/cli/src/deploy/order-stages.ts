@@ -9,7 +9,7 @@ export interface TimedStage {
   readonly stage: Stage;
   readonly step?: Step | undefined;
   phase: number;
-  /** It does a part of a later step early. The step itself then finds less to do. */
+  /** Set if the stage does part of a later step early. The step itself then finds less to do. */
   readonly isHeadStart?: true;
 }
 
@@ -70,7 +70,7 @@ function crowdedTables({ catalogue, plan }: Survey): string[] {
   );
 }
 
-/** Moves stages ahead for those that depend on them, as far as they may go, and makes the latter wait for the rest. */
+/** Orders stages by their dependencies. A stage moves to an earlier phase, as far as it may, if one that depends on it runs there. Otherwise the dependent stage waits. */
 function settle(list: readonly Ordering[], alwaysNeeded: readonly string[]): void {
   const changers = new Map<string, Ordering[]>();
   const links = list.flatMap((later) => {
@@ -83,7 +83,7 @@ function settle(list: readonly Ordering[], alwaysNeeded: readonly string[]): voi
   for (const { earlier, later } of links) later.phase = Math.max(later.phase, earlier.phase);
 }
 
-/** The new release inserts rows without a column that is dropped only after the switch. */
+/** Makes the required columns that a step drops nullable. They are dropped only after the switch, when the new release already inserts rows without them. */
 function loosenings({ table, drop = [] }: Step, tenantId: number, { shapes }: PlannedTables): Stage[] {
   return drop.flatMap((name) => {
     const column = shapes.get(table)?.columns.get(name);
@@ -112,7 +112,7 @@ export function orderStages(survey: Survey): TimedStage[] {
     }
     list.push({ stage, step, ...timing });
   }
-  // A value that replaces a dropped column is computed late, because it misses the writes that follow.
+  // Find the backfills that read a column which is later dropped. They run late, because a value that is computed early misses later writes to that column.
   const replacing = new Set(
     list.flatMap((each, i) => (droppedSources(each, list.slice(i)).length > 0 ? each.step : [])),
   );
@@ -150,7 +150,7 @@ export function lastPasses(ordered: readonly TimedStage[]): Stage[] {
     );
     if (isHeadStart || sources.length === 0 || step?.overwrite === true || isReshaped) return [];
     const work = stage.works.find((each) => each.kind === 'backfill') as Backfill;
-    // The new release leaves all of them out, so its rows show null in those without a default.
+    // Fill only the previous release's rows. The new release omits the source columns, so its rows have null in those without a default.
     const telling = sources.filter((name) => work.table.columns.get(name)?.default === null);
     return passOf(work, [], `last ${work.fill.name}`, [
       { or: (telling.length > 0 ? telling : sources).map(isPresent) },

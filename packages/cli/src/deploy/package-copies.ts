@@ -18,7 +18,7 @@ import { isInside, nameIn } from './release-paths.ts';
 
 /** Holds the copies. They may lack dependencies, so they must not hide the hosts' packages from the application's own files. */
 export const copiesDirectory = 'bundled-packages';
-/** Versions that depend on each other in a circle would nest without end. */
+/** The deepest nesting of packages. Versions that depend on each other in a cycle would otherwise nest without end. */
 const nestingMax = 16;
 
 export interface CopyOptions {
@@ -27,7 +27,7 @@ export interface CopyOptions {
   /** The files that `--include` names. */
   readonly included: readonly string[];
   readonly onHosts: HostPackages;
-  /** What the release's limits leave. */
+  /** The bytes and files that remain within the release's limits. */
   readonly space: { readonly bytes: number; readonly files: number };
 }
 

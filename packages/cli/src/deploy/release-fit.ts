@@ -31,9 +31,9 @@ const warning = (text: string): Misfit => ({ text, isConflict: false });
 export const missingColumn = (table: string, column: string): Misfit =>
   conflict(`cannot find the column ${table}.${column}`);
 
-/** From the defined type to the stored one. These take every value of the definition, and compare them alike. */
+/** Pairs of a defined type and a stored type that are compatible: the stored type takes every value of the defined one, and compares them alike. */
 const widenings = ['int float', 'int decimal', 'float decimal', 'uuid text'];
-/** A migration accepts these, because `import` infers them. */
+/** Further pairs of a defined and a stored type. A migration accepts them, because `import` infers the stored type. */
 const tolerated = ['text uuid', 'float decimal'];
 
 const needsValue = (column: ColumnShape): boolean =>

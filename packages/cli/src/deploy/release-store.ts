@@ -4,7 +4,7 @@ import { decodeHead, encodeJson, type Head, type PackedRelease, readManifest } f
 import { askWhole, fail } from '@kimberlite/tooling';
 
 const table = { tenantId: 0, table: '$releases' } as const;
-/** One such command at a time leaves the log's pipeline to the application. */
+/** The bytes uploaded per command. They are sent one at a time, which leaves the log's pipeline to the application. */
 const commandBytes = 262_144;
 
 const overtaken = (): Error =>

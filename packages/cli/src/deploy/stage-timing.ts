@@ -11,16 +11,16 @@ export const phases = {
   unique: 1,
   /** Other stricter rules. */
   restrict: 2,
-  /** What may both fail on the rows and stop the release in force. */
+  /** Changes that may fail on existing rows, and may also break the release in force. */
   convert: 3,
-  /** What the new release needs, and cannot fail on the rows: renames and looser rules. */
+  /** Changes that the new release needs and that cannot fail on existing rows: renames and looser rules. */
   handOver: 4,
   afterSwitch: 5,
 } as const;
 
 export interface Timing {
   readonly phase: number;
-  /** How far it may move ahead for a change that depends on it. By default it stays, and that change waits. */
+  /** The earliest phase to which this change may move for the sake of one that depends on it. By default it does not move, and the dependent change waits. */
   readonly earliest?: number;
   /** A change depends on each earlier one that `changes` something that it `needs`. */
   readonly changes: readonly string[];

@@ -100,7 +100,7 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     await store.writeHead(headWith(id, before, release === null));
     const advice = release === null ? 'Another rollback would go further back.' : 'Deploy it again to finish.';
     outcome = `Release ${shortId(id)} is in force nevertheless. ${advice}`;
-    // Backups learn of a commit from the next write. If that or the collection fails, the next deploy collects.
+    // Write once more, because backups learn of the switch's commit from the next write. Then remove unused chunks. If either fails, the next deploy removes them.
     await store
       .confirm()
       .then(() => store.collect())

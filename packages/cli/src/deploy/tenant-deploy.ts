@@ -91,7 +91,7 @@ export async function planDeploy(
   const ordered = orderStages(survey);
   let passes = lastPasses(ordered);
   const runDropsFirst = async (confirm: () => Promise<void>): Promise<Migration> => {
-    // Skip the passes, because the columns that they read will have been dropped.
+    // Skip the remaining backfill passes, because the columns that they read will have been dropped.
     passes = [];
     await dropIndexesThatLackedSpace(client, migration);
     return migration.run(undefined, confirming(confirm));

@@ -67,7 +67,7 @@ function dropping({ listed, wanted: { tenantId, table }, indexes, settle }: Comp
   };
 }
 
-/** Null if data is in the way. */
+/** The commands that correct one table's columns. Null if existing data prevents that. */
 async function correctionsOf(comparison: Comparison): Promise<Correction[] | null> {
   const { listed, wanted, indexes, settle } = comparison;
   const { tenantId, table } = wanted;
@@ -97,7 +97,7 @@ async function correctionsOf(comparison: Comparison): Promise<Correction[] | nul
   return drop.length === 0 ? additions : [dropping(comparison, drop), ...additions];
 }
 
-/** What settles all of a migration's refusals. It is empty unless that loses no data. */
+/** The corrections that resolve all of a migration's refusals. The list is empty unless they can do so without losing data. */
 async function planCorrections(
   client: Database,
   tenantId: number,

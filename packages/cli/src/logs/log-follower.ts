@@ -52,7 +52,7 @@ export class LogFollower {
     while (follows && !signal.aborted) {
       for (const row of status.replicas) if (!this.reading.has(row.replica)) void this.read(status.cluster, row);
       await sleep(pauseMs.discover, undefined, { signal }).catch(() => {});
-      // The given nodes may be gone. If all are, or the token has lapsed, reading the known ones says so.
+      // Ask the discovered nodes too, because the given ones may be gone. A failure is ignored here: reading the known nodes' logs reports an outage or an expired token.
       const urls = [
         ...new Set([...endpoints.urls, ...status.replicas.flatMap((row) => (row.reachable && row.via) || [])]),
       ];
@@ -81,7 +81,7 @@ export class LogFollower {
       for await (const answer of readLogs(request, from, signal)) {
         if (!answer.ok) {
           if (answer.again) throw new Error(answer.reason);
-          // The connection's token has expired, and the next one has its successor.
+          // This connection's token has expired but was renewed meanwhile, so the next connection can use the new one.
           if (answer.code === 'Unauthenticated' && endpoints.token?.() !== request.token) return;
           this.refusal = fail(answer.code, `${answer.reason}.`);
           return this.stop();

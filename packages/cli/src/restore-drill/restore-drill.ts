@@ -25,7 +25,7 @@ import { secondsText } from './seconds-text.ts';
 const nodes = 3;
 /** The log files and the reserve of a node without data. */
 const nodeBytesMin = 150 * 1_048_576;
-/** By default, each node would take half of the machine's memory. */
+/** The cache size of a scratch node. By default, each would take half of the machine's memory. */
 const cacheBytes = 256 * 1_048_576;
 const startMsMax = 1_800_000;
 const rereadMs = 500;

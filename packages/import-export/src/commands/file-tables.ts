@@ -13,7 +13,7 @@ const keyOf = (tenantId: unknown, table: unknown): string => `${String(tenantId)
 export class FileTables {
   /** By tenant and name, whether the table existed. */
   private readonly existed = new Map<string, boolean>();
-  /** All tables of the tenants that have such a table. */
+  /** The references of every table in each tenant where one of the file's tables already existed. */
   private readonly links = new Map<string, TableLinks>();
   private readonly unread = new Set<number>();
 

@@ -134,7 +134,7 @@ export class TimerImport {
       }),
     );
     const commands = await Promise.all(parts);
-    // The next import finds other versions, or may find an upgraded cluster, and the cluster must still recognise the batch.
+    // Add a fingerprint if the commands can differ between imports, through other row versions or an upgraded cluster. The cluster then still recognises a repeated batch.
     return isChanged || commands.some(hasPast) ? { ...batch, commands, fingerprint: idempotencyId } : batch;
   }
 
@@ -211,7 +211,7 @@ export class TimerImport {
       const isTaken = row.error.code === 'DuplicateIdempotencyId';
       if (isTaken && mayDiffer) return nothingSent;
       const isOld = row.position !== undefined && row.position <= before.position;
-      // Otherwise a key is taken if the line has been corrected.
+      // Try the next key if this one holds an earlier import's rejection, or was used for the line before it was corrected.
       if (!isOld && !isTaken) return row;
     }
   }

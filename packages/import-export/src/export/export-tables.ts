@@ -126,7 +126,7 @@ async function begin(
     throw fail('TableNotFound', `There is no table "${missing}".`, 'Run `kimberlite tables` to list the tables.');
   }
   for (const note of notes) reporter.note(note);
-  // The quotas of a tenant with timers follow those.
+  // Leave out the quotas of tenants with timers here. They are written after the timers, which may exceed them.
   const tenants = schema.tenants.filter(
     ({ type, tenantId }) => type !== 'SetQuota' || !withTimers.has(Number(tenantId)),
   );

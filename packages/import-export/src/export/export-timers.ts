@@ -173,7 +173,7 @@ class TimerExport {
   async run(position: number): Promise<ExportedTimers> {
     const { schema, notes, withTimers, withoutTable, withoutFunction } = this;
     for (const tenantId of tenantIdsOf(schema)) {
-      // A timer that is due may cancel or retry an action.
+      // Write actions before timers, because a timer that is due on import may cancel or retry an action.
       this.actions += await this.writeBatches(
         tenantId,
         position,
@@ -224,7 +224,7 @@ class TimerExport {
       table: '$timers',
       where: { or: [{ state: 'pending' }, { state: 'failed' }] },
       select: ['timer', 'dueAt', 'everyMs', 'lastRunAt', 'lastError', 'transaction'],
-      // Without a snapshot, a repeating timer would move through that order and be read again.
+      // Sort by due time only in a snapshot. Without one, a repeating timer would move to a later page and be read again.
       ...(this.at !== undefined && { orderBy: ['dueAt'] }),
       limit: pageTimers,
     };

@@ -44,7 +44,7 @@ export const parserOf = ({ escapes }: CsvDialect): typeof csvLines => (escapes =
 
 async function sampleLines(sample: string, dialect: CsvDialect, firstLine: number): Promise<readonly CsvLine[]> {
   const lines: CsvLine[] = [];
-  // In pieces, to stop early: the parser is slow on records of unequal width.
+  // Parse the sample in pieces so that parsing can stop early. The parser is slow on records of unequal width.
   const pieces = sample.match(/.{1,2048}/gsu) ?? [];
   try {
     for await (const group of parserOf(dialect)(pieces, dialect, firstLine)) {

@@ -165,7 +165,7 @@ export class RowWriter {
     const { rows } = await ask(reader, { tenantId, table, where, select: Object.keys(row), limit: 1 });
     const [stored] = rows;
     if (isDeepStrictEqual(stored, row)) return 'there';
-    // The rows of a long cycle are first written without their references.
+    // The stored row may still lack its optional references, because the rows of a long cycle are first written without them.
     const nulls = optional.filter((name) => stored?.[name] === null).map((name) => [name, null]);
     return isDeepStrictEqual(stored, { ...row, ...Object.fromEntries(nulls) }) ? 'unlinked' : otherwise;
   }

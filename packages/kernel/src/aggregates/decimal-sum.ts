@@ -2,7 +2,7 @@ import { decimalDigitsMax, decimalText } from '@kimberlite/language/values';
 
 const powers: bigint[] = [];
 
-/** Exponents stay below twice `decimalDigitsMax`, which bounds the cache. */
+/** Powers of ten, cached. The cache stays small, because exponents are below twice `decimalDigitsMax`. */
 const tenTo = (exponent: number): bigint => (powers[exponent] ??= 10n ** BigInt(exponent));
 
 /** An exact sum of decimals, as `units * 10 ** -scale`. Its results depend only on its value, not on its terms. */

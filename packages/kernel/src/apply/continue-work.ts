@@ -8,7 +8,9 @@ import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
 import type { Draft } from '../draft/draft.ts';
 import type { BuildTurns, Unfinished } from '../state/derived.ts';
 
-// Decides which background build advances after a command, and how far.
+// Decides which background build advances after a command, and how far. Building a large index at once would stall every replica, yet the build must end under any write load. So each command earns a few rows of building, and from protocol version 5 the tenants take turns at slices of one size.
+//
+// For example, 256 single-row writes earn one slice of 1,024 rows. If two tenants are building, each gets every other slice.
 
 /** The rows of background work that a command earns: more than it wrote, so that builds end under any write load. */
 function earnedRows(command: LoggedCommand, outcome: Outcome): number {
@@ -31,10 +33,7 @@ export function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinis
   return (after.key === undefined ? queue.ascend() : after).value;
 }
 
-/**
- * The first build from `first` on that can advance in this op. A text index keeps its turn for the next op, or another tenant's
- * could use up the limit of every op.
- */
+/** The first build from `first` on that can advance in this op. A text index is skipped once the op has reached its limit for text. It stays first in line for the next op, or another tenant's text index could use up the limit of every op. */
 function readyBuild({ buildTurns: { withoutText }, spentInOp }: Draft, first: Unfinished): Unfinished | undefined {
   if (!first.search || spentInOp.filled < textBuild.opRowsMax) return first;
   return withoutText.size === 0 ? undefined : nextBuild(withoutText, intOfKey(first.key));
@@ -62,10 +61,7 @@ function takeTurns(draft: Draft, rows: number): void {
   draft.buildTurns = { ...draft.buildTurns, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
 }
 
-/**
- * Every command advances the builds, even a rejected one. The exception is one whose op `isLimited` for lack of disk space: a
- * slice that is due and does not fit must not block all writes.
- */
+/** Advances the background builds after a command, even a rejected one. If disk space is short (`isLimited`), only a ContinueWork advances them. Otherwise a slice that does not fit on disk would block every write. */
 export function continueWork(draft: Draft, command: LoggedCommand, outcome: Outcome, isLimited: boolean): void {
   const rows = earnedRows(command, outcome);
   if (!draft.rules.buildsInTurns) advance(draft, draft.work.ascend().value, rows);

@@ -137,7 +137,7 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
   const waitUs = isShared ? timerWaitUs(draft, tenantId, dueAt) : rateWaitUs(draft, tenantId);
   if (waitUs === 0) return false;
   if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
-  // Version 2 moves each timer. The delay doubles, or a long backlog would be rewritten every second.
+  // Protocol version 2 postpones each timer separately. The delay doubles, or a long backlog would be rewritten every second.
   else
     updateTimer(draft, tenantId, key, {}, timestamp + Math.max(waitUs, Math.min(timestamp - dueAt, timerBackoffUsMax)));
   return true;

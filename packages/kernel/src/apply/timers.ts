@@ -81,15 +81,12 @@ function fireInOrder(draft: Draft): void {
 /** The op's work so far, including that of rejected transactions. */
 function workDone(draft: Draft): number {
   const { opWork, opSurcharge } = draft.spentInOp.writes;
-  // A fork keeps no history, and must end each turn where the log will.
+  // Count changed rows rather than stored history where mutations are logged as changes. A fork keeps no history, yet must end each tenant's turn at the same point as the replicas that apply the log.
   const bytes = draft.rules.logsMutationChanges ? draft.counters.changedRowBytes : draft.counters.storedChangeBytes;
   return opWork + opSurcharge + Math.ceil(bytes * bulkWork.byte);
 }
 
-/**
- * Gives a little work to the tables that wait behind their tenant's backlog, such as its locks. Timers come last, because one
- * can cost any amount, and only if the turn has not run any.
- */
+/** Handles a few due rows in the tables that the turn has not `served`, so that a backlog in one table does not keep the tenant's locks from expiring. Timers come last, because one timer can cost any amount. */
 function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, firing: Firing): void {
   const serve = (key: string, workMax: number): void => {
     if (served.has(key)) return;

@@ -120,7 +120,7 @@ class WorkSum {
     this.addRows(table, Math.min(rows, command.limit ?? bulkRowsMax));
   }
 
-  /** Returns the number of rows that it is assumed to examine. */
+  /** Adds the work of a search, and returns the number of rows that the search is assumed to examine. */
   addSearch(table: TableState | undefined, search: Search): number {
     const isLarge = table !== undefined && table.rows.size > smallTableRowsMax;
     const rows = Math.min(table?.rows.size ?? 0, isLarge ? this.examinedRows(table, search) : smallTableRowsMax);
@@ -148,7 +148,7 @@ class WorkSum {
 
 /** A cell's tag with its number or length. */
 const cellBytes = 9;
-/** The most text that a decimal has when it is sent as a number, or a uuid when it is generated. */
+/** The most bytes that a decimal or uuid cell takes as stored text. The request's size does not cover them if the decimal is sent as a number or the uuid is generated. */
 const expandedCellBytes = 41;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
@@ -227,7 +227,7 @@ type Estimated = ClientCommand | TransactionPart<Fields>;
 interface Estimate<C = Estimated> {
   work(sum: WorkSum, command: C): void;
   heap(state: KernelState, command: C): number;
-  /** The budget that it takes beside its heap. */
+  /** The budget that the command takes, apart from its heap. */
   bytes(state: KernelState, command: C, sentBytes: number): number;
 }
 

@@ -4,9 +4,9 @@ import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../r
 import { type KernelState, noWrites, type TableState, type WritesSpent } from '../state/state.ts';
 import type { Draft } from './draft.ts';
 
-// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for
-// commands that are then rejected. A command that exceeds a limit alone is rejected permanently; otherwise it may be
-// sent again.
+// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for commands that are then rejected. A command that exceeds a limit alone is rejected permanently; otherwise it may be sent again.
+//
+// For example, if two writes of one request each return 600 KiB of rows, the second exceeds the request's 1 MiB and can be sent again. A single write that returns 2 MiB never succeeds.
 
 /** What has been spent, with the counts of an earlier session or command reset. */
 export function spentNow(draft: Draft): WritesSpent {

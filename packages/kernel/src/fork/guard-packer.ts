@@ -24,7 +24,7 @@ let packers = 0;
  * and validity then do not depend on the operands, and are found once, with each operand's index in its place.
  */
 export class GuardPacker {
-  /** The first step of its forms. It is text, so that the steps are JSON, and no table has such a name. */
+  /** The key under which this packer's forms start in the shared cache. It is a string so that a form can be written as JSON, and the `#` keeps it apart from table names. */
   private readonly root = `#${++packers}`;
   private readonly table: string;
   private readonly rules: ArgumentRules;
@@ -56,7 +56,7 @@ export class GuardPacker {
     try {
       where = this.convert(JSON.parse(step.json())[this.root]);
     } catch {
-      // A typed table refuses a number for a timestamp.
+      // The operands were replaced by their indexes, and a typed table refuses a number for a timestamp. Such a guard takes the full validation.
       return false;
     }
     if (where === null || where.shape.arities === null) return false;

@@ -163,7 +163,7 @@ export class Recording implements Reader {
     rowChecks.bytesLeft = checkedBytesMax.read;
     const row = table.rows.get(key);
     if (row === undefined) return null;
-    // Only a query counts the work of the selected columns alone.
+    // Leave a large row to a query, which charges only for the selected columns.
     if (!isSmallRow(row)) return undefined;
     this.found.add(table, key, row);
     return shown.read(row);

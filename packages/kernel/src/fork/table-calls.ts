@@ -22,7 +22,7 @@ export interface RowMethod {
 export class TableCalls {
   private readonly table: string;
   private readonly rules: ArgumentRules;
-  /** The cache of forms keeps this object alive, and does not weigh its name. An invalid one may be of any size. */
+  /** Calls on a table with an invalid name are never cached. Such a name can be of any size, and the cache of forms would keep it in memory without counting it. */
   private readonly hasValidName: boolean;
   private readonly packers: Readonly<Record<FieldsMember, FieldPacker>>;
   private readonly guards: GuardPacker;

@@ -128,7 +128,7 @@ export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = f
   if (full !== null) branches.push(yield* writer.tree(full, floorLink));
   if (open !== null) {
     branches.push(yield* writer.tree(open, full?.link ?? floorLink));
-    // The current state has this very object if the tenant has been idle. Otherwise its open chunk is in use.
+    // Free the open chunk by changing the captured log in place. That reaches the current state only if the tenant has been idle. Otherwise the state has a newer log, whose open chunk is in use.
     writer.releases.push(() => {
       [log.storedOpen, log.open] = [open, noChanges];
     });
@@ -159,7 +159,7 @@ export function openChangeLog(
     : [];
   const log = ChangeLogReader.begin(tenantId, settings, null)?.log;
   const unread = { branches: [...branches], leaves: [] };
-  // Without leaves, no chunk can be read.
+  // The cast is safe: reading a chunk needs leaves and `unread` has none, so each node is a tree.
   const [full, open] = trees.map((tree) =>
     tree === null ? null : (readNode(tree, unread, loadersOf(cache)) as ChunkTree | undefined),
   );

@@ -42,7 +42,7 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   return rows;
 }
 
-/** A batch or a decoder. */
+/** The state that is being changed: a batch's draft, or one that a decoder is building. */
 type Listing = Pick<Draft, 'work' | 'buildTurns' | 'edit'>;
 type Build = Unfinished & Pick<Derived, 'created'>;
 
@@ -61,7 +61,7 @@ const workKey = ({ kind, key, created }: Build): string => intKey(created) + (ki
 /** A build's key in the queue. It starts with the tenant's key, which is taken from the start of the build's own. */
 const queueKey = (build: Build): string => tenantKey(intOfKey(build.key)) + workKey(build);
 
-/** Takes a queue in which this build was listed or removed. */
+/** Installs a queue to which this build was added or from which it was removed, and updates its tenant's entry in `withoutText`. */
 function setQueue(into: Listing, { key }: Build, queue: BuildTurns['queue']): void {
   const { buildTurns, edit } = into;
   const tenant = tenantKey(intOfKey(key));

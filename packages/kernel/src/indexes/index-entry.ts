@@ -89,10 +89,7 @@ export function entryProblem(
   return violation(table, index, row);
 }
 
-/**
- * Holds a write to the full folding in a unique index that has only the partial one. Rows that it already has may be equal by the
- * full folding, so a row may keep its value.
- */
+/** Checks uniqueness by the full case folding, in an older index whose keys are only partially folded. Existing rows may already be duplicates by the full folding, so a row may always keep its value. */
 export function spellingProblem(
   table: TableState,
   index: IndexState,

@@ -11,11 +11,11 @@ import { type EntryDifference, entryDifference, lengthOf, textsOf } from './word
 
 // Builds text indexes and keeps them current. One row can have thousands of entries, so all work is counted by entry.
 
-/** A batch or a decoder. */
+/** The state that is being changed: a batch's draft, or one that a decoder is building. */
 type Editing = Pick<Draft, 'edit' | 'accounting'>;
 
 const none: readonly never[] = [];
-/** By a table's list of indexes, which is replaced whenever one is created or dropped. */
+/** Caches the result of `textIndexKeys`. The key is the table's list of indexes, which is replaced whenever an index is created or dropped. */
 const knownKeys = new WeakMap<readonly string[], readonly string[]>();
 
 /** The keys of a table's text indexes. */
@@ -51,7 +51,7 @@ export function addWords(into: Editing, table: TableState, own: IndexState, key:
   return difference?.work ?? 0;
 }
 
-/** A written row leaves its run with all its entries. Only the larger side counts as work, so that any row can still be written. */
+/** Replaces all of a row's entries, as needed when a write moves the row out of a build's sorted run. Only the costlier of removing and adding counts as work, so that any row can still be written. */
 function replacement(key: string, from: readonly string[], to: readonly string[]): EntryDifference {
   const blank = from.map(() => '');
   const [old, fresh] = [entryDifference(key, from, blank), entryDifference(key, blank, to)];

@@ -139,8 +139,7 @@ const activate: Step<'activate'> = (draft, command, record) => {
   if (!isIn(record, command, 'arriving') || record?.copy !== copy) return conflict(command, record);
   const problem = digestProblem(tenantId, record.digest, digest);
   if (problem !== undefined) return problem;
-  // The tenant must have no outcome from the future. `timestamp` alone cannot ensure that, because an operator may have
-  // typed it.
+  // This cluster's time must have reached that of the tenant's newest remembered outcome. The command's `timestamp` alone cannot ensure that, because an operator may have typed it.
   const earliestUs = Math.max(timestamp, newestOutcomeUs(draft, tenantId));
   if (draft.timestamp < earliestUs) {
     const behindMs = Math.ceil((earliestUs - draft.timestamp) / 1000);

@@ -20,7 +20,7 @@ import { type PartWriter, partWork } from './part-writer.ts';
 
 type Cells = Revocation['cells'];
 
-/** Each arriving tenant repeats its source's subjects. From this many entries on they share one, so that the list does not fill. */
+/** Each arriving tenant brings its own entry for every subject that its source has revoked. Once the list has this many entries, tenants share one entry per subject, so that the list does not fill. */
 const scopedEntriesMax = revocationsMax / 2;
 
 /**

@@ -47,7 +47,7 @@ export const partWork = {
   row: 3,
   index: 3,
   projection: 8,
-  /** For each text index of a scanned row, and for each unit of text work that the journal records. */
+  /** `textByte` counts per byte of a scanned row for each text index. `textWork` counts per unit of text work that the journal records. */
   textByte: 1 / 2,
   textWork: 2,
   definition: 100,

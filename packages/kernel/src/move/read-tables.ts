@@ -14,7 +14,7 @@ import { removeEvicted } from './read-outcomes.ts';
 
 interface Listed {
   readonly name: string;
-  /** Its place in that order. */
+  /** The table's place in the order of copying. */
   readonly place: string;
   /** Undefined if it has been dropped, or has a build in progress. The copy then goes without it. */
   readonly table: TableState | undefined;

@@ -29,7 +29,7 @@ const buildPollMs = 250;
 /** The records have changed or an answer is missing, so the mover must read them again. */
 export interface Setback {
   readonly type: 'setback';
-  /** The outcome if it keeps happening. Null for a missing answer, which the driver limits. */
+  /** The outcome of the move if this setback keeps happening. Null for a missing answer, because the driver limits that wait. */
   readonly lasting: MoveOutcome | null;
 }
 
@@ -89,10 +89,7 @@ export class Copier {
     return result;
   }
 
-  /**
-   * A replica that lags may still be in an earlier move of the tenant, whose cursor no other replica would continue. The source
-   * rejects a `confirm` of such a cursor. This one trims nothing.
-   */
+  /** Checks that the first part belongs to this move. A lagging replica may have served it from an earlier move of the tenant, whose cursor no other replica would continue. The check is a `confirm` that trims nothing, which the source rejects for such a cursor. */
   private *checkFirstPart(cursor: string): Moving<Setback | MoveOutcome | null> {
     const start = formatCursor({ ...firstCursor(), since: parseCursor(cursor)?.since ?? 0 });
     const answer = yield* send('source', this.arriving, { step: 'confirm', cursor: start });

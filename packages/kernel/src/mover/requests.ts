@@ -67,7 +67,7 @@ export type Mover = Moving<MoveOutcome>;
 
 export type MoveName = Pick<MoveStatus, 'tenantId' | 'move'>;
 
-/** Short, because the tenant's calls may be waiting. */
+/** The wait before a step is repeated. It is short, because the tenant's calls may be waiting. */
 export const retryMs = 50;
 
 export const failed = (reason: MoveFailure, message: string): MoveOutcome => ({ type: 'failed', reason, message });

@@ -37,7 +37,7 @@ export function* settle(released: MoveStatus, sourceCluster: string | null): Mov
   const source = yield* recordAt('source');
   if (source?.move !== move) return failed('other-move', `another command has ended this move of tenant ${tenantId}`);
   if (source.phase === 'moved') return { type: 'moved' };
-  // A delayed `receive` may have replaced the proof. The target gives it again if it has activated nothing since.
+  // A delayed `receive` may have overwritten the record that proves the copy was discarded. Ask the target for that proof again, which it gives if it has activated no copy since.
   if (target?.phase === 'discarded' || (target?.phase === 'arriving' && target.cluster === sourceCluster)) {
     yield* decide('target', target, { step: 'discard' });
     const proof = yield* decide('target', released, { step: 'discard', copy });

@@ -34,7 +34,7 @@ function addTable(draft: Draft, table: TableState): void {
   input.i64(table.created);
   input.cell(table.lastId);
   input.cell(table.alteration !== null);
-  // These decide how keys are encoded. The cached hash would hide damage to them.
+  // Hash each column's nullability and the key's places afresh. They decide how keys are encoded, and the cached hash of the columns would hide memory corruption in them.
   let at = input.length;
   input.skip(columns.length + keyPlaces.length);
   const { bytes } = input;

@@ -36,7 +36,7 @@ function dueRows(rehearsal: Rehearsal, state: KernelState, tableKey: string, fro
     if (key === undefined) break;
     const isDue = intOfKey(key) <= timestamp;
     if (!isDue && steps.length === 0) break;
-    // The next row may fall due while these are read.
+    // Continue in a later step even if the next row is not due yet. It may fall due while the listed rows are read.
     if (!isDue || steps.length >= countMax)
       return [...steps, { kind: 'serial', run: (later) => dueRows(rehearsal, later, tableKey, key, workEnd) }];
     rehearsal.work += dueWork.expiry;

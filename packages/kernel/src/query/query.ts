@@ -127,7 +127,7 @@ function* answerRows(
   yield* sink.finish(fetch);
   const problem = withRows && (yield* withRows.value.addTo(sink));
   if (problem !== undefined) return err(problem);
-  // The cursor is made from the last row without a pause, so that row's counts must be the latest.
+  // Finish counting the last row's related rows now. The cursor is built from that row's computed columns, and building it cannot pause.
   const lastKey = asked.computed && sink.hasMore ? sink.keys.at(-1) : undefined;
   if (lastKey !== undefined) yield* awaitRow(fetch, lastKey, effort);
   const plan = { sorted: route.orderedColumns < order.length, examined: effort.examined };

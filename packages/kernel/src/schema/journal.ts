@@ -29,7 +29,7 @@ export function beginJournal(draft: Draft, tenantId: number, sequence = 0): void
   putMoveRow(draft, ownMoveTable(draft, '$journal', tenantId), sequence, '', '');
 }
 
-/** Leaves every cursor before the journal's start, so that the tables are copied again. */
+/** Restarts a journal that has grown too large. Every cursor then lies before its start, so the tables are copied again. */
 function overflow(draft: Draft, tenantId: number): void {
   dropMoveTables(draft, tenantId, ['$redefined']);
   beginJournal(draft, tenantId, lastSequence(ownMoveTable(draft, '$journal', tenantId)) + 1);

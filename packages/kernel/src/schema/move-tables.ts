@@ -67,7 +67,7 @@ export function putMoveRow(
   });
 }
 
-/** Drops those that exist. It costs nothing per row. */
+/** Drops the move's working tables, as far as they exist. It costs nothing per row. */
 export function dropMoveTables(draft: Draft, tenantId: number, kinds: readonly MoveTableKind[] = moveTableKinds): void {
   for (const kind of kinds) {
     const table = findMoveTable(draft, kind, tenantId);

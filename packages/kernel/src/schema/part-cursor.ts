@@ -1,7 +1,7 @@
 import { hexInto, toHex } from '@kimberlite/base';
 import { PackedReader, PackedWriter } from '@kimberlite/language/packed';
 
-/** Holds the longest name, row key and key of a revocation. */
+/** The longest cursor, which is enough for the longest table name, row key and revocation key together. */
 const cursorLengthMax = 4_096;
 
 /** How far a copy has come. The order of the members is part of the format, and strings are byte strings. */

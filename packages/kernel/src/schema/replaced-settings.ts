@@ -7,7 +7,7 @@ import type { TableState } from '../state/state.ts';
 
 // A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer one.
 
-/** Stands for a column by its place, which shows that its drop was recorded. */
+/** The setting id of a column's place. If it is among the replaced settings, the drop of that column was recorded. */
 const placeId = (place: number): number => digestOf(['place', place]);
 
 function settingIds({ columns, references, checks }: Schema): readonly number[] {

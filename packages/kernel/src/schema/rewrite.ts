@@ -18,7 +18,7 @@ import { addEntry, emptyEntries } from '../storage/pages/entry-map.ts';
 // builds a copy of the rows or of the affected indexes, which writes keep current, and which replaces the original at the end.
 // Like an index, the copy is derived: the flat encoding holds only the last key that it covers.
 
-/** A batch or a decoder. */
+/** The state that is being changed: a batch's draft, or one that a decoder is building. */
 type Editing = Pick<Draft, 'edit' | 'accounting' | 'indexes'>;
 
 const isSameReference = (a: StoredReference, b: StoredReference): boolean =>

@@ -77,7 +77,7 @@ export interface BuildTurns {
   readonly mergedBytes: OrderedMap<number>;
   /** The tenant that had the last slice in its turn, or 0. */
   readonly tenantId: number;
-  /** The rows that commands have earned since. */
+  /** The rows of background work that commands have earned since the last slice (see `earnedRows`). */
   readonly dueRows: number;
 }
 

@@ -41,7 +41,7 @@ export interface Revocations {
 
 /** The latest writes to the tenants' `$signOuts`, so that a node need not check every connection after each. Not encoded or hashed. */
 export interface RecentSignOuts {
-  /** Differs for each state that was decoded. `count` starts there. */
+  /** A new object for each state that is created or decoded. Two values of `count` are comparable only if they have the same origin. */
   readonly origin: object;
   readonly count: number;
   /** Subjects and sessions, oldest first. */
@@ -182,7 +182,7 @@ const firstHashedKey = revocationKey('subjectHash', '');
 
 /** The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its subject does. */
 function hashedEntries(entries: Revocations['entries'], subject: string, scope: Scope): (Revocation | undefined)[] {
-  // Most clusters have none, and need not hash the subject of each call.
+  // Most clusters have no `subjectHash` entries, and need not hash the subject of each call.
   if (!isHashed(entries.ascend(firstHashedKey))) return [];
   const hashed = cachedHashOf(subject);
   if (scope === 'all') return entriesOfHash(entries, hashed);

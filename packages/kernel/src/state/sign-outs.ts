@@ -20,7 +20,7 @@ const everyTokenKey = signOutKey('tenant', everyToken);
 const recentNamesMax = 128;
 
 export function withSignOut({ entries, expiring, position, signOuts }: Revocations, name: string): Revocations {
-  // Without a list of names, a node checks all its connections.
+  // The sign-out covers every token, so record no list of names. Each node then checks all its connections.
   if (name === everyToken)
     return { entries, expiring, position, signOuts: { ...signOuts, count: signOuts.count + 1, names: [] } };
   const names = signOuts.names.slice(1 - recentNamesMax);

@@ -63,7 +63,7 @@ export const keyBytesMax = 1_024;
 export const rowBytesMax = 262_144;
 /** Conditions in one `where`. Without the feature `relations`, each value of an `in` counts as one. */
 export const conditionsMax = 256;
-/** From that version: the values in one `in`, and the most conditions that they count as. */
+/** With the feature `relations`: the most values in one `in`, and the most conditions that they count as. */
 export const inValuesMax = 10_000;
 export const inConditionsMax = 64;
 /** References that one path follows, and that the paths outside a query's `where` follow in total. */
@@ -142,10 +142,7 @@ export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
 /** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */
 export const replacedSettingsMax = 1_024;
-/**
- * From that version, the work of searches beyond the rows that they examine, after which an op starts no further such command.
- * `foundRow` is left out for each match, which is counted when it is written.
- */
+/** From protocol version 3, limits the work of searches beyond the rows that they examine. After `opMax`, an op starts no further command for several rows. `foundRow` is deducted for each match, which is counted when it is written. */
 export const searchSurcharge = { opMax: 750_000, foundRow: 32 } as const;
 /** Work counted for a tenant's turn at due work, and for an expiry beyond that of deleting its row. */
 export const dueWork = { turn: 64, expiry: 32 } as const;
@@ -161,7 +158,7 @@ export const crowdedTurnWorkMax = 5_000;
  * exceeded the op's limit while other tenants have timers or expiries too, and leaves most of the time to those.
  */
 export const workPerRestUs = { usual: 5, crowded: 1 } as const;
-/** The longest such pause, in microseconds. */
+/** The longest pause after a tenant's turn, in microseconds. */
 export const restUsMax = 400_000;
 /** Work that a turn may spend on tables that wait behind their tenant's backlog: in total, and per table. */
 export const overtakingWork = { turn: 4_096, table: 512 } as const;
@@ -272,9 +269,9 @@ export const changeChunkBytes = 65_536;
 /** Bytes of changes that are kept for a tenant until SetRetention says otherwise. */
 export const changeBytesPerTenantDefault = 16_777_216;
 /**
- * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover.
- * Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row, which
- * stores each row twice. Both are bounded, because a flat checkpoint writes all history.
+ * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover. Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row, which stores each row twice. Both are bounded, because a flat checkpoint writes all history.
+ *
+ * For example, a tenant with 100 MiB of data keeps all changes of the last 10 seconds, and up to 416 MiB of those of the last hour, as far as the free budget allows.
  */
 export const elasticHistory = {
   version: features['elastic-history'],

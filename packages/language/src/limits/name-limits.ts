@@ -1,4 +1,4 @@
-// Apart from `limits.ts`, which a browser bundle of the functions client then leaves out.
+// These limits have their own file, so that a browser bundle of the functions client can leave out `limits.ts`.
 
 /** Characters of a tenant's, table's, column's or index's name. */
 export const nameLengthMax = 64;

@@ -34,7 +34,7 @@ const listParts = (): MutationChanges['parts'] =>
   Object.keys(partCodes).map((type) => ({ type })) as MutationChanges['parts'];
 const partsByCode = /* @__PURE__ */ listParts();
 
-/** The endings that rest on a run, by their codes. */
+/** The ways in which a logged run can end. The index is the encoded code, and undefined means success. */
 const runFailures: readonly (CallFailureKind | undefined)[] = [
   undefined,
   'FunctionRejected',

@@ -124,7 +124,7 @@ export const commandMembers = membersOf(['Transaction', ...partsIn(protocolVersi
   fingerprint: label,
 });
 
-/** They also serve each level of `with`. */
+/** The members of a query, and of each level of its `with`. */
 const queryMembers: Members = membersOf(['Query'], {
   types: constant,
   where,

@@ -103,7 +103,7 @@ export class CallReader {
   private definitionBytes = 0;
   private shapes: readonly PreparedShape[] = none;
   private tenantId = 0;
-  /** Those of the preconditions in the current list. */
+  /** The number of conditions in the current list of preconditions. */
   private conditions = 0;
 
   constructor(bytes: Uint8Array, data: DataView) {

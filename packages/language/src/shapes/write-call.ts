@@ -31,7 +31,7 @@ const placeholder = 1;
 
 const { hasOwnProperty } = Object.prototype;
 
-/** A shape with a list of commands stands for at least one, and a shape with `call` has no lists. */
+/** Whether an empty list must be left out of the shape. A `commands` list in a shape implies at least one command, and a shape with `call` may have no lists. */
 const isNeedlessList = (item: Unknowns, name: string, value: unknown): boolean =>
   Array.isArray(value) &&
   value.length === 0 &&
@@ -250,7 +250,7 @@ export class CallWriter {
       const value = operators[name];
       const { length } = this.values;
       const rules = operatorRules(name);
-      // Each length is a shape of its own, so long lists would only crowd out the others.
+      // Give a long `in` list no shape. Each length needs a shape of its own, so long lists would crowd the others out of the cache.
       if (rules?.isList && Array.isArray(value) && value.length > conditionsMax) return null;
       step = step.to(name);
       if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;

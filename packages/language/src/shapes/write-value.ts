@@ -4,7 +4,7 @@ import { writeScalar } from '../packed/packed-fields.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { isRecord } from '../values/canonical-json.ts';
 
-/** Leaves space in a request for the tags around the call. */
+/** The largest expanded size of a call. It leaves space in a request for the tags around the call. */
 export const expandedBytesMax = requestBodyBytesMax - 64;
 
 const fits = (values: PackedWriter, bytes: number): boolean => values.length + bytes <= expandedBytesMax;

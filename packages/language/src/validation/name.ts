@@ -1,6 +1,6 @@
 import { nameLengthMax } from '../limits/name-limits.ts';
 
-// Apart from the other checks, so that a browser bundle can have it without their error texts.
+// The check of names has its own file, so that a browser bundle can include it without the other checks' error texts.
 
 /** The keywords of `where`, and `__proto__`. */
 const reserved: ReadonlySet<string> = new Set(['and', 'or', 'not', '__proto__']);

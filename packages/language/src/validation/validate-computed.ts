@@ -38,7 +38,7 @@ function checkConstant(value: unknown, path: string): Result<unknown, KernelErro
   return broken(path, 'is not a constant; use text, a number, a bool or null');
 }
 
-/** An export writes a timer's bigints as bare text, which would name a column. */
+/** Rewrites a bigint constant as a cast of its text. An export would otherwise write a timer's bigint as bare text, which an expression reads as a column's name. */
 const withoutBigint = (value: bigint): Expression => ({ cast: [{ value: String(value) }, 'int'] });
 
 function checkCount(value: Unknowns, path: string, scope: QueryScope, depth: number): Checked {

@@ -148,7 +148,7 @@ function checkRelated(
   }
   const members = checkMembers(value, path, rulesIn(scope.version).relatedMembers);
   if (!members.ok) return members;
-  // A valid count has become a computed column.
+  // `withCountsComputed` has replaced each valid count with a computed column, so one that remains is malformed.
   if (value['count'] !== undefined) {
     return invalid(`${path}.count`, [
       'rule',
@@ -264,7 +264,7 @@ export function validateQuery(value: unknown): Result<Query, KernelError> {
   }
 }
 
-/** What remains when an application cuts a user's input within an emoji. */
+/** Matches half of a surrogate pair, which remains when an application cuts a user's input within an emoji. */
 const loneSurrogates = /[\ud800-\udfff]/gu;
 
 function checkSearch(value: unknown, version: number): Result<TextSearch, KernelError> {

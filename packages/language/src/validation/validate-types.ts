@@ -5,9 +5,9 @@ import { isRecord } from '../values/canonical-json.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import { checkName, invalid, type Unknowns } from './validate-value.ts';
 
-/** One for each precondition and each command of a transaction. */
+/** The most tables in a call's `types`: one for each precondition and each command of a transaction. */
 const tablesMax = 2 * transactionPartsMax;
-/** Leaves bits for the types of later releases. */
+/** The largest bit set of column types. It leaves bits for the types of later releases. */
 const typeSetMax = 0xffff;
 
 function isNamed(value: unknown, countMax: number, isValid: (member: unknown) => boolean): boolean {

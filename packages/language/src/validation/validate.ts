@@ -228,7 +228,7 @@ function checkCommon({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result
     if (!id.ok) return id;
     common.idempotencyId = id.value;
   }
-  // No command has both.
+  // No command takes both `ifExists` and `ifNotExists`.
   const name = ifExists === undefined ? 'ifNotExists' : 'ifExists';
   const flag = ifExists === undefined ? ifNotExists : ifExists;
   if (flag === true) common[name] = flag;

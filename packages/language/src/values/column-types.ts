@@ -1,6 +1,6 @@
 import type { Column, ColumnType } from './value.ts';
 
-// Apart from the rules of the types, which a browser bundle needs only if it validates commands.
+// The column types have a separate file from their rules, which a browser bundle needs only if it validates commands.
 
 const inOrder: Readonly<Record<ColumnType, true>> = {
   int: true,

@@ -11,7 +11,7 @@ import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots
 
 /** A round of reclaiming reads every branch, so it waits until this share of the packs' size has been written. */
 const writtenShare = 1 / 16;
-/** Checkpoints may run ahead of a round by the same share, and by at least this many packs, so that a small state rarely waits. */
+/** Checkpoints may write ahead of a round of reclaiming by `writtenShare` of the packs' size, and by at least this many packs, so that a small state rarely waits. */
 const leadPacksMin = 8;
 /**
  * Thresholds of free space, counted in log files: 4 and 2 GiB by default. Below `eager`, every trim reclaims packs.
@@ -125,9 +125,9 @@ export class CheckpointPacks {
   pin(roots: readonly Checksum[]): void {
     const isReleasing = this.pinned.some((root) => !roots.includes(root) && this.roots.isTrimmed(root));
     this.pinned = roots;
-    // The round that followed a large deletion may have freed nothing because of the pin.
+    // Reclaim again when a trimmed checkpoint is unpinned. The pin may have kept the last round from freeing anything, even after a large deletion.
     if (isReleasing) this.reclaim();
-    // A root must be read while its checkpoint file exists.
+    // Read and remember the roots now, because their checkpoint files may be deleted later.
     this.packs.jobs.run(this.roots.current(), () => {});
   }
 
@@ -178,7 +178,7 @@ export class CheckpointPacks {
     return true;
   }
 
-  /** Records the first erased op: no pack can hold a state from before the start of the log. */
+  /** Records in the superblock that the log has packs. If there are none yet, every op before the start of the log counts as erased, because no new pack can hold so old a state. */
   private *recordPacks(): Job {
     const { superblock } = this.options;
     if (superblock.packs !== undefined) return;
@@ -193,7 +193,7 @@ export class CheckpointPacks {
     const logFiles = free.ok ? (free.value - this.reserveBytes()) / geometry.segmentBytes : Infinity;
     this.isTooFullToPin = free.ok && free.value < packs.packBytes() + pinningLogFilesMin * geometry.segmentBytes;
     const isTight = isLowOnSpace() || logFiles < freeLogFiles.tight;
-    // A trim counts as a write too, because deleting data writes little.
+    // Each trim brings the next round nearer, as if it had written a quarter of a pack. Deleting data writes little, and might otherwise never trigger a round.
     this.dueAtBytes -= packs.packBytes() / 4;
     if (!isTight && logFiles >= freeLogFiles.eager && packs.addedBytes < this.dueAtBytes) return;
     this.dueAtBytes = packs.addedBytes + packs.files.sizeBytes * writtenShare;

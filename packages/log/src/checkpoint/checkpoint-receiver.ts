@@ -292,7 +292,7 @@ export class CheckpointReceiver {
       [
         (next) => files.remove(file, next),
         (next) => files.remove(unfinished, next),
-        // Check first, so that each failing attempt does not fill the disk completely.
+        // Check the free space first, so that each failing attempt does not fill the disk completely.
         (next) =>
           disk.free((free) => {
             if (!free.ok || free.value >= sizeBytes) return next(free.ok ? ok(undefined) : free);

@@ -135,7 +135,7 @@ export class CheckpointWriter {
     let ref: CheckpointRef | null = null;
     inTurn<DiskError>(
       [
-        // Left behind by an attempt that ran out of space.
+        // Remove any file left by an attempt that ran out of space.
         (next) => files.remove(file, this.step(next)),
         (next) => disk.create(file, 0, this.step(next)),
         // The header block is written last, when its fields are known.

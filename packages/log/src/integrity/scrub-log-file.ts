@@ -20,7 +20,7 @@ export function scrubRecords(
   readTolerant(disk, fileName('segment', logFile), offset, lengthBytes, (read) => {
     if (scrub.isStopped()) return;
     if (!read.ok) {
-      // Trimmed meanwhile, or truncated by another process.
+      // The file was trimmed meanwhile, or truncated by another process.
       const rest = { offset, lengthBytes: geometry.segmentBytes - offset };
       if (read.error.code === 'short' || read.error.code === 'missing') noteLost(scrub, logFile, rest, new Set());
       return done(rest.lengthBytes, []);

@@ -21,7 +21,7 @@ export interface PackProblem {
 
 export interface VerifiedPacks {
   readonly problems: readonly PackProblem[];
-  /** With a further problem for each that lacks a segment. */
+  /** The given inspections, with a problem added to each checkpoint that lacks a segment. */
   readonly checkpoints: readonly CheckpointInspection[];
   readonly unusedSegments: number;
 }

@@ -423,7 +423,7 @@ function checkBodies(v: Verification): void {
     const record = v.found.header(op);
     if (record.state !== 'header' || v.confirmed.has(op) || named.has(op)) continue;
     const { segment: logFile, offset } = record.place;
-    // Created since the directory was listed.
+    // The running node has created this log file since the directory was listed.
     if (v.options.running && !logFiles.has(logFile)) continue;
     const file = fileName('segment', logFile);
     report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not at the location in its header record` });

@@ -13,7 +13,7 @@ import type { PackWriter } from './pack-writer.ts';
 const windowBytes = 4_194_304;
 /** A copy is repeated if a checkpoint reused a dead segment of the pack meanwhile. */
 const attemptsMax = 3;
-/** The log's writes queue behind these reads. */
+/** The most concurrent reads. It is limited because the log's writes queue behind them. */
 const readsAtOnceMax = 32;
 
 export interface Roots {
@@ -89,7 +89,7 @@ export class Compaction {
   private *markDespiteFetch(): Job {
     const { marking } = this;
     const { fetching: root, completedWalks } = this.options.files;
-    // The others come first, so that a missing branch which they share counts against them.
+    // Mark the other roots first. If one of them shares a missing branch with the fetched root, that must make the marking incomplete.
     yield* this.markRoots(root);
     if (root === undefined || !marking.isComplete) return;
     yield* marking.addRoot(root);
@@ -109,7 +109,7 @@ export class Compaction {
       const { names, isComplete } = yield* this.options.roots();
       if (!isComplete) marking.isComplete = false;
       const added = names.filter((root) => root !== except && !marking.hasRoot(root));
-      // A new root may share a branch that was only partly followed.
+      // Partial marks are unsafe once the fetched root may be in use, or once a new root may share a branch that was only partly followed.
       if (partial !== null && (added.length > 0 || this.hasFetchEnded(partial))) marking.isComplete = false;
       if (added.length === 0) return;
       for (const root of added) yield* marking.addRoot(root);

@@ -105,7 +105,7 @@ export class Marking {
     return this.files.find(name).every((place) => this.flag(place, followed));
   }
 
-  /** False if the flag was set before. */
+  /** Sets a flag on one copy. Returns false if it was already set. */
   private flag({ pack, entry }: Place, flag: number): boolean {
     const { flags } = this.marksOf(pack);
     const before = flags[entry] as number;

@@ -14,7 +14,7 @@ import { call, DiskFailure, isNoSpace, type Job, pause, removeFile } from './job
 import { Pack } from './pack.ts';
 import type { PackFiles } from './pack-files.ts';
 
-/** Keeps the unsynced data small, so that the log's own syncs stay fast. */
+/** The most bytes written between two syncs. Keeping it small keeps the log's own syncs fast. */
 const unsyncedBytesMax = 2_097_152;
 
 export interface PackWriterOptions extends MarkPort {
@@ -41,7 +41,7 @@ interface Draft {
  */
 export class PackWriter {
   private readonly options: PackWriterOptions;
-  /** One for each copy. The first has every segment that the second has. */
+  /** The unfinished packs, one for each copy of a segment. The first has every segment that the second has. */
   private drafts: Draft[] = [];
   private readonly names = new Set<Checksum>();
   /** Kept for the next drafts, because freeing large buffers fragments the process's memory. */

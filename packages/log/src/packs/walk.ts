@@ -10,7 +10,7 @@ export const branchesAtOnceMax = 16;
 class Walk {
   private readonly files: PackFiles;
   private readonly root: Checksum;
-  /** The value in `files` when the walk last left the root. */
+  /** The value of `files.blindRemovals` when the walk last started from the root. If it changes, the walk must be repeated. */
   private blindRemovals: number;
   private readonly branches: Checksum[];
   private readonly leaves: Checksum[] = [];

@@ -46,7 +46,7 @@ export class Erasure {
     });
   }
 
-  /** A truncated prepare lies within one pipeline of the point, and its write may still be waiting. */
+  /** Whether the log is trimmed past the op, and no write is pending within `pipelineMax` ops after it. Such a write could be of a truncated prepare that must be erased too. */
   private isTrimmed({ op }: OpInView): boolean {
     const { trimming, commit } = this.options;
     return trimming.lowest > op && commit.lowestPending() > op + pipelineMax;

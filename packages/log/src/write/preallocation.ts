@@ -34,7 +34,7 @@ export function createNumberedFile(
     [
       // Check first, so that each failing attempt does not fill the disk completely.
       (next) => checkFreeSpace(options, file, sizeBytes, next),
-      // Left behind by an attempt whose sync of the directory ran out of space.
+      // Remove any file left by an attempt whose sync of the directory ran out of space.
       clear,
       (next) => disk.create(unfinished, sizeBytes, next),
       (next) => disk.write(unfinished, 0, header, next),

@@ -12,7 +12,7 @@ const callHeapBytes = 256;
 const heapPerInputByte = 8;
 /** A checkpoint holds the state's JSON on the heap, at up to two bytes a character. */
 const checkpointHeapPerSize = 2;
-/** The guard caches that figure until the state's size has changed by this much. */
+/** The heap guard caches the estimate for a checkpoint until the state's size has changed by this much. */
 const pendingStepSize = 262_144;
 
 const estimate = ({ inputStart, inputEnd }: Call): number => callHeapBytes + heapPerInputByte * (inputEnd - inputStart);

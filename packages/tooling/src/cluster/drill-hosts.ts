@@ -42,7 +42,7 @@ export interface DrillNode {
   readonly zone: string | undefined;
 }
 
-/** Begins the one trouble that a drill must not wait out: a diverged node rebuilds its state, and would then compare as equal. */
+/** The start of the text of the one problem that a drill must not wait out. A diverged node rebuilds its state, and would then compare as equal. */
 export const statesTrouble = 'a comparison of states has failed';
 
 export interface DrillHosts {

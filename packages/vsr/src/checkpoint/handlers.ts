@@ -66,8 +66,7 @@ function keepRewritten<S>(r: Replica<S>, ref: CheckpointRef): void {
   const same = c.refs.find(({ header }) => header.op === ref.header.op);
   if (same === undefined) return trimLog(r, true);
   if (same.checksum !== ref.checksum) {
-    // One of the two comes from a diverged state, and the peers' checksums show which. A sole voter assumes that it is
-    // the unreadable one.
+    // Two checkpoints of one op differ, so one comes from a diverged state. If a quorum shares the old one's checksum, the current state has diverged. Otherwise, and always on a sole voter, the new checkpoint replaces the old.
     if (isVouchedFor(r, same) && !isSoleVoter(r)) return quarantineForCheckpoint(r, ref, same.checksum);
     r.mark('diverged-checkpoint-replaced');
     return setRefs(

@@ -3,7 +3,7 @@ import type { Handlers } from '../protocol/state-machine.ts';
 import type { Replica } from '../replica.ts';
 import { armTimer } from './timers.ts';
 
-/** How often work that waits for its caller's rest is looked at again. */
+/** A caller must wait, or "rest", after a slow handler (see `TimeShares`). This is the interval at which its waiting work is checked again. */
 const restCheckMs = 5;
 
 /** A request or a query. */

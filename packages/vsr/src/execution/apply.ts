@@ -71,7 +71,7 @@ export function applyReady<S>(r: Replica<S>): boolean {
     try {
       applyOp(r, prepare, defers);
     } catch (error) {
-      // Only a request can be repeated.
+      // Only an op that was interrupted within a request can be continued later.
       if (r.execution.partial === null) throw error;
       if (!defers || !isDeferral(error)) awaitSegment(r, error, true);
       r.mark('op-waits-for-segment');
@@ -181,7 +181,7 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
   const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
   // Send no replies during replay, because a replayed registration may have been evicted since.
   const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);
-  // The same holds for a new primary that is catching up. It refuses clients until it serves.
+  // A new primary that is catching up does not announce sessions either, since they may have been evicted since. It refuses clients until it serves.
   const tellsSessions = answers && r.intake.serving;
   switch (apply) {
     case 'insert':

@@ -82,7 +82,7 @@ export function noteArrival<S>(
   const { heardUs, primaryHeardUs } = r.detector;
   const isFromPrimary = from === primaryOf(r, r.view);
   noteSupply(r, from, nowUs);
-  // Data names no view, so it only prolongs a contact that a message of this view has made.
+  // Arriving bytes carry no view number. They extend contact with the peer only if it has already sent a message in this view.
   if (isNormalPrimary(r) && (heardUs[from] ?? 0) > 0) heardUs[from] = nowUs;
   if (r.status === 'view-change' && (isFromPrimary || isPrimary(r))) return { messages: [], timeout: 'view-change' };
   const isLate = nowUs - (primaryHeardUs ?? 0) > lateHeartbeats * r.timing.heartbeatMs * 1000;
@@ -147,7 +147,7 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
  */
 function isPartlyIsolated<S>(r: Replica<S>): boolean {
   const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
-  // A primary that was running would have voted by now. This one has been in a slow op, and has yet to ask its backups.
+  // If no vote was cast long after the last progress, this primary was blocked in a slow op. It has not asked its backups yet, so their silence proves nothing.
   if (!r.viewChange.voted && r.now - r.detector.progress.atUs > 2 * r.timing.forfeitMs * 1000) return false;
   // On a congested link, answers keep arriving although each is to an old heartbeat.
   const answeredUs = (voter: number): number =>
@@ -163,7 +163,7 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
   const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
-  // The peers have the checkpoints that this replica is too slow to write.
+  // Whether this replica writes checkpoints too slowly while a quorum keeps up, so that another primary would serve better.
   const isOutpaced = isBacklogged(r) && !checkpointsLag(r);
   if (waitsTooLong(r) && !isSoleVoter(r)) voteToLeave(r);
   else if (isApplying && !isPartlyIsolated(r) && !isOutpaced) {

@@ -1,7 +1,7 @@
 import { isNormalPrimary, isVoter } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 
-/** Spans many heartbeats, but is short enough for a watching client to move on promptly. */
+/** How long contact with a peer counts as recent. It spans many heartbeats, but is short enough for a watching client to move on promptly. */
 const othersHeardMs = 1_000;
 
 /** Counts the voters in contact since `sinceUs`, including this replica. */

@@ -23,9 +23,9 @@ import {
   tenantOf,
 } from './state.ts';
 
-// A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
-// answers are computed in slices. Callers that have used less time get their first slices first, and equal ones round-robin,
-// so a caller with many queries delays only itself. Queries that need more slices continue in running/state.ts.
+// A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so answers are computed in slices. Callers that have used less time get their first slices first, and equal ones round-robin, so a caller with many queries delays only itself. Queries that need more slices continue in running/state.ts.
+//
+// For example, if one caller has 1,000 queries waiting and another of equal rank sends one, that query waits for about one first slice, not for 1,000.
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 const examinedAtOnceMax = 10_000;
@@ -173,7 +173,7 @@ function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>, batch: Batch<S>, index
   } catch (error) {
     pause(r, due, error);
   }
-  // After work for several queries, only the state machine knows whose reads they were.
+  // If the slice also worked ahead for other queries, do not charge its disk reads here. Only the state machine knows which caller they were for.
   charge(r, due.query, before, batch.examinedAhead > 0 ? readUs(r) : readUsBefore);
   answering.examined += batch.examinedAhead;
 }
@@ -215,14 +215,14 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
   const start = answering.examined;
   let end = start + runningExaminedMax;
   const mayStart = ({ run, due }: RunningAnswer<S>): boolean => !mustRest(r, run.group, due.query);
-  // Slices are equal, so taking turns shares them. Handlers are not, so the callers that have used the least time go first.
+  // Slices take equal time, so round-robin shares them fairly. Handlers vary in length, so they go first to the callers that have used the least time.
   let lowestRank = Number.POSITIVE_INFINITY;
   for (const each of answering.running.active())
     if (each.run.runsHandler === true && mayStart(each)) lowestRank = Math.min(lowestRank, rankOf(r, each.due.query));
   const mayAdvance = (each: RunningAnswer<S>): boolean =>
     each.run.runsHandler !== true || (mayStart(each) && rankOf(r, each.due.query) <= lowestRank);
   while (answering.examined < end) {
-    // Those of the lowest rank may be done, or wait for memory that another one holds.
+    // Fall back to callers of any rank. The queries of the lowest rank may have finished, or may wait for memory that another query holds.
     const next =
       answering.running.next(mayAdvance) ??
       answering.running.next((each) => each.run.runsHandler !== true || mayStart(each));

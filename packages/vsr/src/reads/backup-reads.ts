@@ -28,7 +28,7 @@ export function addBackupRead<S>(r: Replica<S>, query: ClientQuery): void {
   if (r.machine.needsPrimary?.(query.body) === true) return refuseQuery(r, query, 'not-primary');
   const { backup, queries } = r.reading;
   const key = r.reading.querySequence++;
-  // Also for a refused query, because only a reply ends the suspension.
+  // Ask for a read index even if the query is refused below, because only a reply from the primary ends the suspension.
   backup.wanted = key + 1;
   if (backup.isSuspended || queries.size >= queryQueueMax) return refuseQuery(r, query, 'not-primary');
   const deadlineUs = r.now + backupReadTimeoutUs(r);
@@ -52,7 +52,7 @@ export function advanceBackupReads<S>(r: Replica<S>): void {
   if (backup.wanted === backup.asked && backup.indexes.length === 0) return;
   // As on the primary, nothing is answered once the epoch's last op is applied.
   if (!isNormalBackup(r) || r.members.next !== null || trustedState(r) === null) return;
-  // Only the latest request is timed, so a suspended backup gives it the full timeout.
+  // A suspension ends only after a timely reply to the latest request. A suspended backup therefore waits the full timeout before it asks again.
   const waitUs = backup.isSuspended ? backupReadTimeoutUs(r) : askAgainUs;
   if (backup.wanted > backup.asked && (backup.replied === backup.asked || r.now - backup.askedUs >= waitUs)) {
     backup.asked = backup.wanted;

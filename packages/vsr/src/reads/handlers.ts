@@ -41,7 +41,7 @@ function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
   // Every read level needs a trusted, loaded state.
   if (mayHaveDiverged(r)) return refuseQuery(r, query, 'quarantined');
   if (!r.execution.stateLoaded) return refuseQuery(r, query, 'recovering');
-  // A client repeats a query that takes long.
+  // Ignore a query that is already running. A client resends one that takes long.
   if (r.reading.answering.running.of(query.client)?.has(query.query) === true) return;
   if (!hasCapacityFor(r, query)) return refuseQuery(r, query, 'overloaded');
   switch (level.type) {

@@ -8,7 +8,7 @@ import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { mayResendTo, neverSent, sentAgain } from '../retransmission/policy.ts';
 
-/** How long a backup gets to store a large prepare, from its arrival. It answers the heartbeats that follow the prepare at once. */
+/** How long a backup gets to store a large prepare after its arrival, before it is resent. The backup answers later heartbeats at once, so those answers do not show that the prepare was lost. */
 const largeStoreMs = 500;
 
 export function resendPrepares<S>(r: Replica<S>): void {

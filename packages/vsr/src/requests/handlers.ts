@@ -109,13 +109,13 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
   }
 }
 
-/** Continues the requests and queries that wait for their caller's rest. */
+/** Continues the requests and queries that were held back because their caller had run a slow handler. */
 export function onRestTimer<S>(r: Replica<S>): void {
   disarm(r, 'rest');
   resumeAnswers(r);
   const hasQueries = r.reading.answering.running.size > 0;
   if (hasQueries) armTimer(r, 'answer', 0);
-  // One slow handler makes the next wait, so requests must not always come first.
+  // Let queries go first half of the time. A slow handler delays the next one, so queries would starve if requests always went first.
   if (hasQueries && randomChance(r.random, 1 / 2)) awaitRest(r);
   else startPrepares(r);
 }

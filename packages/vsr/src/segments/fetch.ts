@@ -160,7 +160,7 @@ export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const fastestUs = Math.min(f.fastestUs.get(request.peer) ?? tookUs, tookUs);
   f.fastestUs.set(request.peer, fastestUs);
   const isPrompt = tookUs <= fastestUs + queuedUsMax;
-  // Answers to a window that is not full say nothing about a larger one.
+  // Widen the window of requests only if it was full. Otherwise a prompt answer does not show that the link can carry more.
   const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
   if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);
   else if (isFull) f.extraRequests = Math.min(extraRequestsMax, f.extraRequests + extraPerAnswer);

@@ -95,7 +95,7 @@ function endWalk<S>(r: Replica<S>, walk: Walk, missing: Checksum | null): void {
     f.walkedUs = r.now;
   }
   if (walk.isForLoading) onLoadingWalked(r, walk.root, missing);
-  // Later checkpoints inherit the unchanged segments of this one.
+  // Check the base too. Later checkpoints inherit unchanged segments, so it may lack the same one.
   else if (missing !== null && base !== null && base.root !== walk.root) noteIncomplete(r, base);
   updateHeld(r);
 }

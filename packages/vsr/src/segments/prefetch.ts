@@ -14,7 +14,7 @@ const sliceReadUsMax = 2_000;
 const searchSliceSteps = 64;
 /** Steps of one prefetch that wait at once: enough to keep the host's reads busy. */
 const waitingMax = 16;
-/** A row's misses follow each other. After this many, the host must be dropping segments before they are used. */
+/** The most attempts of one step, each of which finds one more missing segment. A step that needs more shows that the host drops segments before they are used. */
 const attemptsMax = 128;
 /** A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its view. */
 const waitUsMax = 3_000_000;
@@ -27,7 +27,7 @@ const dueUsMax = 20_000;
 const skippedRows = 30;
 /** Rows and requests that are all prefetched after a wait for a slow disk. */
 const alertRows = 256;
-/** The host fires the timer as soon as a segment arrives, so this is only a fallback. */
+/** The interval at which waiting prefetches are polled. It is only a fallback, because the host fires the timer as soon as a segment arrives. */
 const pollMs = 20;
 
 export interface Slice {
@@ -51,7 +51,7 @@ export function noteMiss<S>({ segments }: Replica<S>): void {
 
 export interface PrefetchOptions {
   readonly timestamp: number;
-  /** Begins the work at once. */
+  /** If given, the prefetch starts at once, within this slice's budget. */
   readonly slice?: Slice;
   /** Earlier ops have yet to be applied, so searching would be wasted. */
   readonly isEarly?: boolean;
@@ -80,7 +80,7 @@ export function startPrefetch<S>(
   return true;
 }
 
-/** The timer counts as armed only while it is due at once, so that this replaces a poll. */
+/** Schedules the next slice at once. A pending poll does not mark the timer as armed, so this replaces it. */
 const continueSoon = <S>(r: Replica<S>): void => armTimer(r, 'search', 0);
 
 const isSerial = <S>({ kind }: PrefetchStep<S>): boolean => kind === 'serial' || kind === 'search';

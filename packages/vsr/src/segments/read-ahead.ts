@@ -7,9 +7,9 @@ import { startPrefetch } from './prefetch.ts';
 
 // Prefetches for ops that are in the log.
 
-/** What is read for an op further ahead would be dropped before it is applied. */
+/** How many ops ahead data is prefetched. Data for a later op would be evicted before that op is applied. */
 const opsAheadMax = 32;
-/** A backup this far behind applies each op in one piece. That holds up the primary, which would otherwise outrun it for good. */
+/** A backup that lags by more than this applies each op without waiting for a prefetch. Its acks are then delayed, which slows a primary that it would otherwise never catch up with. */
 const lagUsMax = 2_000_000;
 
 /** Whether the op with this timestamp may wait for a prefetch. A serving primary must apply each op as it commits. */

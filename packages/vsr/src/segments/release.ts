@@ -10,7 +10,7 @@ import type { Rooted } from './state.ts';
 
 // Releases bases without waiting for their readers. Clients repeat the queries that this ends.
 
-/** Longer than any reader keeps an old state. */
+/** How long a reader may still use an old state, with a wide margin. */
 const staleReadsUs = 5 * queryRunMsMax * 1000;
 
 function refuseQueriesUpTo<S>(r: Replica<S>, lastGeneration: number): void {

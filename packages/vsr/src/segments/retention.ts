@@ -42,7 +42,7 @@ export function releaseRetired<S>(r: Replica<S>): void {
   s.retired = s.retired.slice(released.length);
   assert((s.retired[0]?.generation ?? oldest) >= oldest, 'bases are released oldest first');
   updateHeld(r);
-  // The trim that deleted the checkpoint could not free its segments.
+  // Trim again if a released base's checkpoint is already deleted. Its segments were still held during that earlier trim.
   if (released.some(({ ref }) => !isKept(r, ref.checksum))) trimLog(r, true);
   if (s.retired.length > 0) armSegmentTimer(r);
 }

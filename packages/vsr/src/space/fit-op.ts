@@ -77,7 +77,7 @@ function measure<S>(r: Replica<S>, timestamp: number, requests: readonly ClientR
     const applied = command && segments.states?.dryRun?.(state, { ...command, ...op });
     if (!applied) continue;
     const costBytes = rewrittenSoFar(r) - before + (applied.changedBytes ?? 0);
-    // A drop writes little, and is the way out if other programs have taken the space.
+    // Allow a request that frees at least twice what it writes, such as dropping a table, even above the limit. It is the only remedy if other programs have filled the disk.
     const frees = wholeStateBytes(r, state) - wholeStateBytes(r, applied.state) >= 2 * costBytes;
     addedBytes += costBytes;
     const bytes = checkpointBytes(r, addedBytes, applied.state);

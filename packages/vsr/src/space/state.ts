@@ -19,7 +19,7 @@ export interface SpaceState {
   wantedBytes: number | null;
   /** The sender of that op's first request. It goes first after the wait, or smaller writes would take the freed space each time. */
   waitingClient: string | null;
-  /** The most that freeing gave an op at the last refusal, and until when costlier ones are refused without a wait. */
+  /** The bytes that were available to an op at the last refusal, after space had been freed. Until `untilUs`, an op that needs more is refused without waiting. */
   refused: { readonly bytes: number; readonly untilUs: number } | null;
   /** No scheduled command is proposed before this time, because the last could not fit. */
   dueAfterUs: number;

@@ -30,7 +30,7 @@ export function onRequestCheckpointPart<S>(r: Replica<S>, m: RequestCheckpointPa
   r.out.push({ type: 'read-checkpoint-part', ref, part: m.part, to: m.from });
 }
 
-/** A diverged replica answers too, because a name cannot select a wrong segment. */
+/** Serves segments to a peer. Even a diverged replica may, because a segment's name is the hash of its bytes. */
 export function onRequestSegments<S>(r: Replica<S>, { from, names }: RequestSegmentsMessage): void {
   if (r.segments.port === null) send(r, from, { type: 'segments', from: r.self, segments: [], lacking: names });
   else r.out.push({ type: 'send-segments', to: from, names });

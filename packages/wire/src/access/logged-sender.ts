@@ -38,7 +38,7 @@ function tokenOf(caller: Caller | undefined): TokenOwner {
   const { issuer, subject, tables } = caller;
   const token = tokens.get(caller) ?? [
     subject === null ? null : sha256Hasher(encodeUtf8(JSON.stringify([issuer, subject]))),
-    // The state takes only well-formed text, so no other name can match anything.
+    // Drop names with lone surrogates. The state stores only well-formed text, so they could match no table.
     tables?.filter((name) => !/\p{Surrogate}/u.test(name)) ?? null,
   ];
   tokens.set(caller, token);

@@ -88,7 +88,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
           ? null
           : need(grant, type, 'read', tenantId, table),
     ) ??
-    // It may have no parts at all.
+    // A transaction without commands is not covered by the checks of its parts, so check the role here.
     (commands.length > 0 ? null : need({ ...grant, tables: null }, type, 'write', tenantId, all)),
   // A reader must not write through a mutation.
   Invoke: (grant, { tenantId, name }) =>
@@ -98,7 +98,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
   // So does one that calls a mutation, because a timer may call any.
   Schedule: (grant, { type, tenantId, everyMs, call, commands, origin, scheduledAt, failed }) =>
-    // After a revocation, an operator finds the token's timers by `scheduledAt`.
+    // Only an admin may set a timer's past. After revoking a token, an operator finds its timers by `scheduledAt`, so a writer must not be able to forge that.
     ((origin ?? scheduledAt ?? failed) === undefined
       ? null
       : need(grant, 'an imported timer', 'admin', tenantId, all)) ??

@@ -2,7 +2,7 @@ import { encodeUtf8 } from '@kimberlite/base';
 import { heldTables } from '@kimberlite/kernel';
 
 const names = heldTables.map((name) => encodeUtf8(name));
-/** Each name begins with `$`. */
+/** The byte of `$`, with which the name of each held table begins. */
 const dollar = 0x24;
 
 /** Whether a query may start or use a hold of `HeldTimers`. Every form of a query has its table's name, so this decodes nothing. */

@@ -201,7 +201,7 @@ class KernelRouting implements ChangeRouting<KernelState> {
       const bodyFrom = (first: number): Uint8Array =>
         reader instanceof ChangeDetector ? noBody : encodeChanges(wanted.slice(first).map(show));
       const last = positionOf(wanted.at(-1));
-      // Of a detector's readings, the one with the latest change counts.
+      // A `ChangeDetector` has one reading for each of its filters. Keep the one with the latest change.
       if (last < (lastPositions.get(reader) ?? 0)) continue;
       lastPositions.set(reader, last);
       const batchAfter = batchesOf(

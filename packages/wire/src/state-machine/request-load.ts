@@ -26,7 +26,7 @@ export const tenantOf = (command: ClientCommand | undefined): number => {
 
 export const isInvoke = (command: ClientCommand): command is Invoke => command.type === 'Invoke';
 
-/** The steps that end a fence must not wait behind it, nor behind the tenant's full queue. */
+/** The group under which a command is queued: usually its tenant. A move's control steps use group 0, so that they wait neither for the fence that they end nor behind the tenant's full queue. */
 const groupOf = (command: ClientCommand | undefined): number =>
   command?.type === 'MoveTenant' && command.step !== 'store' ? 0 : tenantOf(command);
 

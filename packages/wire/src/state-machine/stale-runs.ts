@@ -8,7 +8,7 @@ const unguardedUs = 500_000;
  * starve its mutations. Their reads are therefore checked one by one for a while. This is not replicated.
  */
 export class StaleRuns {
-  /** The same kind of memory for plain transactions. */
+  /** Records recent rejections of plain transactions, which then run with a savepoint for a while (see `OptimisticBatch`). */
   readonly caution: Caution = { transactions: 0 };
   private readonly failedAt = new Map<number, number>();
   private readonly forks: KeptForks | undefined;
@@ -20,7 +20,7 @@ export class StaleRuns {
   note(command: Parsed, error: KernelError, timestamp: number): void {
     if (error.code !== 'Conflict' || command.type !== 'Transaction' || runOf(command) === undefined) return;
     this.forks?.discard();
-    // Backups never ask, so they keep the ids of deleted tenants.
+    // Bound the map. Backups never call `take`, so they would keep the ids of deleted tenants forever.
     if (this.failedAt.size >= tenantsMax) this.failedAt.clear();
     this.failedAt.set(command.tenantId, timestamp);
   }

@@ -178,7 +178,7 @@ export class UsageMeter implements Tracer {
     this.calls += 1;
   }
 
-  /** The rest of a request with several tenants, such as its reply, is not the last one's alone. */
+  /** Ends a request's commands. If they were for several tenants, the remaining work, such as encoding the reply, is charged to no tenant. */
   afterCommands(): void {
     if (this.isShared) this.beforeCommand(0);
   }

@@ -21,7 +21,7 @@ export interface NodeSample extends LoadSample {
 /** The recent past of all nodes. It outlasts the nodes that reported it. */
 export class Timeline {
   private cluster: string | null = null;
-  /** Both by id: behind a load balancer, a node may send the same item twice. */
+  /** Events and samples are keyed by id, because behind a load balancer a node may send the same item twice. */
   private eventsById = new Map<string, MergedEvent>();
   private readonly samplesById = new Map<string, NodeSample>();
 

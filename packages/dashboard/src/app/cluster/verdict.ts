@@ -46,7 +46,7 @@ function withoutPrimary(rows: readonly StatusRow[], normal: readonly StatusRow[]
 }
 
 function withPrimary({ replica, view, health }: StatusRow, normal: number, voters: number): Verdict {
-  // A version 1 primary gives no verdict.
+  // A primary of protocol version 1 does not report whether writes can commit.
   const writes = health?.writes;
   if (writes?.problem) return stopped(`Writes cannot commit: ${writes.problem}.`);
   const spare = normal - majorityOf(voters);

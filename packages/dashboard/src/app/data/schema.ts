@@ -61,7 +61,7 @@ function columnOf(column: ColumnEntry, table: Row): SchemaColumn {
 function tableSchema(row: Row, indexes: readonly Row[]): TableSchema {
   const columns = (row['columns'] as unknown as readonly ColumnEntry[]).map((each) => columnOf(each, row));
   const key = (row['primaryKey'] as readonly string[]).flatMap((name) => columns.filter((each) => each.name === name));
-  // Nodes of earlier releases have neither.
+  // Nodes of earlier releases list neither references nor checks.
   const { references = {}, checks = {} } = row as Partial<Pick<TableSchema, 'references' | 'checks'>>;
   const [rows, rowBytes] = [Number(row['rows']), Number(row['rowBytes'])];
   return { type: 'table', columns, key, rows, rowBytes, indexes, references, checks };

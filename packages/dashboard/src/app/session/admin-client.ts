@@ -8,7 +8,7 @@ const statusOnlyMs = 15_000;
 
 /** A node sends a batch of logs each second, even an empty one. */
 const logsSilenceMsMax = 10_000;
-/** The node reads the manifest of each release. */
+/** The timeout for listing releases. It is long because the node reads the manifest of each one. */
 const releasesTimeoutMs = 15_000;
 
 /** A smaller difference between a node's clock and the browser's may be only the network's delay. */
@@ -51,7 +51,7 @@ export class AdminClient {
   /** The admin URL of the node that served the page. */
   readonly own: string;
   private readonly token: string | null;
-  /** Both by admin URL. */
+  /** Both maps are keyed by the node's admin URL. */
   private readonly cursors = new Map<string, string>();
   private readonly statusOnlyUntilMs = new Map<string, number>();
 

@@ -39,7 +39,7 @@ export function App(): VNode {
     setAccess({ type: 'login', refusal: token === null ? null : reason.replace(/\.$/, '') });
   };
   const onSignOut = (): void => {
-    // The address may name a row.
+    // Clear the URL's fragment, which may hold a row's key.
     history.replaceState(null, '', location.pathname);
     open(null);
   };

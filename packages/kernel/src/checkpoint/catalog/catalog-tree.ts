@@ -78,7 +78,7 @@ export function* storeRoot(hasher: Hasher, names: readonly Checksum[], header: U
   return yield* emit(hasher, types.root, { bytes: header, branches, leaves: [] });
 }
 
-/** The type is undefined if the segment is too short. */
+/** Reads a segment of the catalog with its type, which is undefined if the segment is too short. */
 function readTyped(source: SegmentSource, name: Checksum): readonly [type: number | undefined, content: Linked] {
   const bytes = source.read(name);
   const { branches = [], leaves = [], payloadAt = bytes.length } = decodeLinks(bytes) ?? {};

@@ -84,7 +84,7 @@ export class StateStore {
       progress.sections.add(section);
       names.push(...section.names);
     }
-    // Adoption takes its steps from the end.
+    // Reverse the steps, because `adopt` takes them from the end of the list.
     progress.data.reverse();
     return { root: yield* storeRoot(hasher, names, encodeHeader(state)), adopt: this.adopt.bind(this, progress) };
   }

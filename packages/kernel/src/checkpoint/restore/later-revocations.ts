@@ -14,7 +14,7 @@ export function withLaterRevocations(
   const pruned: string[] = [];
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next())
     if (!later.entries.has(at.key)) pruned.push(at.key);
-  // Keeping these too could exceed the limit on revocations.
+  // Remove the entries that the later state has pruned. Together with its new ones, they could exceed the limit on revocations.
   for (const key of pruned) removeRevocation(into, key);
   let count = 0;
   for (const at = later.entries.ascend(); at.key !== undefined; at.next()) {

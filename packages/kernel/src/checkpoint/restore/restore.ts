@@ -18,10 +18,10 @@ export const beginRestore = (state: KernelState, cluster: string): KernelState =
 });
 
 function firstPosition(state: KernelState, gaps: readonly Gap[], clockUs: number): number {
-  // Without gaps, the backup's cluster owns a fixed range of positions.
+  // The highest position that may be in use. If no gap is recorded, the backup's cluster owns a whole fixed range of positions, as in protocol version 1.
   const taken = gaps.length === 0 ? refounded(state).position : state.position;
   if (clockUs > taken && clockUs <= firstPositionMax) return clockUs;
-  // This clock is wrong, or an earlier restore's was. Two restores of the backup must still differ.
+  // The clock cannot serve as the position, so it is wrong, or an earlier restore's clock was. Add a fraction of it anyway, so that two restores of one backup get different positions.
   const above = taken + positionsOfOneCluster;
   return Math.max(above, Math.min(above + Math.floor(clockUs / fallbackUsPerPosition), firstPositionMax));
 }

@@ -117,7 +117,7 @@ function fail(draft: Draft, action: StartedAction, event: Extract<ActionStep['ev
   const { message: lastError, jitterPermille } = event;
   const isFinal = event.isFinal === true;
   const { attempts, backoffMs } = action.row;
-  // The freeze may have caused the failure, so it does not count.
+  // A failed attempt of a frozen tenant does not count, because the freeze may have caused it.
   if (!isFinal && draft.tenant(action.tenantId)?.isFrozen === true)
     return wait(draft, action, { lastError }, backoffMs);
   const failures = action.row.failures + 1;

@@ -15,7 +15,7 @@ const idleUsMax = 30_000_000;
 const sweepUs = 1_000_000;
 /** Holds for the tokens of one tenant, or of all. One more ends the oldest. */
 const holdsPerScopeMax = 8;
-/** When a hold starts, all holds together may exceed the size of the state by this much. */
+/** When a new hold starts, all holds together may exceed the size of the state by this many bytes. */
 const extraBytesMaxDefault = 64 * 2 ** 20;
 
 /** The query that starts a hold at the position of its answer. The hold has every tenant that the caller's token covers. */
@@ -37,7 +37,7 @@ interface Hold {
   readonly position: number;
   readonly timestamp: number;
   readonly tables: QueryState['tables'];
-  /** The most that it can keep in memory, which is when all of its rows have been replaced. */
+  /** The most memory that the hold can keep alive, which it does once all of its rows have been replaced. */
   readonly bytes: number;
   /** The time of the first sweep after its last read, or null before that sweep. */
   readUs: number | null;
@@ -106,10 +106,7 @@ export class HeldTimers {
     this.holds = this.holds.filter((each) => each !== oldest);
   }
 
-  /**
-   * The scope whose holds exceed its present timers by the most, so a tenant with one large export is the last to lose it. The
-   * hold that `adding` is about to get accounts for its present timers.
-   */
+  /** Chooses the scope that must give up a hold: the one whose held bytes exceed the size of its current timers by the most. A tenant with one large export is thus the last to lose its hold. All existing holds of `adding` count as excess, because it is about to get a new one. */
   private mostWasteful(state: QueryState, adding: Scope): Scope {
     const excess = new Map<Scope, number>();
     for (const { scope, bytes } of this.holds) {

@@ -48,7 +48,7 @@ export class Cascade {
     this.work = 0;
     const queue: Removed[] = [];
     this.removeOne(queue, table, key, old);
-    // The row's own words must not keep it from being deleted.
+    // Removing the row's own words from text indexes does not count towards the cascade's limit, or a row with a long text could never be deleted.
     if (this.work > 0) surcharge(this.draft, this.work);
     this.work = 0;
     let failure: Failure;

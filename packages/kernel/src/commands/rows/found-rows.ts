@@ -8,7 +8,7 @@ import type { Existing } from './write-row.ts';
 const foundMax = 4;
 
 interface Found extends Existing {
-  /** Stands for the table, whose own object is replaced by a write. */
+  /** Identifies the row's table. The table object itself cannot, because a write replaces it. */
   readonly columns: TableState['columns'];
 }
 

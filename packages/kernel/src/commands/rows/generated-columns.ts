@@ -53,7 +53,7 @@ interface Entity {
   lastId: number;
 }
 
-/** By a table's columns. They are packed once, and each insert starts from the hash that the one before it left. */
+/** Caches each table's `Entity`, keyed by its list of columns. The columns are then packed only once, and each insert reuses the hash that the previous insert computed. */
 const entities = new WeakMap<readonly Column[], Entity>();
 
 function entityOf(table: TableState): Entity {

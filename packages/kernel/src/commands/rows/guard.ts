@@ -46,7 +46,7 @@ class PreparedGuard {
     // Pass only the layout. A reference to the table itself would keep its rows in memory.
     this.matcher = new Matcher(predicate, { columns, defaults });
     this.leaves = leavesOf(predicate) as Leaf[];
-    // Each call's operands come in any order.
+    // Later calls supply their `in` lists unsorted, so the matcher must not bisect them.
     for (const leaf of this.leaves) if (leaf.kind === 'in') leaf.isSorted = false;
   }
 
@@ -98,7 +98,7 @@ function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: P
   return isMet;
 }
 
-/** Why the row does not satisfy `where`. */
+/** The rejection if the row does not satisfy `where`. */
 export function guardFailure(
   draft: Draft,
   table: TableState,

@@ -101,7 +101,7 @@ export function* searchAhead(current: () => KernelState, commands: readonly Pars
 
 function takeKept(draft: Draft, table: TableState, choice: Choice): Searched | undefined {
   const found = kept.get(table);
-  // A fork checks the rows that it reads.
+  // A fork must search by itself, because it compares each row that it reads with the row's hash.
   if (found === undefined || draft.edit.branch === forkBranch) return undefined;
   kept.delete(table);
   const hasSameIndexes = indexesOf(draft, table).every((index, i) => index === found.indexes[i]);
@@ -162,7 +162,7 @@ function* findMatches(state: QueryState, table: TableState, choice: Choice, newE
     }
     const isTooExpensive = answer.error.code === 'QueryTooExpensive';
     if (isTooExpensive) costs.push({ examined: rowsExaminedMax, work: effort.work });
-    // An overflow can end a search at its last row.
+    // An expression can overflow as late as the last row, so the failed search is charged for what it examined.
     else if ((choice.computed ?? choice.assign) !== undefined)
       costs.push({ examined: effort.examined, work: effort.work });
     // The extra row only decides `more`, so the search for it must not fail the command.

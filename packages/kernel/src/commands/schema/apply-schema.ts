@@ -67,7 +67,7 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
     idempotencyWindow,
     rate,
     pause: null,
-    // Watches refuse positions before the creation, so an imported tenant needs no gap.
+    // An imported tenant counts as created after the skipped positions. Watches refuse positions before a tenant's creation, so no gap needs to be recorded.
     created: command.imported === true ? positionAfterSkip(draft) : draft.position,
     lineage: null,
   };

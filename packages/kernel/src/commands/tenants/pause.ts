@@ -1,3 +1,7 @@
+// One tenant's backlog of timers or expired rows could fill op after op, and delay everything else. So a tenant that still has due work after its turn must pause in proportion to the work done, and other tenants' due work goes first.
+//
+// For example, after a turn with 20,000 units of work, the tenant's next turn is at least 4 ms later in log time.
+
 import { restUsMax, timersWorkMax, workPerRestUs } from '@kimberlite/language';
 import { changeTenant } from '../../draft/change-tenant.ts';
 import type { Draft } from '../../draft/draft.ts';
@@ -8,7 +12,7 @@ function setPause(draft: Draft, tenantId: number, pause: Pause | null): void {
   draft.context.timerMoved = true;
 }
 
-/** Holds back the tenant's timers, but not its expiries. Only during its turn. */
+/** Holds back the tenant's timers, but not its expiries. Call it only during that tenant's turn. */
 export function pauseTimers(draft: Draft, tenantId: number, timersUntil: number): void {
   setPause(draft, tenantId, { allUntil: 0, timersUntil });
 }
@@ -21,7 +25,7 @@ export function pauseDueWork(draft: Draft, tenantId: number, allUntil: number): 
 export const areTimersPaused = (draft: Draft, tenantId: number): boolean =>
   (draft.tenant(tenantId)?.pause?.timersUntil ?? 0) > draft.timestamp;
 
-/** When timers may run again after a turn that took `work`. Only a costly timer takes a turn far beyond the op's limit. */
+/** The time at which a tenant's timers may run again after a turn that took `work`. Only a costly timer takes a turn far beyond the op's limit. */
 function timersRestEnd(draft: Draft, work: number): number {
   if (work <= 2 * timersWorkMax) return 0;
   const workPerUs = draft.turns.size > 1 ? workPerRestUs.crowded : workPerRestUs.usual;

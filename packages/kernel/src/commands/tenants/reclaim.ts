@@ -54,7 +54,7 @@ const spareHistoryBytes = (state: Histories): number =>
 /** Whether a ReclaimHistory can free anything. */
 export const hasReclaimableHistory = (state: Histories): boolean => spareHistoryBytes(state) > 0;
 
-/** Returns false if there was none to reclaim. */
+/** Trims the history of the tenant that has the most. Returns false if there was none to reclaim. */
 function reclaimHistory(draft: Draft, bytes: number): boolean {
   const overBytes = spareHistoryBytes(draft);
   const log = overBytes > 0 ? largest(draft, draft.changes, ({ version2Bytes }) => version2Bytes) : undefined;
@@ -89,7 +89,7 @@ export function reclaim(draft: Draft): void {
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
   if (reclaimHistory(draft, bytes) || draft.spareOutcomeBytes === 0) return;
-  // Keys do not pay for the history that the other tenants keep beside the compared history.
+  // While a move compares a tenant's history, the other tenants keep theirs too, which may exceed the budget. That must not evict idempotency keys, so only the compared history counts here.
   const heldBytes = Math.max(0, comparedBytes(draft) - changeBytesMax);
   if (draft.usedBytes + draft.spareOutcomeBytes + heldBytes > effectiveBudgetBytes(draft)) reclaimIds(draft, bytes);
 }

@@ -16,19 +16,19 @@ export interface Path {
   /** Leading columns fixed to one value each, and the key parts of those values. */
   readonly fixed: number;
   readonly fixedParts: string;
-  /** True when nothing narrows it. */
+  /** Whether the path scans the whole map, because no condition narrows it. */
   readonly whole: boolean;
-  /** True when following it gives the rows in the asked order, going down if `descending`. */
+  /** Whether the path yields rows in the requested order. It is scanned backwards if `descending` is set. */
   readonly ordered: boolean;
   readonly descending: boolean;
 }
 
-/** Characters of the longest key that any map has: an entry of an index, with the key of its row behind it. */
+/** The length of the longest key in any map: an index entry, followed by its row's key. */
 const keyLengthMax = 2 * keyBytesMax;
 
-/** The ranges of the first column that is not fixed, behind the fixed ones. */
+/** The key ranges for the first column that is not fixed to one value. Each starts with `prefix`, the key parts of the fixed columns. */
 function rangesOf(prefix: string, column: Narrowing | undefined): readonly KeyRange[] {
-  // Such a prefix may have a million characters, and each of the values behind it would get a copy.
+  // No key has so long a prefix. It may have a million characters, which every range would copy.
   if (prefix.length > keyLengthMax) return [];
   if (column?.among !== undefined) {
     return column.among.map((part) => ({ low: prefix + part, high: afterPrefix(prefix + part) }));
@@ -86,7 +86,7 @@ function pathOf(
   };
 }
 
-/** Whether each range of a path has one row at most: then there are no more of them than values were asked for. */
+/** Whether each range of a path holds at most one row. The scan then finds no more rows than the query lists values. */
 function isOfSingleRows(
   { access, fixed }: Path,
   found: ReadonlyMap<number, Narrowing>,

@@ -24,7 +24,7 @@ import { type Effort, exceeded, type Planned, scan, tooExpensive, withPath } fro
 
 // `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
 
-/** What it costs to take one value into a group, and to make a place for one, as characters. */
+/** The work of adding one value to a group, and of allocating space for one, counted as characters compared. */
 const valueWork = 32;
 const newValueWork = 96;
 
@@ -72,7 +72,7 @@ class Group implements StoredRow {
 
 interface Grouped {
   readonly groups: QueryTable;
-  /** How their rows were found. */
+  /** The plan that found the groups' rows. */
   readonly plan: Plan;
 }
 
@@ -151,7 +151,7 @@ interface Search extends Effort {
   more: boolean;
 }
 
-/** Looks at one row. True: enough was found. */
+/** Examines one row. Returns true if the search has found enough rows. */
 function look(prepared: Planned, search: Search, key: string, row: StoredRow, afterKey: string | undefined): boolean {
   const { order, after, path, limit } = prepared;
   if (path.ordered && search.found.length >= limit) {

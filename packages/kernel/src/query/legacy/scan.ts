@@ -10,7 +10,7 @@ import { suggestIndex } from '../plan/suggest-index.ts';
 import type { Matcher } from './matcher.ts';
 import { choosePath, type Path } from './plan.ts';
 
-// Going along the path of a query, within the bounds of what one may cost.
+// Scans a query's access path, within the limits on its cost.
 
 export interface Planned extends Prepared {
   readonly path: Path;
@@ -21,9 +21,9 @@ export function withPath(state: QueryState, prepared: Prepared): Planned {
   return { path: choosePath(accessesOf(state, table), predicate, table.columns, order), ...prepared };
 }
 
-/** The path's key of the cursor's row, as far as the cursor tells; an ordered path can start there. */
+/** As much of the key of the cursor's row as the cursor determines. A scan in the requested order can start there. */
 function seekPrefix({ path, table, order }: Planned, after: Place): string {
-  // What is fixed is the same in every row, so the cursor need not tell it. Without it each page would begin at the first.
+  // Start with the fixed columns, which are equal in every row and need not be in the cursor. Without them, every page would scan from the first row.
   let prefix = path.fixedParts;
   for (const place of path.access.places.slice(path.fixed)) {
     const asked = order.findIndex((by) => by.place === place);
@@ -35,7 +35,7 @@ function seekPrefix({ path, table, order }: Planned, after: Place): string {
   return prefix;
 }
 
-/** Cuts a range down to what can come behind the cursor. */
+/** Cuts a range down to the keys that can follow the cursor. */
 function seek(range: KeyRange, prefix: string | undefined, descending: boolean): KeyRange {
   if (prefix === undefined) return range;
   if (!descending) return prefix > range.low ? { low: prefix, high: range.high } : range;
@@ -43,7 +43,7 @@ function seek(range: KeyRange, prefix: string | undefined, descending: boolean):
   return end !== undefined && (range.high === undefined || end < range.high) ? { low: range.low, high: end } : range;
 }
 
-/** Shows `visit` the rows of a query's path, in its order, from behind the cursor on, until it says that it has enough. */
+/** Passes the rows after the cursor to `visit`, in the order of the access path, until `visit` has enough. */
 export function scan(prepared: Planned, visit: (key: string, row: StoredRow) => boolean): void {
   const { path, table, after } = prepared;
   const { entries } = path.access;

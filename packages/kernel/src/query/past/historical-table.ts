@@ -31,7 +31,7 @@ import { SoughtWords } from './sought-words.ts';
 // far as the log is retained, adds no cost to writes, and is the same on every replica.
 
 export interface HistoricalTable {
-  /** It has the current columns. */
+  /** The table's past rows, with its current columns. */
   readonly table: QueryTable;
   /** The primary key and the current indexes. If rows have changed since, only those that `usefulIndexes` lists. */
   readonly accesses: readonly Access[];

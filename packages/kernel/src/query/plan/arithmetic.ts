@@ -12,7 +12,7 @@ type Scaled = readonly [units: bigint, scale: number];
 
 const powers: bigint[] = [];
 
-/** The exponents of floats bound the cache. */
+/** Powers of ten, cached. The cache stays small, because a float's exponent is bounded. */
 const tenTo = (exponent: number): bigint => (powers[exponent] ??= 10n ** BigInt(exponent));
 const magnitude = (value: bigint): bigint => (value < 0n ? -value : value);
 

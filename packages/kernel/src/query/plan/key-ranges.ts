@@ -84,7 +84,7 @@ function intervalsOf(accepts: number, operand: string): Interval[] {
   return accepts & above ? [...lower, ...span(accepts & equal ? operand : end, top)] : lower;
 }
 
-/** By place, the values that follow from long lists. Planning asks for them many times. */
+/** Caches, for each predicate and column place, the values that follow from long `in` lists. Planning asks for them many times. */
 const longValues = new WeakMap<Predicate, Map<number, Values>>();
 
 function remembered(predicate: Predicate, place: number, values: Values, inputs: number): Values {

@@ -27,7 +27,7 @@ interface RowShape {
   readonly isJson: readonly boolean[];
 }
 
-/** By the list of shown places, which belongs to one form. */
+/** Caches each `RowShape`. The key is the list of shown places, which all queries of one form share. */
 const shapes = new WeakMap<readonly number[], RowShape>();
 
 function shapeOf({ table, shown }: Shown): RowShape {

@@ -3,7 +3,7 @@ import { afterPrefix } from '@kimberlite/language/packed';
 import type { OneOf, Predicate, Test } from '../../conditions/predicate.ts';
 import type { Access, Order } from './routes.ts';
 
-/** What must hold of one column, as far as keys can tell. */
+/** What a condition requires of one column, as far as an index can use it. */
 export interface Narrowing {
   eq: string | undefined;
   /** Ascending. */
@@ -30,7 +30,7 @@ function narrow(column: Narrowing, part: Test | OneOf): void {
   }
   const { operator, operand } = part;
   const above = afterPrefix(operand);
-  // An empty operand is null where null cannot be: no row has it.
+  // An empty operand stands for null in a column that is never null, so no row matches.
   if (operator === 'eq' && operand === '') column.among = [];
   else if (operator === 'eq') column.eq ??= operand;
   if (operator === 'gt' && above !== undefined && above > column.low) column.low = above;
@@ -43,7 +43,7 @@ function narrow(column: Narrowing, part: Test | OneOf): void {
 /** The values a column may have, where they can be listed. */
 export const listed = ({ eq, among }: Narrowing): readonly string[] | undefined => (eq === undefined ? among : [eq]);
 
-/** What holds of a column when one of these does: their values together, else everything from the least to the greatest. */
+/** Combines the branches of an `or` for one column: the union of their listed values, or else one range that covers them all. */
 function either(ways: readonly Narrowing[]): Narrowing {
   const lists = ways.map(listed);
   if (lists.every((list) => list !== undefined)) return { ...anything(), among: [...new Set(lists.flat())].sort() };
@@ -95,7 +95,7 @@ export function suggestIndex(
   for (const [place, column] of found) if (column.eq !== undefined) places.push(place);
   const range = [...found].find(([, { eq, bounded, among }]) => eq === undefined && (bounded || among !== undefined));
   if (range !== undefined) places.push(range[0]);
-  // An index goes one way: then the rows of a page are the first that it comes to.
+  // Add the sort columns only if they all have one direction, because an index is scanned one way. A page is then the first rows of the scan.
   else if (order.every(({ descending }) => descending === order[0]?.descending)) {
     for (const { place } of order) if (!places.includes(place)) places.push(place);
   }

@@ -70,7 +70,7 @@ export class Joins implements AddedColumns {
   /** The table's own columns come first, then the computed ones, and then those of paths. */
   private readonly ownColumns: number;
   private readonly firstPath: number;
-  /** By their places, so that all scans of the query share the caches. */
+  /** The gatherers, keyed by the places that they supply, so that all scans of the query share their caches. */
   private readonly gatherers = new Map<string, Gatherer>();
   /** What `widen` works with. */
   private whole: { gatherer: Gatherer; own: Cells; added: Cells; cells: PackedWriter; row: PackedWriter } | undefined;

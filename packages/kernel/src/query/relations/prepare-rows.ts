@@ -7,7 +7,7 @@ import { withJoins } from './joins.ts';
 import type { RelatedTables } from './related-tables.ts';
 
 export interface PreparedRows {
-  /** It has a column for each path in `select` and `orderBy`. */
+  /** The query's source, with an added column for each path in `select` and `orderBy`. */
   readonly source: Source;
   readonly prepared: Prepared;
 }

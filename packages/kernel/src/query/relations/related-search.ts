@@ -79,7 +79,7 @@ function* listed(test: RelatedTest, held: Held): Steps<Predicate | null> {
   return parts.length === 1 ? (parts[0] as Predicate) : { kind: 'and', parts: [...parts, test] };
 }
 
-/** The tests whose keys could narrow the search. One that passes without a parent can only if that means a null in one column. */
+/** Collects the tests of related rows whose keys could narrow the search. A test that accepts a missing parent qualifies only if the reference has one column and cannot dangle, because a missing parent then equals a null in that column. */
 function listable(predicate: Predicate, found: RelatedTest[] = []): readonly RelatedTest[] {
   if (predicate.kind === 'and' || predicate.kind === 'or') for (const part of predicate.parts) listable(part, found);
   if (!(predicate instanceof RelatedTest)) return found;

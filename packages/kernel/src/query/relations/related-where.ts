@@ -29,7 +29,7 @@ function through(
   );
 }
 
-/** Whether a valid condition accepts null, which even a column that is never null has behind a missing link. */
+/** Whether a valid condition accepts null. A path is null where a reference is missing, even if its last column is never null. */
 function acceptsNull({ table, rest }: ReferencePath, given: unknown): boolean {
   const columns = table.columns.map(({ name, type }) => ({ name, type, nullable: true }));
   const nulls = { ...table, columns, defaults: columns.map(() => null) };
@@ -84,7 +84,7 @@ function merged(predicate: Predicate): Predicate {
     const ifMissing = kind === 'or' ? same.some((test) => test.ifMissing) : same.every((test) => test.ifMissing);
     related.push(new RelatedTest(part.tables, part.from, part.relation, inner, ifMissing !== (kind === 'not')));
   }
-  // A row's own columns are cheaper to test, and often decide.
+  // Test the row's own columns first. They are cheaper, and often decide the result without a lookup.
   const parts = [...own, ...related];
   return parts.length === 1 && (kind !== 'not' || isOfParent(given[0] as Predicate))
     ? (parts[0] as Predicate)

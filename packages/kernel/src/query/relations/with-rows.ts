@@ -93,7 +93,7 @@ class Level {
     return predicate.value;
   }
 
-  /** The rows behind a link. They are incomplete if the effort is over a limit of the log, or the page over its size. */
+  /** Selects the related rows that a link leads to. They are incomplete if a limit for queries in the log is exceeded, or the page is too large. */
   *select(link: string | Predicate): Steps<Result<Selection, KernelError>> {
     const { source, prepared, planned } = this;
     const { effort } = source;
@@ -104,7 +104,7 @@ class Level {
       selection.restart();
       scan.restart(rangeBehind(route, link)).advance(Number.POSITIVE_INFINITY);
       if (!scan.isDone) yield* advanceScan(scan, effort);
-      // Memory can be released again while the rows are sorted.
+      // Check the memory limit before sorting, which may release memory and hide the excess.
       if (effort.isOverMemory) return err(queryTooLarge(source.table, queryMemoryBytesMax));
       // An empty list takes a search too.
       effort.examined += Math.max(scan.examined, 1);

@@ -188,7 +188,7 @@ function tooExpensive(
       ? { bound: 'rowsExaminedMax', limit: rowsExaminedMax }
       : { bound: 'charactersExaminedMax', limit: charactersExaminedMax };
   const order = wanted.askedOrder.some(({ place }) => joins?.isAdded(place)) ? [] : wanted.askedOrder;
-  // Each is the same list of columns, or empty if that access already has them.
+  // Every access suggests the same columns, or none if it already has them. Taking the shortest list therefore suggests no index that exists.
   const lists = accesses.map((access) => suggestIndex({ access }, wanted.predicate, table.columns, order));
   const suggested = least(lists, ({ length }) => length) ?? [];
   return queryTooExpensive(table, bound, suggested);
@@ -213,7 +213,7 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
   let isComplete: boolean;
   try {
     chosen = (candidates.length > 1 ? yield* choose(candidates, wanted, effort) : undefined) ?? primary;
-    // A query that never gets its answer has a plan too.
+    // Record the route before following it, so that a query that never finishes can still be traced with its plan.
     if (table.name === effort.query?.table) effort.route = chosen.route;
     isComplete = yield* chosen.follow();
     if (!isComplete && !effort.isOverMemory) {

@@ -121,7 +121,7 @@ export class Selection implements Sink, RowList {
     for (let last = heap.pop(); last !== undefined; last = heap.pop()) {
       const { key, bytes } = heap[0] ?? last;
       if (heap.length < this.prepared.offset) {
-        // The rest is skipped, so it needs no order.
+        // The remaining rows fall within the offset, so they are dropped without sorting.
         this.sortedBytes += last.bytes;
         continue;
       }

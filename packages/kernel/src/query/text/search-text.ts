@@ -93,7 +93,7 @@ function* findMatches(source: Source, words: SoughtWords, filter: Predicate, int
     } else if (advance(source, matches, collector, byRows?.turnAt ?? Number.POSITIVE_INFINITY)) {
       if (collector !== null && !isFiltered) collector.add(matches);
       else yield* offerRow(source, scan, matches.key);
-      // Only after a match, because the other pauses depend on the cache.
+      // Try narrowing only after a match. The loop's other stops depend on the cache, and the plan must not.
       if (effort.work > narrowAt) {
         narrowAt = Number.POSITIVE_INFINITY;
         yield* narrow(source, filter, matches);
@@ -196,7 +196,7 @@ class Ranking implements Collector {
     return after === undefined || isWorse(row, after);
   }
 
-  /** Adds a row that it wants. */
+  /** Adds a row that `wants` has accepted. */
   add({ key, score }: Scored): void {
     const { worstFirst, effort } = this;
     effort.work += heapWork;

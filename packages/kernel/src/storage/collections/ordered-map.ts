@@ -38,9 +38,9 @@ export interface Edit {
 }
 
 interface Version {
-  /** The next version is complete. */
+  /** Called when the next version is complete. */
   settle?(): void;
-  /** The next version is discarded. */
+  /** Called when the next version is discarded. */
   reinstate(): void;
 }
 
@@ -54,7 +54,7 @@ export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages:
  * is emptied and never written again would keep its last rows alive.
  */
 export function endEdit({ before }: Edit): void {
-  // Setting the length would call into V8's runtime.
+  // Empty the list with `pop`, because setting its length takes a slower call into V8's runtime.
   while (before.length > 0) before.pop()?.settle?.();
 }
 

@@ -29,7 +29,7 @@ const undoBytesMin = 4_194_304;
 
 /** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
 const scansMax = 32;
-/** A scan for one key counts for half. With a fraction, V8 would allocate a number for every version. */
+/** Scans are counted in halves, because a scan for a single key costs half. A fractional counter would make V8 allocate a number for every version. */
 const halfScansMax = 2 * scansMax;
 
 /** The tree of all maps that were never written. */
@@ -48,7 +48,7 @@ function copyOf(source: PageTree, edit: Edit): Lineage {
   return { tree, undo: null };
 }
 
-/** The first later write to a key replaced the old version's record. */
+/** Adds a replaced record to an old version's overlay. Only the first undo record of each key counts, since that is what the old version held. */
 function undoInto({ changes }: Overlay, saved: UndoReader): void {
   const key = keyAt(saved.data, saved.at);
   if (changes.find(key) !== null) return;
@@ -323,7 +323,7 @@ export class ByteMap<V> extends RecordMap<V> {
     if (this.later !== null) this.detach();
     const lineage = this.lineage ?? this.wake();
     if (this.edit === edit) {
-      // A discarded savepoint may have set it, and the records are about to change.
+      // Reset `firstLeft`. A discarded savepoint may have set it, and it is out of date once the records change.
       this.firstLeft = null;
       if (edit.copiesPages && lineage?.undo) this.lineage = copyOf(lineage.tree, edit);
       return this;

@@ -33,12 +33,12 @@ export abstract class PageDirectory {
   /** Set while only old versions use the tree. The cache then ignores the bytes that it had, which a copy may share. */
   retired: { readonly pageBytes: number; readonly retainPass: number } | null = null;
   writes = 0;
-  /** Marks the next write. */
+  /** The generation with which the next write is marked. */
   generation = 1;
   /** The last search. A write usually follows a lookup of the same key. */
   protected lastKey = noKey;
   protected lastPage: Page;
-  /** Includes all of `pages` that may differ from the base. Null stands for all of them. */
+  /** A subset of `pages` that includes every page which may differ from the base. Null stands for all pages. */
   private changed: OrderedMap<Page> | null = null;
   /** Bytes written in this generation, and in earlier ones since the tree was last stored. */
   private generationBytes = 0;

@@ -170,7 +170,7 @@ export class UndoLog {
         this.bytes += history.byteLength;
       }
       this.lastHistory = history;
-      // A surplus is carried over, because the last block of a chunk is only partly filled.
+      // Carry any bytes beyond half a block over to the next block's count. The last block of a chunk is only partly filled, and might not reach half by itself.
       this.bytesInHistory = Math.max(0, Math.min(spareBytes, halfBytes));
     }
     this.bytesInHistory += rowBytes;

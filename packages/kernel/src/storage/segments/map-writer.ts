@@ -33,7 +33,7 @@ export class MapWriter {
   private readonly builder: TreeBuilder;
   /** The first key that may differ from the base, from where the last search began. Undefined: none. Null: no search yet. */
   private change: string | undefined | null = null;
-  /** The page that was last read for a gap. The overlay corrects it as it does the tree, so later writes do not outdate it. */
+  /** A private copy of the page that was last read for a gap. Later writes do not make it stale, because the overlay is applied to it as it is to the tree. */
   private copy: { readonly page: Page; readonly tree: PageTree } | null = null;
   private seenWrites: number;
   private seenMisses: number;

@@ -24,10 +24,7 @@ const excessBytesMax = 16_777_216;
 const trimWorkMax = 32_768;
 const missWorkMax = 4_096;
 const evictionWork = 32;
-/**
- * A first checkpoint puts a whole state into the cache. One event-loop iteration can have enough misses and trims to evict all of
- * it, so this far above the limit they do only `pacedWork` each, and a trim as much again for each change of a page's memory.
- */
+/** The excess over the cache's limit from which eviction is paced. The first checkpoint puts a whole state into the cache, and evicting all of it in one event-loop iteration would stall the node. So each miss or trim then does only `pacedWork`, and a trim as much again for each change of a page's memory. */
 const pacedAboveBytes = 2 * excessBytesMax;
 const pacedWork = 4 * evictionWork;
 

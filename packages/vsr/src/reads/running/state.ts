@@ -101,7 +101,7 @@ export class RunningAnswers<S> {
   /** The query whose slice is next, among those that `isReady` accepts. */
   next(isReady: (answer: RunningAnswer<S>) => boolean = () => true): RunningAnswer<S> | undefined {
     const { largest, bytes } = this.memory();
-    // Many callers' small queries add up too.
+    // Small queries normally advance despite the memory limit. They add up over many callers, so at twice the limit only those that hold nothing do.
     const smallBytes = bytes > 2 * queryMemory.sharedBytes ? 1 : queryMemory.smallBytes;
     const mayAdvance = (answer: RunningAnswer<S>): boolean =>
       (bytes <= queryMemory.sharedBytes || answer === largest || answer.run.memoryBytes < smallBytes) &&
