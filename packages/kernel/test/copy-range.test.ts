@@ -1,6 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyRange, equalBytesAfter, equalBytesBefore } from '../../language/src/packed/record.ts';
+import {
+  byteStringAt,
+  copyRange,
+  equalBytesAfter,
+  equalBytesBefore,
+  isSameRange,
+} from '../../language/src/packed/record.ts';
 
 const viewOf = ({ buffer, byteOffset, length }: Buffer) => new DataView(buffer, byteOffset, length);
 
@@ -25,6 +31,18 @@ test.each([0, 0x61, 0xff])('counts equal bytes up to any flipped bit among bytes
     for (const bytesMax of [3, 4, 16, 20, 27]) {
       expect(equalBytesAfter(x, 0, y, 0, bytesMax)).toBe(Math.min(at, bytesMax) & ~3);
       expect(equalBytesBefore(x, 27, y, 27, bytesMax)).toBe(Math.min(26 - at, bytesMax) & ~3);
+    }
+  }
+});
+
+test('ranges of every short length become strings, and differ by any one byte', () => {
+  const bytes = Uint8Array.from({ length: 48 }, (_, i) => 255 - 5 * i);
+  const data = new DataView(bytes.buffer);
+  for (let length = 0; length <= 40; length++) {
+    expect(byteStringAt(data, 3, 3 + length)).toBe(String.fromCharCode(...bytes.subarray(3, 3 + length)));
+    for (let changed = 0; changed <= length; changed++) {
+      const other = new DataView(bytes.slice(3).with(changed, 0).buffer);
+      expect(isSameRange(data, 3, other, 0, length)).toBe(changed === length);
     }
   }
 });

@@ -125,7 +125,8 @@ function hashInto(out: Digest, seed: Lanes, data: DataView, from: number, to: nu
   let h2 = seed.b;
   let h3 = seed.c;
   let h4 = seed.d;
-  // The last block repeats the loop's steps, and `| 0` spares the checks for overflow. Together they save a quarter of the time.
+  // The steps appear twice on purpose: one loop that also takes the last, partial block needs about 30% more time for a typical row.
+  // `| 0` spares the checks for overflow.
   let i = from;
   for (const last = to - 16; i <= last; i = (i + 16) | 0) {
     const k1 = data.getInt32(i, true);

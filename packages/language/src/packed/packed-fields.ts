@@ -3,6 +3,10 @@ import { cellEnd, int64At, type PackedWriter, SelfPacking, tags } from './packed
 import { type Packed, readCell } from './row-view.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
 
+/** Inside `placesIn`, this closure would make every call allocate its scope. */
+const placesOf = (names: readonly string[], places: ReadonlyMap<string, number>): number[] =>
+  names.map((name) => places.get(name) ?? -1);
+
 /** The column names that the calls of one shape share, and their places in the table that such a call last wrote to. */
 export class ColumnList {
   readonly names: readonly string[];
@@ -20,7 +24,7 @@ export class ColumnList {
     readonly places: ReadonlyMap<string, number>;
   }): readonly number[] {
     if (this.tablePlaces !== table.places) {
-      this.places = this.names.map((name) => table.places.get(name) ?? -1);
+      this.places = placesOf(this.names, table.places);
       this.tablePlaces = table.places;
     }
     return this.places;

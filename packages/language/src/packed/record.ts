@@ -37,6 +37,7 @@ const unitLists = Array.from({ length: 129 }, (_, length) => Array.from({ length
 /** The bytes as a string of one code unit each. */
 export function byteStringAt(data: DataView, from: number, to: number): string {
   if (to - from === 8) return eightBytes(data.getInt32(from), data.getInt32(from + 4));
+  if (to - from === 16 || to - from === 24 || to - from === 32) return wordsAt(data, from, to - from);
   const units = unitLists[to - from];
   if (units !== undefined) {
     for (let i = 0; i < units.length; i++) units[i] = data.getUint8(from + i);
@@ -48,6 +49,43 @@ export function byteStringAt(data: DataView, from: number, to: number): string {
     text += Reflect.apply(String.fromCharCode, null, part);
   }
   return text;
+}
+
+/** The lengths of keys and index entries of two to four numbers. A call with fixed arguments is much faster than one with a list. */
+// biome-ignore format: one line for each word
+function wordsAt(data: DataView, at: number, length: number): string {
+  const a = data.getInt32(at);
+  const b = data.getInt32(at + 4);
+  const c = data.getInt32(at + 8);
+  const d = data.getInt32(at + 12);
+  if (length === 16) return String.fromCharCode(
+    a >>> 24, (a >>> 16) & 255, (a >>> 8) & 255, a & 255,
+    b >>> 24, (b >>> 16) & 255, (b >>> 8) & 255, b & 255,
+    c >>> 24, (c >>> 16) & 255, (c >>> 8) & 255, c & 255,
+    d >>> 24, (d >>> 16) & 255, (d >>> 8) & 255, d & 255,
+  );
+  const e = data.getInt32(at + 16);
+  const f = data.getInt32(at + 20);
+  if (length === 24) return String.fromCharCode(
+    a >>> 24, (a >>> 16) & 255, (a >>> 8) & 255, a & 255,
+    b >>> 24, (b >>> 16) & 255, (b >>> 8) & 255, b & 255,
+    c >>> 24, (c >>> 16) & 255, (c >>> 8) & 255, c & 255,
+    d >>> 24, (d >>> 16) & 255, (d >>> 8) & 255, d & 255,
+    e >>> 24, (e >>> 16) & 255, (e >>> 8) & 255, e & 255,
+    f >>> 24, (f >>> 16) & 255, (f >>> 8) & 255, f & 255,
+  );
+  const g = data.getInt32(at + 24);
+  const h = data.getInt32(at + 28);
+  return String.fromCharCode(
+    a >>> 24, (a >>> 16) & 255, (a >>> 8) & 255, a & 255,
+    b >>> 24, (b >>> 16) & 255, (b >>> 8) & 255, b & 255,
+    c >>> 24, (c >>> 16) & 255, (c >>> 8) & 255, c & 255,
+    d >>> 24, (d >>> 16) & 255, (d >>> 8) & 255, d & 255,
+    e >>> 24, (e >>> 16) & 255, (e >>> 8) & 255, e & 255,
+    f >>> 24, (f >>> 16) & 255, (f >>> 8) & 255, f & 255,
+    g >>> 24, (g >>> 16) & 255, (g >>> 8) & 255, g & 255,
+    h >>> 24, (h >>> 16) & 255, (h >>> 8) & 255, h & 255,
+  );
 }
 
 /** Two 32-bit words as a big-endian byte string. */
@@ -160,7 +198,15 @@ export function equalBytesAfter(x: DataView, xAt: number, y: DataView, yAt: numb
   return n + 4 <= bytesMax && x.getInt32(xAt + n, true) === y.getInt32(yAt + n, true) ? n + 4 : n;
 }
 
-/** The same for the bytes that end at two offsets. */
+/** Whether two ranges of this length have the same bytes. */
+export function isSameRange(x: DataView, xAt: number, y: DataView, yAt: number, length: number): boolean {
+  let n = 0;
+  while (n + 4 <= length && x.getInt32(xAt + n, true) === y.getInt32(yAt + n, true)) n += 4;
+  while (n < length && x.getUint8(xAt + n) === y.getUint8(yAt + n)) n += 1;
+  return n === length;
+}
+
+/** Like `equalBytesAfter`, for the bytes that end at two offsets. */
 export function equalBytesBefore(x: DataView, xTo: number, y: DataView, yTo: number, bytesMax: number): number {
   let n = 8;
   while (n <= bytesMax && hasEqualEight(x, xTo - n, y, yTo - n)) n += 8;

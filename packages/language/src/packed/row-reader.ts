@@ -108,7 +108,7 @@ export class RowReader {
   }
 }
 
-/** The cache starts anew after this many readers, so that its size does not grow with the number of tenants. */
+/** The cache is emptied after this many readers, so that its size does not grow with the number of tenants. */
 const readersMax = 2_048;
 let cache = { readers: /* @__PURE__ */ new WeakMap<readonly Column[], RowReader>(), size: 0 };
 

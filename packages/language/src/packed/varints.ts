@@ -50,8 +50,9 @@ export class VarintReader {
   }
 
   u8(): number {
-    const at = this.take(1);
-    return this.failed ? 0 : (this.memory.bytes[at] as number);
+    if (this.at < this.to) return this.memory.bytes[this.at++] as number;
+    this.failed = true;
+    return 0;
   }
 
   u32(): number {
@@ -60,10 +61,13 @@ export class VarintReader {
   }
 
   varint(): number {
-    let byte = this.u8();
-    if (byte < 128) return byte;
-    let value = byte & 127;
-    for (let scale = 128; byte >= 128; scale *= 128) {
+    const first = this.u8();
+    return first < 128 ? first : this.longVarint(first);
+  }
+
+  private longVarint(first: number): number {
+    let value = first & 127;
+    for (let scale = 128, byte = first; byte >= 128; scale *= 128) {
       byte = this.u8();
       value += (byte & 127) * scale;
     }
