@@ -12,11 +12,9 @@ import {
 import type { Block } from './block.ts';
 import type { StoredBase } from './origin.ts';
 import { noKey, PageDirectory } from './page-directory.ts';
-import { isBelow, Page, pageLoads, sharedLength, slotBytes } from './page.ts';
+import { isBelow, Page, pageBytesMax, pageLoads, sharedLength, slotBytes } from './page.ts';
 
-/** A page splits above this many bytes, unless it holds one record. */
-const pageBytesMax = 16_384;
-/** A page also splits above this many records, because an insert moves half of its slots. */
+/** A page within `pageBytesMax` still splits above this many records, because an insert moves half of its slots. */
 const pageRecordsMax = 256;
 
 /**
@@ -266,8 +264,8 @@ export class PageTree extends PageDirectory implements RecordSource {
     // In a gap, the previous patch may be a deletion that reaches up to this key.
     const separator = isGap ? keyAt(data, at) : byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
     const halves = [
-      new Page(this.edit, low, separator, leftBytes, isGap).append(page, 0, middle),
-      new Page(this.edit, separator, high, liveBytes - leftBytes, isGap).append(page, middle, count),
+      page.part(this.edit, { low, high: separator }, 0, middle, leftBytes),
+      page.part(this.edit, { low: separator, high }, middle, count, liveBytes - leftBytes),
     ];
     this.replace([page], halves);
     for (const half of halves) if (!fits(half.liveBytes, half.count)) this.split(half);

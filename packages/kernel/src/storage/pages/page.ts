@@ -19,6 +19,11 @@ import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
 // top, its second word holds the low 8 bits of a generation, two flags and the offset. A mark may overstate a change or its
 // generation, which costs only work.
 
+/** A page splits above this many bytes, unless it holds one record. */
+export const pageBytesMax = 16_384;
+/** Enough for `expectedBytes` to provide for a full page. */
+const risenBytesMax = 16 * pageBytesMax;
+
 export const slotBytes = 8;
 /** The bytes from slot 0 to the end of the block. */
 const endBytes = slotBytes + writeSlackBytes;
@@ -132,6 +137,9 @@ export class Page implements KeyRange {
   /** The generation in which keys before the first record were deleted, or 0. */
   private startCleared: number;
   private forgottenBefore: number;
+  /** The slot after the latest insert, and the bytes of the inserts that have each followed the one before, up to `risenBytesMax`. */
+  private risingSlot: number;
+  private risenBytes: number;
 
   constructor(owner: Edit, low: string, high: string | undefined, liveBytes: number, isGap: boolean) {
     // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of a write.
@@ -148,6 +156,8 @@ export class Page implements KeyRange {
     this.highTag = tagOf(high);
     this.holeAt = -1;
     this.holeBytes = 0;
+    this.risingSlot = 0;
+    this.risenBytes = 0;
     this.low = low;
     this.high = high;
     this.startCleared = 0;
@@ -319,6 +329,8 @@ export class Page implements KeyRange {
   }
 
   insert(index: number, source: DataView, from: number, sizeBytes: number): void {
+    this.risenBytes = index === this.risingSlot ? Math.min(this.risenBytes + sizeBytes, risenBytesMax) : 0;
+    this.risingSlot = index + 1;
     const at = this.allocate(sizeBytes);
     const { data, block, firstSlot } = this;
     const slot = firstSlot - index * slotBytes;
@@ -334,6 +346,25 @@ export class Page implements KeyRange {
     block.stamp += 1;
   }
 
+  /**
+   * The bytes to provide for, in a page that needs this many now. Rising keys fill a page at one place until it splits, which would
+   * copy it to a larger block five times. The extra space is a sixteenth of what such keys have added, so a short series wastes little.
+   */
+  private expectedBytes(neededBytes: number): number {
+    return Math.max(neededBytes, Math.min(neededBytes + (this.risenBytes >> 4), pageBytesMax));
+  }
+
+  /** A new page with the records of the slots `from` to `to`, which take `liveBytes`. */
+  part(owner: Edit, { low, high }: KeyRange, from: number, to: number, liveBytes: number): Page {
+    const isRising = from < this.risingSlot && this.risingSlot <= to;
+    const page = new Page(owner, low, high, isRising ? this.expectedBytes(liveBytes) : liveBytes, this.isGap);
+    if (isRising) {
+      page.risingSlot = this.risingSlot - from;
+      page.risenBytes = this.risenBytes;
+    }
+    return page.append(this, from, to);
+  }
+
   /** Makes space for one more record and its slot, and returns the record's offset. */
   private allocate(sizeBytes: number): number {
     const { holeAt } = this;
@@ -341,7 +372,8 @@ export class Page implements KeyRange {
       this.holeAt = this.data.getInt32(holeAt, true);
       return holeAt;
     }
-    if (this.freeBytes() < sizeBytes + slotBytes) this.resize(this.liveBytes + sizeBytes + slotBytes);
+    if (this.freeBytes() < sizeBytes + slotBytes)
+      this.resize(this.expectedBytes(this.liveBytes + sizeBytes + slotBytes));
     this.used += sizeBytes;
     return this.used - sizeBytes;
   }
@@ -375,6 +407,7 @@ export class Page implements KeyRange {
     this.holeBytes = sizeBytes;
     this.liveBytes -= sizeBytes + slotBytes;
     this.count -= 1;
+    this.risenBytes = 0;
     this.markCleared(index - 1, this.generation);
     const lastSlot = firstSlot - this.count * slotBytes;
     if (index < this.count) block.bytes.copyWithin(lastSlot + slotBytes, lastSlot, firstSlot - index * slotBytes);
@@ -385,6 +418,7 @@ export class Page implements KeyRange {
   shrink(): void {
     const sizeBytes = this.firstSlot + endBytes;
     if (4 * this.liveBytes < 3 * sizeBytes && blockBytes(withSlack(this.liveBytes)) < sizeBytes) {
+      this.risenBytes = 0;
       this.resize(this.liveBytes);
     }
   }
