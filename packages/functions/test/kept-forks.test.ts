@@ -110,7 +110,7 @@ test('equal logs give equal hashes on the primary, on a backup and in replay, an
         const inFlight = waiting === null ? [] : [waiting.logged];
         ours.runner.sandbox = terminating(fault === 'terminated' ? 2 + readings : Number.POSITIVE_INFINITY);
         const next = { op, logged: expandOp(ours, op, inFlight), isWhole: fault !== 'terminated' };
-        // The machine is told of none of these, so its forks outlive them.
+        // The machine is not notified of these faults, so its forks outlive them.
         if (fault === 'unprepared') expandOp(ours, rival, inFlight);
         if (fault === 'synced') ours.state = decode(encode(ours.state)).value;
         if (fault === 'cut') Object.assign(next, { op: op.slice(0, 1), logged: next.logged.slice(0, 1) });
@@ -146,6 +146,23 @@ test('the primary builds each row once, and then keeps nothing', () => {
     expect(machine.forks.sealedRunsOf(op)).toBeUndefined();
   }
   expect([primary.rows('teams')[0].n, seal.mock.calls.length, machine.forks.takeBefore(9)]).toEqual([3, 3, null]);
+  seal.mockRestore();
+});
+
+test("a fork's records keep their memory until its op is applied, and later forks then reuse it", () => {
+  const primary = start();
+  const blocks = new Set<object>();
+  const seal = vi.spyOn(RowRecord.prototype, 'seal');
+  let inFlight: unknown[] = [];
+  for (let i = 0; i < 8; i++) {
+    const next = expandOp(primary, [[run(bump)]], inFlight);
+    for (const each of inFlight) expect(codes(primary.commit(each))).toEqual(['ok']);
+    for (const { changes } of primary.machine.forks.sealedRunsOf(primary.state.op + 1).values())
+      blocks.add(changes[0].row.memory);
+    inFlight = [next];
+  }
+  // Forks have built 8 rows, and the backup 7. The primary would build an overwritten one again.
+  expect([blocks.size, seal.mock.calls.length]).toEqual([2, 15]);
   seal.mockRestore();
 });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dropEdit, endEdit, newEdit } from '../src/storage/collections/ordered-map.ts';
+import { dropEdit, endEdit, forkBranch, newEdit } from '../src/storage/collections/ordered-map.ts';
 import { intKey } from '../../language/src/packed/key.ts';
 import { Draw } from './histories/draw.ts';
 import { buffersOf } from './reachable.ts';
@@ -59,6 +59,48 @@ test('evenly spaced keys are found, and no others, also once writes have changed
     }
     expect(keys.filter((key) => map.get(key) !== model.get(key))).toEqual([]);
   }
+});
+
+test("a fork's writes are found and undone, also where their keys' hashes collide", () => {
+  const draw = new Draw(7);
+  let [map, model] = [empty(), new Map<string, string>()];
+  for (let step = 0; step < 40; step++) {
+    const [edit, changed] = [newEdit(forkBranch), new Map(model)];
+    const keys = Array.from({ length: 30 }, () => someKey(draw));
+    let next = map;
+    for (const key of keys) {
+      if (draw.chance(0.3) && changed.delete(key)) next = next.delete(key, edit);
+      else {
+        next = put(next, key, `${step}`, edit);
+        changed.set(key, `${step}`);
+      }
+    }
+    if (draw.chance(0.4)) dropEdit(edit);
+    else [map, model] = [next, changed];
+    expect(keys.map((key) => map.get(key))).toEqual(keys.map((key) => model.get(key)));
+    if (step >= 20) expectEqual(map, model, someKey(draw));
+  }
+});
+
+test('a page that long series of rising keys fill keeps its block until it splits', () => {
+  const edit = newEdit();
+  let [map, moves] = [empty(), 0];
+  for (let i = 0; i < 4_000; i++) {
+    const key = intKey(i % 2) + intKey(i);
+    const page = map.newestTree.pageAt(key);
+    const { block } = page;
+    map = put(map, key, 'v'.repeat(200), edit);
+    if (i > 2_000 && page.block !== block) moves += 1;
+  }
+  expect(moves).toBe(0);
+  expect(buffersOf(map).bytes).toBeLessThan(1.2 * map.newestTree.liveBytes);
+});
+
+test.each([10, 100])('series of %i rising keys take space in proportion', (length) => {
+  const edit = newEdit();
+  let map = empty();
+  for (let i = 0; i < 10_000; i++) map = put(map, keyOf(Math.floor(i / length)) + intKey(i), 'v'.repeat(100), edit);
+  expect(buffersOf(map).bytes).toBeLessThan(1.2 * map.newestTree.liveBytes);
 });
 
 const keyOf = (i: number): string => `${(i * 7_919) % 100_003}`.padStart(8, '0');

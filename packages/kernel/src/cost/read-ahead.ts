@@ -69,12 +69,13 @@ function announceChanges(state: KernelState, tenantId: number, { memory, from, t
     if (entry.tableIndex === tables.length) tables.push(state.tables.get(namedKey(tenantId, entry.table)));
     const table = tables[entry.tableIndex];
     if (table === undefined || entry.kind === entryKinds.counter) continue;
-    table.rows.readAhead(entry.key);
+    const key = entry.readKey();
+    table.rows.readAhead(key);
     // The cells of an updated row follow from the old one, which may not be cached.
     if (entry.kind !== entryKinds.put || entry.head + entry.tail > 0 || table.indexes.length === 0) continue;
     const reader = new PackedReader(memory.bytes.subarray(entry.bytesAt, entry.at));
     const cells = table.columns.map(() => reader.cell());
-    if (!reader.failed) announceEntries(state, table, entry.key, (place) => cells[place]);
+    if (!reader.failed) announceEntries(state, table, key, (place) => cells[place]);
   }
 }
 

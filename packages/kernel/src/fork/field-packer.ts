@@ -1,7 +1,7 @@
 import { isWellFormed } from '@kimberlite/base';
 import { columnsMax } from '@kimberlite/language';
-import { type ColumnList, PackedFields, type PackedWriter } from '@kimberlite/language/packed';
-import { currentRoots, freeSlab, type Step, writeValue } from '@kimberlite/language/shapes';
+import { type ColumnList, PackedFields, PackedWriter } from '@kimberlite/language/packed';
+import { currentRoots, type Step, writeValue } from '@kimberlite/language/shapes';
 import { isRecord } from '@kimberlite/language/values';
 
 /** How a handler's arguments become those of a command. */
@@ -22,6 +22,23 @@ const noNames: readonly string[] = [];
 
 /** A text's tag and length. */
 const textHeaderBytes = 5;
+
+/** Holds the arguments of a usual op. A buffer with less than `freeBytesMin` is replaced, and larger values make it grow. */
+const argumentsBytes = 65_536;
+const freeBytesMin = 1_024;
+let packedArguments = /* @__PURE__ */ new PackedWriter(argumentsBytes);
+
+/** Each call changes the buffer's `stamp`, so that a packer notices if another has interrupted it. */
+function argumentsBuffer(): PackedWriter {
+  if (packedArguments.length > argumentsBytes - freeBytesMin) packedArguments = new PackedWriter(argumentsBytes);
+  packedArguments.stamp += 1;
+  return packedArguments;
+}
+
+/** Lets later calls overwrite all that packers have returned. A buffer that has grown is left to fill up and be replaced. */
+export function releaseArguments(): void {
+  if (packedArguments.data.byteLength === argumentsBytes) packedArguments.reset();
+}
 
 /** Returns false if the value needs the full validation. */
 export function packValue(slab: PackedWriter, value: unknown): boolean {
@@ -62,7 +79,7 @@ export class FieldPacker {
     if (!isRecord(given)) return null;
     const { last, rules } = this;
     const expected = last === null ? noNames : last.names;
-    const slab = freeSlab();
+    const slab = argumentsBuffer();
     const { length: from, stamp } = slab;
     // Null for as long as the names are the expected ones.
     let step: Step | null = null;

@@ -20,7 +20,9 @@ import { rowChecks } from '../rows/row-record.ts';
 import { isAway } from '../state/gates.ts';
 import type { KernelState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
+import { RecordSlab, slabs } from '../storage/pages/record-slab.ts';
 import { carryWrites } from './carry.ts';
+import { releaseArguments } from './field-packer.ts';
 import { Recording } from './recording.ts';
 
 /** The op that a fork stands for. */
@@ -64,6 +66,11 @@ function entriesBuffer(): PackedWriter {
 export class Fork {
   /** @internal */
   readonly sealedRuns = new Map<number, SealedRun>();
+  /**
+   * The records that it has written within `checkingRows`.
+   * @internal
+   */
+  readonly slab = new RecordSlab(true);
   private readonly draft: Draft;
   /** The entries of all runs. */
   private readonly entries = entriesBuffer();
@@ -134,6 +141,16 @@ export class Fork {
     return Math.max(this.draft.counters.storedChangeBytes, this.entries.length - this.entriesFrom);
   }
 
+  /**
+   * Lets the next fork overwrite the entries and arguments of recordings, whose memory is still in the processor's cache. The op must
+   * have been encoded, and no recording of any fork may be read afterwards.
+   * @internal
+   */
+  releaseRecordings(): void {
+    this.entries.length = this.entriesFrom;
+    releaseArguments();
+  }
+
   /** Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have read. */
   checkReadsOf(tenantId: number): void {
     this.unguarded.add(tenantId);
@@ -145,13 +162,19 @@ export class Fork {
       this.checkReadsOf(intOfKey(at.value.key));
   }
 
-  /** Runs `work`, and compares each row that it reads with its hash. The sandbox must be inside, so that this always ends. */
+  /**
+   * Runs `work`, and compares each row that it reads with its hash. The records that it writes go to `slab`. The sandbox must be
+   * inside, so that this always ends.
+   */
   checkingRows<T>(work: () => T): T {
     rowChecks.isOn = this.draft.rules.logsMutationChanges;
     rowChecks.bytesLeft = checkedBytesMax.write;
+    const outer = slabs.current;
+    slabs.current = this.slab;
     try {
       return work();
     } finally {
+      slabs.current = outer;
       rowChecks.isOn = false;
       rowChecks.foundDamage = false;
     }

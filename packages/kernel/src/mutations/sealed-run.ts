@@ -1,13 +1,13 @@
 import type { Lanes } from '@kimberlite/language';
 import type { LoggedMutation, MutationChanges } from '@kimberlite/language/commands';
 import { checkOf, entryKinds, MutationReader, MutationWriter } from '@kimberlite/language/mutations';
-import { equalBytesAfter, isSameHash, type PackedWriter, type RowView } from '@kimberlite/language/packed';
+import { isSameHash, isSameRange, keyOffset, type PackedWriter, type RowView } from '@kimberlite/language/packed';
 import type { EntryMove } from '../commands/rows/entry-moves.ts';
 import type { Draft } from '../draft/draft.ts';
 import type { WordChanges } from '../indexes/text-index.ts';
 import { readRow, recordAt } from '../rows/row-record.ts';
-import { keepRecord, slab } from '../storage/pages/forked-records.ts';
 import type { KeyPlace } from '../storage/pages/page-tree.ts';
+import { slabs } from '../storage/pages/record-slab.ts';
 
 // The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary has done
 // that already on its fork, so it keeps the results until the run commits.
@@ -57,7 +57,7 @@ export class SealingWriter extends MutationWriter {
     this.tenantId = tenantId;
   }
 
-  /** Returns a copy of the row that stays valid. */
+  /** Returns a copy of the row that stays valid until the fork's slab is released. */
   override put(
     table: string,
     key: string,
@@ -67,7 +67,8 @@ export class SealingWriter extends MutationWriter {
     words: WordChanges | null = null,
   ): RowView {
     super.put(table, key, row, old);
-    const at = keepRecord(row.memory.data, recordAt(row));
+    const slab = slabs.current;
+    const at = slab.keep(row.memory.data, recordAt(row));
     const change = this.add(entryKinds.put, table, key, oldCheck(old));
     change.row = readRow(slab.block, at);
     change.moves = moves;
@@ -107,9 +108,13 @@ function holdsRow(entry: MutationReader, row: RowView, { head, tail }: SealedCha
   if (entry.head !== head || entry.tail !== tail || entry.at - entry.bytesAt !== length) return false;
   const logged = entry.memory.data;
   const sealed = row.memory.data;
-  let i = equalBytesAfter(logged, entry.bytesAt, sealed, from, length);
-  while (i < length && logged.getUint8(entry.bytesAt + i) === sealed.getUint8(from + i)) i += 1;
-  return i === length && entry.value === checkOf(row) && entry.expiresAt === row.expiresAt;
+  return (
+    entry.keyLength === row.keyLength &&
+    isSameRange(logged, entry.keyAt, sealed, recordAt(row) + keyOffset, row.keyLength) &&
+    isSameRange(logged, entry.bytesAt, sealed, from, length) &&
+    entry.value === checkOf(row) &&
+    entry.expiresAt === row.expiresAt
+  );
 }
 
 /**
@@ -120,8 +125,9 @@ function describes({ memory, from, to }: MutationChanges, changes: readonly Seal
   const entry = new MutationReader(memory, from, to);
   for (const change of changes) {
     const { kind, table, key, row } = change;
-    if (!entry.next() || entry.kind !== kind || entry.table !== table || entry.key !== key) return false;
-    const isSame = row === null ? entry.value === change.loggedValue : holdsRow(entry, row, change);
+    if (!entry.next() || entry.kind !== kind || entry.table !== table) return false;
+    const isSame =
+      row === null ? entry.value === change.loggedValue && entry.readKey() === key : holdsRow(entry, row, change);
     if (!isSame) return false;
   }
   return !entry.next() && !entry.failed;

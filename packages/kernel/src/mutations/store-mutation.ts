@@ -22,23 +22,23 @@ export const outgrowsBudget = (draft: Draft, bytesBefore: number): boolean =>
 
 type Entry = Pick<
   MutationReader,
-  'kind' | 'key' | 'value' | 'head' | 'tail' | 'expiresAt' | 'memory' | 'bytesAt' | 'at'
+  'kind' | 'keyAt' | 'value' | 'head' | 'tail' | 'expiresAt' | 'memory' | 'bytesAt' | 'at'
 >;
 
 /** Builds the entry's row in `record`. Null if it is not the row that the run wrote. */
-function buildRow(draft: Draft, entry: Entry, seed: Digest, old: RowView | null): RowView | null {
+function buildRow(draft: Draft, entry: Entry, key: string, seed: Digest, old: RowView | null): RowView | null {
   const { head, tail } = entry;
   if (head + tail > (old === null ? 0 : old.to - old.cellsAt)) return null;
   const writer = record.begin(draft.position, entry.expiresAt);
   if (old !== null) writer.range(old.memory.data, old.cellsAt, old.cellsAt + head);
   writer.range(entry.memory.data, entry.bytesAt, entry.at);
   if (old !== null) writer.range(old.memory.data, old.to - tail, old.to);
-  const row = record.seal(seed, entry.key);
+  const row = record.seal(seed, key, entry.memory.data, entry.keyAt);
   return checkOf(row) === entry.value ? row : null;
 }
 
-export function storeInTable(draft: Draft, table: TableState, entry: Entry): boolean {
-  const { kind, key, value } = entry;
+export function storeInTable(draft: Draft, table: TableState, entry: Entry, key: string): boolean {
+  const { kind, value } = entry;
   if (kind === entryKinds.counter) {
     noteId(draft, table, value);
     return true;
@@ -49,7 +49,7 @@ export function storeInTable(draft: Draft, table: TableState, entry: Entry): boo
     removeRow(draft, table, key, old);
     return true;
   }
-  const row = buildRow(draft, entry, table.seed, old);
+  const row = buildRow(draft, entry, key, table.seed, old);
   if (row !== null) storeRow(draft, table, key, row, old, undefined, undefined, entry);
   return row !== null;
 }
@@ -60,7 +60,7 @@ function storeOutsideTables(draft: Draft, tenantId: number, entry: MutationReade
     return true;
   }
   const isMessage = entry.kind === entryKinds.put && entry.table === messagesTable;
-  const row = isMessage ? buildRow(draft, entry, messageSeed(tenantId), null) : null;
+  const row = isMessage ? buildRow(draft, entry, entry.readKey(), messageSeed(tenantId), null) : null;
   if (row !== null) storeMessage(draft, tenantId, row, record.hash);
   return row !== null;
 }
@@ -78,8 +78,11 @@ export function storeChanges(draft: Draft, tenantId: number, { memory, from, to 
   while (entry.next()) {
     if (entry.tableIndex === tables.length) tables.push(ownTable(draft, tenantId, entry.table));
     const table = tables[entry.tableIndex];
-    if (!(table === undefined ? storeOutsideTables(draft, tenantId, entry) : storeInTable(draft, table, entry)))
-      return false;
+    const fits =
+      table === undefined
+        ? storeOutsideTables(draft, tenantId, entry)
+        : storeInTable(draft, table, entry, entry.readKey());
+    if (!fits) return false;
   }
   return !entry.failed && !outgrowsBudget(draft, usedBytes);
 }

@@ -89,14 +89,15 @@ function changeSteps(
 ): Step[] {
   const steps: Step[] = [];
   for (const reader = new MutationReader(memory, from, to); reader.next(); ) {
-    const { kind, key, value, head, tail, expiresAt, bytesAt, at } = reader;
+    const { kind, keyAt, value, head, tail, expiresAt, bytesAt, at } = reader;
     if (kind === entryKinds.counter) continue;
-    const entry = { kind, key, value, head, tail, expiresAt, bytesAt, at, memory };
+    const key = reader.readKey();
+    const entry = { kind, keyAt, value, head, tail, expiresAt, bytesAt, at, memory };
     steps.push(
       rehearsal.row(namedKey(tenantId, reader.table), (draft, table) => {
         // The entry's check covers the row's version.
         draft.position = position;
-        storeInTable(draft, table, entry);
+        storeInTable(draft, table, entry, key);
       }),
     );
   }

@@ -1,6 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { keyBytesMax } from '@kimberlite/language';
 import {
+  copyRange,
   Digest,
   hashedFlag,
   isSameHash,
@@ -74,14 +75,15 @@ export class RowRecord {
     return new RowView(this.writer, valueFrom, keyLength);
   }
 
-  /** Adds the key and the hash. */
-  seal(seed: Digest, key: string): RowView {
+  /** Adds the key and the hash. If `source` has the key's bytes at `keyAt`, they are copied, which is faster than reading the string. */
+  seal(seed: Digest, key: string, source?: DataView, keyAt = 0): RowView {
     assert(key.length <= keyBytesMax, 'a key is measured before its row is written');
     const { writer } = this;
     const row = this.view(key.length);
     this.at = keyBytesMax - key.length;
     writer.data.setUint16(this.at, key.length | hashedFlag);
-    writeByteString(writer.data, this.at + keyOffset, key);
+    if (source === undefined) writeByteString(writer.data, this.at + keyOffset, key);
+    else copyRange(writer.data, this.at + keyOffset, source, keyAt, key.length);
     writer.hash(this.hash, seed, this.at + keyOffset);
     writer.lanes(this.hash);
     return row;

@@ -1,6 +1,6 @@
 import type { PackedWriter } from '../packed/packed.ts';
 import { keyBytesMax, runChangeBytesMax } from '../limits/limits.ts';
-import { equalBytesAfter, equalBytesBefore, valueLengthBytes } from '../packed/record.ts';
+import { byteStringAt, equalBytesAfter, equalBytesBefore, valueLengthBytes } from '../packed/record.ts';
 import type { RowView } from '../packed/row-view.ts';
 import type { MutationChanges } from '../commands/logged-mutation.ts';
 import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
@@ -103,7 +103,9 @@ export class MutationReader extends VarintReader {
   kind = 0;
   tableIndex = 0;
   table = '';
-  key = '';
+  /** The key's bytes in `memory`. A counter has none. */
+  keyAt = 0;
+  keyLength = 0;
   /** A row's check, or a counter's value. */
   value = 0;
   expiresAt: number | undefined = undefined;
@@ -113,6 +115,11 @@ export class MutationReader extends VarintReader {
   bytesAt = 0;
   private readonly tables: string[] = [];
 
+  /** Builds a new string on each call. */
+  readKey(): string {
+    return byteStringAt(this.memory.data, this.keyAt, this.keyAt + this.keyLength);
+  }
+
   /** Returns false after the last entry, or at a malformed one. */
   next(): boolean {
     if (this.isDone) return false;
@@ -121,7 +128,8 @@ export class MutationReader extends VarintReader {
     this.tableIndex = this.varint();
     if (this.tableIndex === tables.length) tables.push(this.units());
     this.table = tables[this.tableIndex] ?? '';
-    this.key = this.kind === entryKinds.counter ? '' : this.units();
+    this.keyLength = this.kind === entryKinds.counter ? 0 : this.varint();
+    this.keyAt = this.take(this.keyLength);
     this.value = this.kind === entryKinds.counter ? this.varint() : this.u32();
     if (this.kind === entryKinds.put) {
       this.expiresAt = this.u8() === 0 ? undefined : this.varint();
@@ -129,7 +137,7 @@ export class MutationReader extends VarintReader {
       this.tail = this.varint();
       this.bytesAt = this.take(this.varint());
     }
-    if (this.kind > entryKinds.counter || this.tableIndex >= tables.length || this.key.length > keyBytesMax)
+    if (this.kind > entryKinds.counter || this.tableIndex >= tables.length || this.keyLength > keyBytesMax)
       this.failed = true;
     return !this.failed;
   }

@@ -27,7 +27,7 @@ const blockBytesMin = 128;
 /** Larger blocks hold single large rows. They are allocated exactly and left to the garbage collector. */
 const pooledBytesMax = 24_576;
 /** Free blocks kept per size. All sizes together hold about 5 MiB. */
-const freeBlocksMax = 16;
+export const freeBlocksMax = 16;
 
 const free = new Map<number, Block[]>();
 

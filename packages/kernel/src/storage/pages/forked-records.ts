@@ -1,35 +1,8 @@
-import {
-  compareKey,
-  copyRange,
-  type Memory,
-  recordBytes,
-  type RecordCursor,
-  type RecordSource,
-} from '@kimberlite/language/packed';
+import { compareKey, type Memory, type RecordCursor, type RecordSource } from '@kimberlite/language/packed';
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { Cursor } from '../collections/sorted-map.ts';
-import { Block } from './block.ts';
-
-const slabBytes = 65_536;
-/** V8 gives up its fast code for a write to the last bytes of a view. */
-const spareBytes = 8;
-
-/** Forks append their records to one block after another, and never change them. */
-export const slab = { block: /* @__PURE__ */ new Block(0), used: 0 };
-
-/** Copies a record to `slab.block` unless it is there, and returns its offset. */
-export function keepRecord(source: DataView, from: number): number {
-  if (source === slab.block.data) return from;
-  const sizeBytes = recordBytes(source, from);
-  if (slab.used + sizeBytes + spareBytes > slab.block.bytes.length) {
-    slab.block = new Block(Math.max(slabBytes, sizeBytes + spareBytes));
-    slab.used = 0;
-  }
-  const { block, used } = slab;
-  slab.used += sizeBytes;
-  copyRange(block.data, used, source, from, sizeBytes);
-  return used;
-}
+import { LatestWrites } from './latest-writes.ts';
+import { slabs } from './record-slab.ts';
 
 /** A fork's write of a key. It refers to no page, so evictions and commits do not affect it. */
 interface Write {
@@ -38,7 +11,7 @@ interface Write {
   readonly memory: Memory | null;
   readonly at: number;
   /** The previous write of this key. */
-  readonly replaced: Write | undefined;
+  replaced: Write | undefined;
 }
 
 /** The edit of all `sorted` maps, each of which has a single version. */
@@ -52,7 +25,7 @@ class ForkedSource implements RecordSource {
   isCarried = false;
   /** Oldest first. */
   readonly log: Write[] = [];
-  private readonly writes = new Map<string, Write>();
+  private readonly writes = new LatestWrites<Write>();
   private sorted: OrderedMap<Write> | null = null;
   /** The keys that have changed since `sorted` was last used. */
   private unsorted: string[] = [];
@@ -74,10 +47,10 @@ class ForkedSource implements RecordSource {
   }
 
   write(key: string, memory: Memory | null, at: number): void {
-    const write = { key, memory, at, replaced: this.writes.get(key) };
+    const write: Write = { key, memory, at, replaced: undefined };
+    write.replaced = this.writes.set(write);
     this.log.push(write);
     if (this.sorted !== null) this.unsorted.push(key);
-    this.writes.set(key, write);
   }
 
   /** Undoes the writes after the first `count`. */
@@ -85,15 +58,15 @@ class ForkedSource implements RecordSource {
     while (this.log.length > count) {
       const { key, replaced } = this.log.pop() as Write;
       if (this.sorted !== null) this.unsorted.push(key);
-      if (replaced === undefined) this.writes.delete(key);
-      else this.writes.set(key, replaced);
+      if (replaced === undefined) this.writes.removeNewest(key);
+      else this.writes.set(replaced);
     }
   }
 
   private sort(): OrderedMap<Write> {
     if (this.sorted !== null && this.unsorted.length === 0) return this.sorted;
     let sorted = this.sorted ?? OrderedMap.empty();
-    const keys = this.sorted === null ? this.writes.keys() : this.unsorted;
+    const keys = this.sorted === null ? this.log.map(({ key }) => key) : this.unsorted;
     // A stack overflow here must not leave a half-written tree in use.
     this.sorted = null;
     for (const key of keys) {
@@ -163,7 +136,8 @@ export class ForkedRecords {
   }
 
   put(key: string, source: DataView, from: number): void {
-    const at = keepRecord(source, from);
+    const slab = slabs.current;
+    const at = slab.keep(source, from);
     this.overlay.write(key, slab.block, at);
   }
 
