@@ -1,20 +1,18 @@
-import { EventEmitter } from 'node:events';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { receiveSmallFrames, smallFrame } from '@kimberlite/client/embedded';
+import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { type WebSocket, WebSocketServer } from 'ws';
+import { WebSocket } from 'ws';
 
 const maxPayload = 1_000;
-const headers = { upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': `${'A'.repeat(22)}==` };
 
-/** The events of a server's WebSocket that reads these chunks, and the number of chunks that ws has parsed. */
-async function receive(chunks: readonly Buffer[], isBypassed: boolean) {
+/** The events of a WebSocket that reads these chunks, and the number of chunks that ws has parsed. */
+async function receive(chunks: readonly Buffer[], isBypassed: boolean, isServer = true) {
   const raw = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
-  const request = Object.assign(new EventEmitter(), { method: 'GET', headers });
-  const socket = await new Promise<WebSocket>((resolve) =>
-    new WebSocketServer({ noServer: true, maxPayload }).handleUpgrade(request as never, raw, Buffer.alloc(0), resolve),
-  );
+  // Opens either side as ws does after a handshake.
+  const socket = Object.assign(new WebSocket(null as never, undefined, {}), { _isServer: isServer });
+  Reflect.get(socket, 'setSocket').call(socket, raw, Buffer.alloc(0), { maxPayload });
   const parse = vi.spyOn(Reflect.get(socket, '_receiver'), 'write');
   if (isBypassed) receiveSmallFrames(socket);
   const events: unknown[][] = [];
@@ -49,4 +47,30 @@ test.each<[string, Buffer[], number]>([
 ])('gives the events of ws for %s', async (_, chunks, parsed) => {
   const { events } = await receive(chunks, false);
   expect(await receive(chunks, true)).toEqual({ events, parsed });
+});
+
+test.each([true, false])('gives the events of ws for damaged and divided frames (server: %s)', async (isServer) => {
+  const anyChunks = fc
+    .record({
+      length: fc.constantFrom(0, 1, 2, 5, 6, 20, 125, 126, 127, 992, 996, 1_001),
+      isNested: fc.boolean(),
+      damage: fc.option(fc.tuple(fc.nat(7), fc.constantFrom(0, 1, 2, 126, 127, 0x80, 0x88, 0x89, 0xc2, 254, 255)), {
+        freq: 2,
+      }),
+      cut: fc.option(fc.nat(9), { freq: 2 }),
+    })
+    .map(({ length, isNested, damage, cut }) => {
+      const inner = frameOf(length, isServer);
+      const bytes = isNested ? smallFrame(inner, isServer) : inner;
+      if (damage !== null) bytes[damage[0]] = damage[1];
+      return cut === null ? [bytes] : [bytes.subarray(0, cut), bytes.subarray(cut)];
+    });
+  let bypassed = 0;
+  for (const frames of fc.sample(fc.array(anyChunks, { minLength: 2, maxLength: 5 }), { seed: 1, numRuns: 500 })) {
+    const expected = await receive(frames.flat(), false, isServer);
+    const { events, parsed } = await receive(frames.flat(), true, isServer);
+    expect(JSON.stringify(events)).toBe(JSON.stringify(expected.events));
+    bypassed += expected.parsed - parsed;
+  }
+  expect(bypassed).toBeGreaterThan(100);
 });
