@@ -6,6 +6,7 @@ import { utf8Key } from '@kimberlite/language/packed';
 import { duplicateIdempotencyId, foreignIdempotencyId } from '@kimberlite/language/rejections';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { returnAgain } from '../commands/rows/returning.ts';
+import { prefetchRows } from '../commands/rows/upcoming-rows.ts';
 import { isSkipped } from '../commands/schema/skip-schema.ts';
 import { trimWindow } from '../commands/tenants/evict-outcomes.ts';
 import { alertOfBudget, alertOfUse, isBudgetNearlyUsed, noteUse } from '../commands/tenants/quota-alerts.ts';
@@ -252,6 +253,11 @@ export class Batch {
     const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : denial;
     this.previous = applyOne(this.draft, entry, refusal);
     return this.previous;
+  }
+
+  /** Speeds up the next commands, which start at `from`. Returns the index at which to call it again. */
+  prefetch(commands: readonly Parsed[], from: number): number {
+    return prefetchRows(this.draft, commands, from);
   }
 
   /** The batch must not be used afterwards. */

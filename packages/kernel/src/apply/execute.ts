@@ -57,7 +57,7 @@ function applyCompact(draft: Draft): undefined {
 const applyClaimKey = (draft: Draft, { tenantId }: ClaimKey): KernelError | undefined =>
   tenantId === 0 || draft.tenant(tenantId) ? undefined : tenantNotFound(tenantId);
 
-type StandaloneType = Exclude<Parsed['type'], TransactionPart['type']>;
+type StandaloneType = Exclude<Parsed['type'], 'Transaction' | TransactionPart['type']>;
 
 /** The handlers of the commands that a transaction may hold are in transaction.ts. */
 const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
@@ -70,7 +70,6 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   DropIndex: (draft, command) => applyOrSkip(draft, command, applyDropIndex),
   CreateProjection: (draft, command) => applyOrSkip(draft, command, applyCreateProjection),
   DropProjection: (draft, command) => applyOrSkip(draft, command, applyDropProjection),
-  Transaction: applyTransaction,
   Query: runQuery,
   Checkpoint: applyCheckpoint,
   Compact: applyCompact,
@@ -112,6 +111,8 @@ export function execute(draft: Draft, command: Parsed): KernelError | undefined 
   const problem =
     types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;
   if (problem !== undefined) return problem;
+  // The most frequent command skips two lookups by its type.
+  if (command.type === 'Transaction') return applyTransaction(draft, command);
   if (isTransactionPart(command)) return applyAlone(draft, withinOpLimit(draft.context, command));
   return (handlers[command.type] as Handler<typeof command>)(draft, command);
 }

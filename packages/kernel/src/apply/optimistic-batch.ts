@@ -1,5 +1,6 @@
 import type { KernelError, Outcome, Parsed } from '@kimberlite/language';
 import { type MutationChanges, runOf } from '@kimberlite/language/commands';
+import { isRowWrite } from '../commands/rows/apply-row.ts';
 import { repeatedBytesMax } from '../draft/bookkeeping.ts';
 import { Draft } from '../draft/draft.ts';
 import type { SealedRuns } from '../mutations/sealed-run.ts';
@@ -18,9 +19,6 @@ export interface Caution {
 
 /** What a rejected or repeated transaction sets that to: a base, and more for each command that starting again repeats. */
 const cautious = { base: 256, perCommand: 32 } as const;
-
-const isRowWrite = ({ type }: { readonly type: string }): boolean =>
-  type === 'Increment' || type === 'Update' || type === 'Insert' || type === 'Upsert' || type === 'Delete';
 
 /**
  * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the cluster's

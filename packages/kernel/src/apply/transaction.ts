@@ -17,7 +17,7 @@ import { applyCancel, applySchedule } from '../commands/due/apply-schedule.ts';
 import { applyRetryTimer } from '../commands/due/failed-timers.ts';
 import { applyBulkCommand } from '../commands/rows/apply-bulk.ts';
 import { applyMessage } from '../commands/rows/apply-message.ts';
-import { applyRowCommand, checkedKey } from '../commands/rows/apply-row.ts';
+import { applyRowCommand, checkedKey, isRowWrite } from '../commands/rows/apply-row.ts';
 import { readProblem } from '../commands/rows/check-read.ts';
 import { guardFailure } from '../commands/rows/guard.ts';
 import { applySignOut } from '../commands/tenants/sign-out.ts';
@@ -183,7 +183,7 @@ function applyParts(draft: Draft, transaction: Transaction<PackedFields>): Kerne
     const each = commands[i] as TransactionPart<PackedFields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
     const { deferredCount } = draft;
-    const problem = handlerOf(each).apply(draft, each);
+    const problem = isRowWrite(each) ? applyRowCommand(draft, each) : handlerOf(each).apply(draft, each);
     if (problem !== undefined) return within(`commands[${i}]`, problem);
     draft.attributeDeferred(deferredCount, 'commands', i);
     results[i] = draft.context.result ?? null;

@@ -1,8 +1,9 @@
 import type { CommandResult } from '@kimberlite/language';
 import type { MutationChanges } from '@kimberlite/language/commands';
 import type { MutationWriter } from '@kimberlite/language/mutations';
-import type { RowView } from '@kimberlite/language/packed';
-import type { Spent } from '../state/state.ts';
+import type { PackedFields, RowView } from '@kimberlite/language/packed';
+import type { Spent, TableState } from '../state/state.ts';
+import type { KeyPlace } from '../storage/pages/page-tree.ts';
 
 /** The work that a draft has done. A rollback leaves it counted. */
 export class WorkCounters {
@@ -31,6 +32,11 @@ interface RunWriter extends MutationWriter {
 /** The `changedBytes` up to which a draft does without savepoints for transactions. It bounds the work that starting again repeats. */
 export const repeatedBytesMax = 2_097_152;
 
+/** A row that a later command names by these fields, with the schema by which its key was encoded. */
+export interface UpcomingRow extends KeyPlace, Pick<TableState, 'columns' | 'keyPlaces'> {
+  readonly fields: PackedFields;
+}
+
 /** What the command being applied is given, and what it reports. None of it is part of the state. */
 export class CommandContext {
   /** The `rowsMax` of the `CommittedCommand` that is being applied. A rollback clears it. */
@@ -44,6 +50,9 @@ export class CommandContext {
    * set by a batch that can start again.
    */
   inPlaceOfRollback: Error | undefined = undefined;
+  /** The prefetched rows in the order of their commands, and the first that no command has passed. */
+  upcomingRows: readonly UpcomingRow[] | null = null;
+  upcomingAt = 0;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
   /** Undefined if it returns no data. A rollback restores it. */

@@ -181,7 +181,8 @@ export class Draft {
 
   /** Adds an effect of the command being applied. */
   emit(effect: Effect): void {
-    this.effects.push(effect);
+    // V8 does not inline a `push` that has met both new and filled arrays.
+    this.effects[this.effects.length] = effect;
   }
 
   /** The finished state. The draft, and with it the edit token, must not be used afterwards. */

@@ -313,10 +313,11 @@ export class ChangeView implements WriteToLog {
     const { table, columns } = shapes[shapeAt(data, at)] as Shape;
     const beforeAt = keyEnd(data, at);
     const hasAfter = data.getInt32(rowEnd(data, beforeAt)) > 0;
-    this.position = positionAt(data, at);
-    this.op = opAt(data, at);
+    // Without `trunc`, V8 would allocate each of these small integers as a float.
+    this.position = Math.trunc(positionAt(data, at));
+    this.op = Math.trunc(opAt(data, at));
     this.timestamp = timestampAt(data, at);
-    this.session = sessionAt(data, at);
+    this.session = Math.trunc(sessionAt(data, at));
     this.tenantId = tenantId;
     this.table = table;
     const hasBefore = data.getInt32(beforeAt) > 0;

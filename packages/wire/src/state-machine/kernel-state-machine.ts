@@ -163,7 +163,8 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   const onTextWork = (work: number): void => run.textWork.add(op, work);
   const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), onTextWork, sealed, caution);
   let i = 0;
-  for (; i < commands.length && !run.isHalted; i++) {
+  for (let prefetchedTo = 0; i < commands.length && !run.isHalted; i++) {
+    if (i === prefetchedTo) prefetchedTo = batch.prefetch(commands, i);
     const command = commands[i] as Parsed;
     run.meter?.beforeCommand(tenantOf(command as ParsedCommand));
     const isChained = chained?.[run.outcomes.length] === true;

@@ -46,6 +46,7 @@ import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
 import { guardFailure } from './guard.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { exactKey, FieldReader, RowCells } from './row-cells.ts';
+import { takeUpcomingKey } from './upcoming-rows.ts';
 import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
 
 // The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
@@ -305,7 +306,8 @@ function applyToExisting(
   returned: Returned,
   found: FoundRows | null,
 ): Failure {
-  const key = checkedKey(table, fields, draft.version);
+  const known = takeUpcomingKey(draft, table, fields);
+  const key = known === undefined ? checkedKey(table, fields, draft.version) : (keyProblem(table, known) ?? known);
   if (typeof key !== 'string') return key;
   const existing = findExisting(table, key, found);
   if (existing === undefined) return rowNotFound(table, shownKey(table, fields));
@@ -329,6 +331,11 @@ function applyToExisting(
 }
 
 export type RowWrite = RowCommand<PackedFields> | Increment<PackedFields>;
+
+export function isRowWrite(command: { readonly type: string }): command is RowWrite {
+  const { type } = command;
+  return type === 'Increment' || type === 'Update' || type === 'Insert' || type === 'Upsert' || type === 'Delete';
+}
 
 /**
  * Writes one row, or returns the rejection and changes nothing. `fields` is the row or its key, and `changes` is an Update's `set` or
