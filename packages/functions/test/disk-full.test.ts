@@ -39,10 +39,10 @@ function start(...commands) {
     const reply = hosts.replies().at(-1);
     return reply.refusal ?? decodeOutcomes(reply.body).value.map((each) => each.error?.code ?? 'ok');
   };
-  const rows = (table) => {
+  const rows = (table, tenantId = 1) => {
     const states = hosts.all.map((host) => host.inspect().state);
     expect(new Set(states.map((state) => stateHash(state))).size).toBe(1);
-    const answer = createKernelStateMachine().query(states[0], encodeQuery({ tenantId: 1, table }));
+    const answer = createKernelStateMachine().query(states[0], encodeQuery({ tenantId, table }));
     return decodeQueryAnswer(answer).value.value.rows;
   };
   const setFree = (bytes) => {
@@ -78,7 +78,15 @@ test('a full heap refuses only the mutations that add data, and leaves their key
   hosts.run(1_000);
   hosts.send([add]);
   expect(decodeOutcomes(hosts.replies().at(-1).body).value).toMatchObject([
-    { error: { scope: 'heap', retryable: true } },
+    {
+      error: {
+        scope: 'heap',
+        retryable: true,
+        usedBytes: 0.75 * plenty,
+        neededBytes: expect.any(Number),
+        limitBytes: Math.floor(0.65 * plenty),
+      },
+    },
   ]);
   fillHeap(0);
   expect([exec(add), owners()]).toEqual([['ok'], ['b', 'cy']]);
@@ -151,4 +159,43 @@ test.each([
   setFree(plenty);
   hosts.run(15_000);
   expect(rows('$timers')[0]).toMatchObject({ timer: 'large', state: 'done', runs: 1, failures: 0 });
+});
+
+test('an expiry that cascades beyond the disks lets other tenants pass, also beside a backlog of timers', () => {
+  const parents = { tenantId: 1, table: 'parents' };
+  const others = { tenantId: 9, table: 'others' };
+  const { hosts, exec, rows, setFree } = start(
+    { type: 'CreateTenant', tenantId: 9, name: 'other' },
+    ...[parents, others].map((table) => ({
+      type: 'CreateTable',
+      ...table,
+      columns: { id: 'int' },
+      primaryKey: ['id'],
+    })),
+    {
+      type: 'CreateTable',
+      ...wide,
+      columns: { id: 'int', parentId: 'int?', text: 'text' },
+      primaryKey: ['id'],
+      references: { parent: { columns: ['parentId'], table: 'parents', onDelete: 'cascade' } },
+    },
+  );
+  setFree(plenty);
+  exec({ type: 'Insert', ...parents, row: { id: 1 } });
+  const rowOf = (id: number) => ({ id, parentId: id % 10 === 0 ? 1 : null, text: 'x'.repeat(1000) });
+  for (let first = 0; first < 3000; first += 500)
+    exec({ type: 'InsertMany', ...wide, rows: Array.from({ length: 500 }, (_, i) => rowOf(first + i)) });
+  const due = [
+    { type: 'Upsert', ...parents, row: { id: 1 }, ttlMs: 20_000 },
+    ...Array.from({ length: 30 }, (_, i) => storing('remove', `owner${i}`, 20_000)),
+    { type: 'Insert', ...others, row: { id: 1 }, ttlMs: 20_100 },
+  ];
+  expect(exec(...due)).toEqual(due.map(() => 'ok'));
+  setFree(2 ** 23);
+  setFree(2 ** 20);
+  hosts.run(20_000);
+  expect([rows('parents').length, rows('others', 9).length]).toEqual([1, 0]);
+  setFree(plenty);
+  hosts.run(15_000);
+  expect(rows('parents')).toEqual([]);
 });

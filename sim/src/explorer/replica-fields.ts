@@ -171,7 +171,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     text: (r, write) => write.ofMap(r.intake.admissions, (admission) => write.ofMutable(admission)),
   },
   'intake.isGrowthStopped': same('only a host sets it'),
-  'intake.isHeapFull': same('only a host sets it'),
+  'intake.fullHeap': same('only a host sets it'),
   'intake.pace': same('only a host sets it'),
   'intake.due': same('nothing falls due in any world'),
   'execution.partial': same('no op meets a lost segment'),

@@ -6,7 +6,7 @@
 // that add data are refused.
 
 import { isInForce } from '@kimberlite/base';
-import type { ClientRequest, Replica } from '@kimberlite/vsr';
+import type { ClientRequest, FullHeap, Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
 import {
@@ -85,14 +85,15 @@ export class HeapMeter<State> implements Meter<State> {
     return this.smallest.bytes * (this.isFull ? heapShares.updateCeiling : heapShares.ceiling);
   }
 
-  /** Whether the heap is full, and the log can refuse a mutation for that after its run. */
-  get judgesCallsLater(): boolean {
-    return this.isFull && isInForce('full-heap-calls', this.version);
+  /** Defined if the heap is full, and the log can refuse a mutation for that after its run. */
+  get fullHeap(): FullHeap | undefined {
+    if (!this.isFull || !isInForce('full-heap-calls', this.version)) return undefined;
+    return { usedBytes: Math.ceil(this.last.liveBytes), limitBytes: Math.floor(this.fullBytes) };
   }
 
   growth(state: State, request: ClientRequest): RequestGrowth {
     const growth = this.options.model.growth(state, request, this.isFull);
-    return this.judgesCallsLater ? admittingCalls(growth) : growth;
+    return this.fullHeap === undefined ? growth : admittingCalls(growth);
   }
 
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */

@@ -79,7 +79,7 @@ export class MemoryGuards<State> {
     let admitted = requests;
     for (const guard of this.guards) admitted = guard.filter(replica, admitted, refuse);
     replica.intake.isGrowthStopped = this.space.isFull;
-    replica.intake.isHeapFull = this.heap.judgesCallsLater;
+    replica.intake.fullHeap = this.heap.fullHeap;
     if (admitted.length < requests.length) this.model.dropCaches();
     return admitted;
   }
@@ -90,7 +90,7 @@ export class MemoryGuards<State> {
     this.space.update(replica);
     if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
     replica.intake.isGrowthStopped = replica.intake.serving && this.space.isFull;
-    replica.intake.isHeapFull = replica.intake.serving && this.heap.judgesCallsLater;
+    replica.intake.fullHeap = replica.intake.serving ? this.heap.fullHeap : undefined;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

@@ -203,7 +203,7 @@ const resultOverheadBytes = 32;
  */
 function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, json: string): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
-  if (failure === 'DiskFull' && json === 'heap' && draft.rules.reportsFullHeap) return heapFull();
+  if (failure === 'DiskFull' && draft.rules.reportsFullHeap) return heapFull(json) ?? diskFull();
   if (failure !== undefined) return callFailure(tenantId, failure, json);
   if (json === '') return undefined;
   const problem = reserveReturned(draft, Math.min(returnedBytesMax, utf8Length(json) + resultOverheadBytes));

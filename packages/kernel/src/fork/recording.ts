@@ -79,7 +79,12 @@ export class Recording implements Reader {
 
   /** Whether its writes so far have added more data than they have removed. */
   get hasGrown(): boolean {
-    return this.draft.usedBytes > this.usedBytesBefore;
+    return this.addedBytes > 0;
+  }
+
+  /** The bytes that its writes so far have added, less those that they have removed. */
+  get addedBytes(): number {
+    return this.draft.usedBytes - this.usedBytesBefore;
   }
 
   /** Whether the fork has not completed its run, so that the log would reject it. */

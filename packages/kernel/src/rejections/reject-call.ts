@@ -30,15 +30,23 @@ export const diskFull = defineRejection('diskFull', () => ({
 /**
  * Needs protocol version 6. Clients know this error from a refusal at admission. `KernelError` omits its scope, because a
  * new member would break a released program's `switch`. It is retryable, and so never stored.
+ * Returns undefined unless the logged `result` describes a heap.
  */
-export const heapFull = (): KernelError =>
-  ({
+export function heapFull(result: string): KernelError | undefined {
+  const counts = /^heap (\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(result);
+  if (counts === null) return undefined;
+  const [usedBytes, neededBytes, limitBytes] = counts.slice(1).map(Number);
+  return {
     code: 'QuotaExceeded',
     message:
       "the call would add data, but a node's heap is full; drop tables, lower cacheBytes or restart the nodes with a larger --max-old-space-size",
     retryable: true,
     scope: 'heap' as string,
-  }) as KernelError;
+    usedBytes,
+    neededBytes,
+    limitBytes,
+  } as KernelError;
+}
 
 type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull' | 'InvalidInput'>;
 

@@ -436,8 +436,8 @@ export type CallFailureKind =
   /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
   | 'NotRun'
   /**
-   * It would add data while the disks are nearly full. Needs protocol version 4. From version 6, the `result` `heap`
-   * means that a heap is full instead.
+   * It would add data while the disks are nearly full. Needs protocol version 4. From version 6, the `result`
+   * `heap <usedBytes> <neededBytes> <limitBytes>` means that a heap is full instead.
    */
   | 'DiskFull'
   /** An `InvalidCommand` whose `result` is `{ message, fields }` as JSON. Needs protocol version 4. */

@@ -81,7 +81,7 @@ export interface ProposedOp {
   /** From protocol version 4: the disks are nearly full, so expanded requests must not add data. */
   readonly isGrowthStopped?: boolean;
   /** From protocol version 6: a heap is full, so the expanded requests of clients must not add data. */
-  readonly isHeapFull?: boolean;
+  readonly fullHeap?: FullHeap | undefined;
   /** Receives the time spent on each request in order, and that of its longest handler. */
   readonly spent?: (request: ProposedRequest, tookMs: number, longestMs: number) => void;
 }
@@ -309,4 +309,10 @@ export interface StateMachine<State> {
   readonly branch?: (state: State) => State;
   /** Creates an auditor. Omit it if the state cannot be checked for corruption. */
   readonly auditor?: () => StateAuditor<State>;
+}
+
+/** The live data on a full heap, and the size at which growth stops. */
+export interface FullHeap {
+  readonly usedBytes: number;
+  readonly limitBytes: number;
 }

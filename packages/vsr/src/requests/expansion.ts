@@ -170,7 +170,7 @@ export function expandBatch<S>(
     requests,
     inFlight: opsInFlight(r),
     isGrowthStopped: r.intake.isGrowthStopped,
-    isHeapFull: r.intake.isHeapFull,
+    fullHeap: r.intake.fullHeap,
     spent: charger(r),
   };
   const bodies = r.machine.expand?.(r.state, op) ?? [];

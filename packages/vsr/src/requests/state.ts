@@ -1,5 +1,5 @@
 import type { ClientRequest } from '../protocol/client-messages.ts';
-import type { RequestLoad } from '../protocol/state-machine.ts';
+import type { FullHeap, RequestLoad } from '../protocol/state-machine.ts';
 
 /** A request with the state machine's estimate, if it gives one. The estimate's `group` is the request's tenant. */
 export interface WeighedRequest extends ClientRequest {
@@ -77,7 +77,7 @@ export interface IntakeState {
   /** The host sets this while the disks are nearly full. It covers the work that admission cannot judge. */
   isGrowthStopped: boolean;
   /** The host sets this while a heap is full and it admits mutation calls all the same. */
-  isHeapFull: boolean;
+  fullHeap: FullHeap | undefined;
   /** The host sets this while it lets a voter catch up. */
   pace?: Pace | undefined;
 }
@@ -97,7 +97,7 @@ export const createIntakeState = (): IntakeState => ({
   admissions: new Map(),
   due: createDue(),
   isGrowthStopped: false,
-  isHeapFull: false,
+  fullHeap: undefined,
   pace: undefined,
 });
 

@@ -302,11 +302,11 @@ export class Expansion {
 
   private runCall(ran: Ran, recording: Recording): Ending {
     let ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
-    const { isGrowthStopped, isHeapFull } = this.op;
+    const { isGrowthStopped, fullHeap } = this.op;
     // A full heap stops no timer, because the refusal would fail it for good.
-    const isStopped = isGrowthStopped === true || (isHeapFull === true && !(ran instanceof RanTimer));
+    const isStopped = isGrowthStopped === true || (fullHeap !== undefined && !(ran instanceof RanTimer));
     if (isStopped && ending.failure === undefined && recording.hasGrown)
-      ending = this.runner.refuseGrowth(isGrowthStopped === true ? 'disk' : 'heap');
+      ending = this.runner.refuseGrowth(recording.addedBytes, isGrowthStopped === true ? undefined : fullHeap);
     ran.recording = isRecorded(ending) ? recording : null;
     ran.ending = ending;
     this.resultBytes += ending.result.length;

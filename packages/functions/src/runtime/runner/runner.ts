@@ -466,11 +466,11 @@ export class FunctionRunner {
     return this.failedOutside(call, message, counted?.tookMs);
   }
 
-  /** Reports that the disks or the heap have no space for what the latest run has written. */
-  refuseGrowth(scope: 'disk' | 'heap'): Ending {
+  /** Reports that the disks, or the heap if it is given, have no space for what the latest run has written. */
+  refuseGrowth(neededBytes: number = 0, heap?: { readonly usedBytes: number; readonly limitBytes: number }): Ending {
     const run = this.finished.pop();
     if (run !== undefined) this.finished.push({ ...run, outcome: 'refused' });
-    return { result: scope === 'heap' ? scope : '', failure: 'DiskFull' };
+    return { result: heap ? `heap ${heap.usedBytes} ${neededBytes} ${heap.limitBytes}` : '', failure: 'DiskFull' };
   }
 
   /**
