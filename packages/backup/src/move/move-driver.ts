@@ -19,7 +19,7 @@ import type { Throttle } from './throttle.ts';
 
 /** The timeout of one call to a cluster, which covers a failover. After it, the mover repeats the step or reads the records again. */
 const callTimeoutMs = 10_000;
-/** The command gives up on a cluster after this long, unless it is switching. */
+/** How long to wait for an unresponsive cluster. The `switching` stage has no limit, because neither cluster may be serving the tenant. */
 const silenceMsMax = 300_000;
 const noteEveryMs = 5000;
 

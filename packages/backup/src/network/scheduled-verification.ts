@@ -96,8 +96,8 @@ async function checkNext({ writer, machine, signal }: Verifying, { beforeOp }: P
 }
 
 /**
- * Takes one step of a pass, during which nothing may be pruned. Returns the pass's problems if it was the last. Damage makes a
- * new base due, and then one more pass, which shows what is left of it.
+ * Takes one step of a verification pass; nothing may be pruned meanwhile. Returns the pass's problems after its last step, else null.
+ * New damage schedules a new base backup, and then one more pass to find the damage that remains.
  */
 export async function verifyNext(verifying: Verifying, state: Verification): Promise<readonly Problem[] | null> {
   const { writer } = verifying;

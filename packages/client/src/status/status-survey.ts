@@ -8,7 +8,7 @@ import { requestStatus, type StatusAnswer, unauthenticatedPrefix } from './statu
 type Row = StatusRow & { readonly via: string };
 
 export interface Survey {
-  /** All of one cluster: that of the first endpoint that answered. */
+  /** Every row belongs to the cluster of the first endpoint that answered. */
   readonly rows: readonly Row[];
   /** Why a member has no row, by replica. */
   readonly troubles: ReadonlyMap<number, string>;

@@ -14,7 +14,7 @@ import { SegmentTable } from './segment-table.ts';
  * read.
  */
 const listingsMax = 16;
-/** Names that enter the table without yielding to the event loop. */
+/** Loading packs yields to the event loop once it has indexed this many segment names. */
 const namesAtOnceMax = 65_536;
 
 /** `owner`: only this process changes the packs. `reader`: a running node may. `checker`: a reader that never uses `readNow`. */

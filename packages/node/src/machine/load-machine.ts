@@ -20,7 +20,7 @@ export interface LoadedMachine extends Program, Pick<LoadedModule, 'warnings'> {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** Node imports JavaScript itself, and only the named file is hashed, because stored state marks carry that hash. */
+/** Node.js imports a JavaScript module natively. Its hash omits its imports, to match the hashes in existing `state-marks` files. */
 async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' | 'hash' | 'warnings'>> {
   if (isTypeScript(path)) return loadModule(path, 'the machine');
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
