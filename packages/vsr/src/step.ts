@@ -1,4 +1,4 @@
-import { epochOf, replicasMax, unreachable } from '@kimberlite/base';
+import { assert, epochOf, replicasMax, unreachable } from '@kimberlite/base';
 import { considerErasure } from './checkpoint/erasure.ts';
 import { onCheckpointTimer, onCheckpointWritten } from './checkpoint/handlers.ts';
 import { renewHold } from './checkpoint/holds.ts';
@@ -85,8 +85,10 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   readClock(replica, clock);
   replica.out = [];
   replica.reading.answering.examined = 0;
-  const { commit } = replica;
+  const { commit, status, view, head } = replica;
   onEvent(replica, event);
+  if (status === 'normal' && replica.view === view)
+    assert(replica.head >= head, 'the head never decreases within a view');
   if (replica.commit > commit) handOverIfDrained(replica);
   considerConfirmation(replica);
   advanceBackupReads(replica);

@@ -1,9 +1,9 @@
-import { host, vsr } from '../../../sim/canaries/canary.ts';
-import { readsWithoutRound } from '../../../sim/canaries/execution.ts';
+import { host, silence, vsr } from '../../../sim/canaries/canary.ts';
+import { executedTwice as forgetsRequests, readsWithoutRound } from '../../../sim/canaries/execution.ts';
 import { type Patch, shippedBin as findShippedBin } from '../../../sim/canaries/patched-copy.ts';
 
 // Bugs are injected as in `sim/canaries`, where most of these are defined.
-export { executedTwice, readsWithoutRound } from '../../../sim/canaries/execution.ts';
+export { readsWithoutRound } from '../../../sim/canaries/execution.ts';
 export { patchedCopy } from '../../../sim/canaries/patched-copy.ts';
 
 export const shippedBin: string = findShippedBin();
@@ -19,6 +19,9 @@ export const readsAtOnce: readonly Patch[] = [
     'this.queries.push(queryOf(client, message.query, this.access.holderOf(connection)));\n                return this.flush();',
   ),
 ];
+
+/** A resent request runs again. Assertions are off, or the nodes would stop before a client saw that. */
+export const executedTwice: readonly Patch[] = [silence, ...forgetsRequests];
 
 /** A stopping primary hands over without waiting for its started actions. */
 export const abortsStartedActions: readonly Patch[] = [

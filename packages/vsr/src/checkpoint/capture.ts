@@ -1,4 +1,4 @@
-import type { PrepareHeader } from '@kimberlite/base';
+import { assert, type PrepareHeader } from '@kimberlite/base';
 import { branchState } from '../execution/branch.ts';
 import type { Replica } from '../replica.ts';
 import { considerAdoption, isConverting } from '../segments/adoption.ts';
@@ -21,6 +21,7 @@ export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extr
 }
 
 function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
+  assert(r.execution.partial === null, 'a checkpoint holds no part of an op');
   const c = r.checkpointing;
   const [newest] = c.refs;
   if (newest !== undefined && header.op <= newest.header.op && !isRewrittenAt(r, header.op)) return;

@@ -10,15 +10,18 @@ import {
 import type { ClientReply, Refusal, RefusalReason } from '../protocol/client-messages.ts';
 import type { Message } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
+import { assertMaySend } from './assert-may-send.ts';
 import { otherReplicas, primaryOf } from './role.ts';
 
 // Emits messages to peers and replies to clients.
 
 export function send<S>(r: Replica<S>, to: number, message: Message): void {
+  assertMaySend(r, message);
   if (to !== r.self) r.out.push({ type: 'send-message', to: replicaId(to), message });
 }
 
 export function broadcast<S>(r: Replica<S>, message: Message): void {
+  assertMaySend(r, message);
   const to = otherReplicas(r);
   if (to.length > 0) r.out.push({ type: 'broadcast', to, message });
 }

@@ -11,7 +11,7 @@ import { flush } from '../superblock/flush.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 import { dropUntrustedCheckpoints, isRebuilt, rebuildState } from './rebuild.ts';
 import { markToSend, noteReports } from './reports.ts';
-import { type Dispute, isQuarantined, type Quarantine } from './state.ts';
+import { type Dispute, isQuarantined, mayHaveDiverged, type Quarantine } from './state.ts';
 import { findings } from './verdict.ts';
 
 /** Stops a sole voter whose state in memory is damaged. */
@@ -82,6 +82,7 @@ function suspendService<S>(r: Replica<S>): void {
 }
 
 function endQuarantine<S>(r: Replica<S>): void {
+  assert(r.execution.stateLoaded, 'a quarantine ends only with a loaded state');
   r.mark('healed');
   r.divergence = { ...r.divergence, quarantine: null, healed: r.divergence.quarantine, isFresh: true };
   dropUntrustedCheckpoints(r);
@@ -104,6 +105,7 @@ function setDispute<S>(r: Replica<S>, dispute: Dispute | null): void {
 
 /** Sends the withheld acks and resumes admitting requests. */
 function resumeService<S>(r: Replica<S>): void {
+  assert(!mayHaveDiverged(r), 'service resumes only with a trusted state');
   for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);
   openAdmission(r);
   startPrepares(r);

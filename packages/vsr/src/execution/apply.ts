@@ -98,6 +98,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): voi
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
   const { effects, versionBefore, changedBytes, wantsCheckpoint } = applyBatch(r, header, batch.value, defers);
+  assert(r.versions.inForce >= versionBefore, 'an op never lowers the protocol version');
   markEarlierDeletions(r, header.op, versionBefore);
   const extraCheckpoint = markErasure(r, header, wantsCheckpoint) || startsConversion(r, versionBefore);
   r.members.fences.delete(header.op);
@@ -193,6 +194,7 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
       return false;
     case 'run': {
       assert(entry !== undefined, 'a request runs in a session');
+      assert(request.number >= entry.floor && !entry.outcomes.has(request.number), 'a request runs at most once');
       const applied = execute(r, header, request, progress);
       // A rejection is stored like any other outcome and consumes its request number.
       const body = applied.storedReply ?? applied.reply;

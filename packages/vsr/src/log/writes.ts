@@ -1,8 +1,8 @@
-import type { Prepare } from '@kimberlite/base';
+import { assert, type Prepare } from '@kimberlite/base';
 import { noteSystemOp } from '../membership/system-ops.ts';
 import type { Replica } from '../replica.ts';
 import { readAheadFor } from '../segments/read-ahead.ts';
-import { bodyAt, isDurableAt, setEntry, slotAt } from './entries.ts';
+import { bodyAt, idAt, isDurableAt, setEntry, slotAt } from './entries.ts';
 
 // Writes prepares to their slots.
 
@@ -15,6 +15,7 @@ const slotsOpen = <S>(r: Replica<S>): boolean => r.durable.logView === r.logView
 /** Accepts a prepare that belongs in the log, and writes it unless it is already durable. */
 export function takeBody<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
+  assert(header.op <= r.head && idAt(r, header.op) === header.id, 'the log takes a body only for one of its entries');
   setEntry(r, header.op, header.id, header);
   r.wal.bodies.set(header.op, prepare);
   noteSystemOp(r, prepare);

@@ -1,5 +1,5 @@
 import { assert, op as toOp } from '@kimberlite/base';
-import { hasPeers, isNormalPrimary } from '../core/role.ts';
+import { hasPeers, isNormalPrimary, isVoter } from '../core/role.ts';
 import { send } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { watchWaiting } from '../failure-detection/abdication.ts';
@@ -26,6 +26,7 @@ export function startRound<S>(r: Replica<S>): void {
 
 /** Counts a round echo. The caller must have checked that the sender is a voter that is normal in this view. */
 export function countRoundEcho<S>(r: Replica<S>, from: number, round: number): void {
+  assert(isNormalPrimary(r) && isVoter(r, from), 'only the primary counts round echoes, and only those of voters');
   if (round <= (r.reading.rounds[from] ?? 0) || round > r.reading.startedRound) return;
   r.reading.rounds[from] = round;
   confirmRounds(r);
@@ -53,6 +54,7 @@ export function answerConfirmed<S>(r: Replica<S>): void {
   for (const [key, q] of r.reading.queries) {
     if (q.round > r.reading.confirmedRound) break;
     if (q.captured === null) continue;
+    assert(q.captured.op >= q.needed, 'a linearizable answer includes every op that was committed before its query');
     r.reading.queries.delete(key);
     answer(r, q.query, q.captured);
   }

@@ -1,4 +1,4 @@
-import { queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
+import { assert, queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
 import { hasLargeUncommitted } from '../core/large-prepares.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
@@ -76,6 +76,7 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   if (r.reading.queries.size >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
   const order = orderOf(r, query);
   if (order === 'evicted') return notify(r, query.client, { type: 'evicted', session: query.session });
+  assert(r.reading.nextRound > r.reading.startedRound, 'a query waits for a round that has not started');
   const key = r.reading.querySequence++;
   const needed = readIndex(r);
   const ordered = order === 'applied';

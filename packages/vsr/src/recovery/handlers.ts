@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { sendPings } from '../clock/handlers.ts';
-import { isPrimary, isSoleVoter } from '../core/role.ts';
+import { isNormalPrimary, isPrimary, isSoleVoter } from '../core/role.ts';
 import { startAudit } from '../divergence/audit-handlers.ts';
 import { rebuildAfterBoot } from '../divergence/rebuild.ts';
 import { heartbeatTimeoutMs, setHeartbeatTimeout } from '../failure-detection/heartbeat-timeout.ts';
@@ -26,6 +26,7 @@ export function onStart<S>(r: Replica<S>): void {
   assert(row !== undefined, 'the restart rules cover every case');
   sendPings(r);
   restart(r, row.action);
+  assert(!isNormalPrimary(r), 'a restarted primary never resumes its view');
   r.recovery.recovered = { slots: [], head: r.recovery.recovered.head, headCertain: r.recovery.recovered.headCertain };
   const [newest] = r.checkpointing.refs;
   if (r.divergence.quarantine !== null) {

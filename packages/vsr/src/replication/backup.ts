@@ -8,6 +8,8 @@ import { commitByMessage } from './commit.ts';
 
 export function extendLog<S>(r: Replica<S>, prepare: PrepareMessage['prepare']): void {
   const { header } = prepare;
+  assert(isNormalBackup(r), 'only a normal backup appends the prepares of a primary');
+  assert(header.op === r.head + 1, 'a backup appends prepares in order');
   assert(header.parent === headId(r), () => `op ${header.op} does not follow the head of the same view`);
   assert(
     header.view === r.view,
@@ -20,6 +22,7 @@ export function extendLog<S>(r: Replica<S>, prepare: PrepareMessage['prepare']):
 
 /** Buffers a prepare that arrived out of order. A full buffer drops its oldest entry. */
 export function stash<S>(r: Replica<S>, m: PrepareMessage): void {
+  assert(m.view === r.view, 'only a message of this view is stashed');
   if (m.prepare.header.view !== m.view) return;
   r.mark('prepare-came-too-early');
   r.replication.stash.set(m.prepare.header.op, m);

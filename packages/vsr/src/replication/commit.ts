@@ -23,6 +23,8 @@ import { mayOverlap } from '../requests/expansion.ts';
 
 /** Counts an ack of this view for an op above the commit number. */
 export function countAck<S>(r: Replica<S>, op: number, replica: number): void {
+  assert(isNormalPrimary(r), 'only a normal primary counts acks');
+  assert(isVoter(r, replica), 'only the acks of voters count');
   if (op <= r.commit || op > r.head) return;
   assert(replica !== r.self || isDurableAt(r, op), 'the primary counts its own ack only after its write is durable');
   r.replication.acks.set(op, withReplica(r.replication.acks.get(op) ?? 0, replica));
@@ -79,6 +81,7 @@ export function commitByBackup<S>(r: Replica<S>, commit: number): void {
  * different ops.
  */
 export function commitByMessage<S>(r: Replica<S>, commit: number): void {
+  assert(r.status === 'normal', 'only a normal replica adopts the commit number of a message');
   const known = Math.min(commit, r.head);
   if (known <= r.commit) return;
   const before = r.commit;

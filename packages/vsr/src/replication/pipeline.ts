@@ -95,6 +95,10 @@ const hasWork = <S>(r: Replica<S>): boolean => r.intake.queue.length > 0 || r.me
 /** Broadcasts and writes in parallel. At most one prepare per view and op: the head only grows within a view. */
 function sendPrepare<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
+  assert(header.view === r.view && header.op === r.head + 1, 'a new prepare is the next op of this view');
+  assert(header.op - r.commit <= pipelineMax, 'a new prepare fits the pipeline');
+  assert(header.timestamp > r.clock.timestamp, 'a new timestamp exceeds every known one');
+  assert(!epochEnds(r), 'nothing is prepared after the last op of an epoch');
   assert(!r.wal.entries.has(header.op), () => `op ${header.op} was prepared before in this view`);
   setEntry(r, header.op, header.id, header);
   r.head = header.op;

@@ -107,10 +107,12 @@ function admissionOfQueued<S>(r: Replica<S>, request: ClientRequest): Admission 
 
 /** Queues the request if it is its session's next; a later one waits for the gap to close, an earlier one is stale. */
 export function admit<S>(r: Replica<S>, request: WeighedRequest): void {
+  assert(r.intake.serving, 'only a serving primary admits requests');
   const admission = admissionOf(r, request);
   // The client has abandoned numbers below its floor, so do not wait for them.
   if (request.session !== 0) raiseNext(r, admission, request.floor);
   if (request.number < admission.next) return;
+  assert(!admission.waiting.has(request.number), 'a request is admitted once');
   countQueued(r, admission, request, 1);
   if (request.number > admission.next) r.mark('waits-for-predecessor');
   admission.waiting.set(request.number, request);

@@ -95,6 +95,7 @@ function evictLargest<S>(r: Replica<S>): void {
 
 /** Inserts a session, after evicting others if the table is full. */
 export function insertSession<S>(r: Replica<S>, client: ClientId, session: SessionNumber): void {
+  assert(!r.clientTable.sessions.has(client), 'a registration never replaces a session');
   const limits = isInForce('large-session-table', r.versions.inForce) ? r.clientTable.limits : smallSessionTable;
   for (const victim of sessionsToEvict(r.clientTable.sessions, session, limits, knowsVisitors(r))) evict(r, victim);
   const outcomes = new Map<number, Outcome>();

@@ -37,6 +37,7 @@ export function installReady<S>(r: Replica<S>): void {
 
 /** Makes the log start at the checkpoint, keeping later ops. */
 function dropBelow<S>(r: Replica<S>, { header }: CheckpointRef): void {
+  assert(header.op <= r.head, 'a checkpoint is installed only once the head has reached it');
   const low = header.op;
   for (const map of [r.wal.entries, r.wal.slots, r.wal.bodies, r.repair.fetches, r.members.fences])
     for (const op of map.keys()) if (op <= low) map.delete(op);

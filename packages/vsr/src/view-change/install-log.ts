@@ -26,6 +26,7 @@ export function installLog<S>(
   head: number,
   commit: number,
 ): void {
+  assert(head === (suffix.at(-1)?.op ?? 0), 'an installed suffix ends at the head');
   replaceLog(r, suffix, head, commit);
   r.logView = r.view;
   r.status = 'view-change';
@@ -86,6 +87,7 @@ function lowestLinked<S>(r: Replica<S>, low: number): number {
 }
 
 export function finishInstall<S>(r: Replica<S>): void {
+  assert(r.viewChange.phase === 'installing', 'a backup starts a view by installing its log');
   becomeNormal(r);
   r.detector.primaryHeardUs = r.now;
   setHeartbeatTimeout(r, heartbeatTimeoutMs(r));
@@ -96,6 +98,8 @@ export function finishInstall<S>(r: Replica<S>): void {
 }
 
 export function becomeNormal<S>(r: Replica<S>): void {
+  assert(r.status === 'view-change', 'a view starts once');
+  assert(r.logView === r.view && r.durable.logView === r.view, 'a view starts only once its log view is durable');
   r.status = 'normal';
   r.viewChange.phase = 'collecting';
   r.viewChange.attempts = 0;

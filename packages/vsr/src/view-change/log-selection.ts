@@ -109,6 +109,8 @@ export function select(input: SelectionInput): Selection {
   if (head > 0 && (entries.get(head)?.id ?? null) === null) {
     return { type: 'wait', reason: 'undecided', alarm: dvcs.length === replicaCount };
   }
+  assert(head >= commit, 'log selection truncates no committed op');
+  assert(head - commit <= pipelineMax, 'the uncommitted ops of a selected log fit the pipeline');
   const low = Math.max(1, Math.min(head, Math.max(commit, head - pipelineMax)));
   const suffix: SelectedEntry[] = [];
   for (let op = low; op <= head; op++) suffix.push(entries.get(op) ?? { op, id: null, header: null });

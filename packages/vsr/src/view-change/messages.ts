@@ -52,11 +52,13 @@ const whereIs = <S>(r: Replica<S>, op: number, id: string | null): Mark['here'] 
 
 /** Builds a do_view_change (Table A.3 and A.4). The present and nack bits are recomputed for each transmission. */
 export function doViewChange<S>(r: Replica<S>): DoViewChangeMessage {
+  assert(r.logView < r.view, 'a replica reports its log only for a view that it has not installed');
   const suffix: SuffixMark[] = r.viewChange.suffix.map(({ op, id, header }) => {
     const slot = slotAt(r, op);
     // If the id is blank, any prepare in the slot may be the one in question.
     const uncertain = id === null && (slot.durable !== null || slot.writing !== null);
     const { present, nack } = markOf({ here: whereIs(r, op, id), faulty: isFaultyFor(slot, header) || uncertain });
+    assert(!nack || id === null || slot.durable !== id, 'a durable prepare is never nacked');
     if (present && nack) r.mark('held-in-memory-only');
     if (!present && !nack) r.mark('damaged-neither-held-nor-nacked');
     if (id === null) r.mark('blank-op-reported');

@@ -1,5 +1,5 @@
-import { op as toOp, pipelineMax } from '@kimberlite/base';
-import { isSoleVoter } from '../core/role.ts';
+import { assert, op as toOp, pipelineMax } from '@kimberlite/base';
+import { isPrimary, isSoleVoter } from '../core/role.ts';
 import { broadcast } from '../core/send.ts';
 import { jittered, setTimer } from '../core/timers.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
@@ -23,6 +23,9 @@ import { startViewMessage } from './messages.ts';
  * Selects and installs a log, or forfeits (Table B.1 to B.7). `isLate` means that the view-change timer has expired.
  */
 export function choose<S>(r: Replica<S>, isLate = false): void {
+  assert(isPrimary(r) && r.status === 'view-change', 'only the primary of a view change selects a log');
+  assert(r.viewChange.phase === 'collecting', 'the log of a view is selected once');
+  assert(r.durable.view === r.view, 'a log is selected only for a durable view');
   const dvcs = withoutConflicts([...r.viewChange.dvcs.values()]).sort((a, b) => a.from - b.from);
   const oldCopies = dvcs.filter((d) => isOldCopy(r, d)).map(({ from }) => from);
   const { quorums, mark } = r;
@@ -92,6 +95,7 @@ const lacksState = <S>(r: Replica<S>): boolean =>
 
 /** Fetches the missing headers and bodies of the selected suffix by id (Table B.8). */
 export function beginFetching<S>(r: Replica<S>): void {
+  assert(r.durable.logView === r.view, 'a new primary fetches prepares only once its log view is durable');
   r.viewChange.phase = 'fetching';
   finishFetching(r);
   if (r.status !== 'view-change') return;
@@ -110,6 +114,10 @@ export function finishFetching<S>(r: Replica<S>): void {
 }
 
 function becomePrimary<S>(r: Replica<S>): void {
+  assert(
+    r.replication.acks.size === 0 && !r.intake.serving,
+    'a new primary keeps no acks or service from an earlier view',
+  );
   becomeNormal(r);
   r.replication.inherited = r.head;
   // An epoch's first op is a checkpoint, ahead of any scheduled command.

@@ -49,6 +49,8 @@ export function onStartView<S>(r: Replica<S>, m: StartViewMessage): void {
 
 /** Extends the log. Within a view it must never shrink, because its ops may have been acknowledged. */
 function extend<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
+  assert(r.status === 'normal' && m.view === r.view, 'start_view extends only the log of its own view');
+  assert(head > r.head, 'an extended log is longer');
   r.mark('start-view-extends');
   const oldHead = r.head;
   const oldId = headId(r);
@@ -76,6 +78,7 @@ function extend<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
 
 /** Installs the log of a view this replica was not normal in. */
 function install<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
+  assert(r.status !== 'normal' || m.view > r.view, 'a normal replica installs only the log of a later view');
   if (r.status === 'normal') r.mark('start-view-replaces-normal-log');
   if (r.status === 'recovering-head')
     r.mark(m.view === r.view ? 'start-view-for-this-boot' : 'start-view-ends-uncertainty');

@@ -1,4 +1,4 @@
-import { view as toView } from '@kimberlite/base';
+import { assert, view as toView } from '@kimberlite/base';
 import { isVoter } from '../core/role.ts';
 import { broadcast } from '../core/send.ts';
 import { sizeOf, withReplica } from '../protocol/replica-set.ts';
@@ -20,6 +20,7 @@ export function voteToLeave<S>(r: Replica<S>): void {
 
 /** Enters the next view if a view-change quorum has voted. Expired and duplicate votes do not count. */
 export function countVotes<S>(r: Replica<S>): void {
+  assert(isVoter(r) && r.status !== 'recovering-head', 'only a replica that may vote counts votes');
   let voters = r.viewChange.voted ? withReplica(0, r.self) : 0;
   for (const [replica, vote] of r.viewChange.votes) {
     const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;
