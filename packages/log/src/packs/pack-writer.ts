@@ -138,6 +138,7 @@ export class PackWriter {
     });
     yield* this.append();
     yield* this.sync();
+    assert(this.unsyncedBytes === 0, 'a pack is synced before it gets its name');
     if (beforePack !== undefined) yield* beforePack();
     yield* forAll(this.drafts, ({ file, sequence }, done) => files.disk.rename(file, packFile(sequence), done));
     yield* call((done) => files.disk.syncDirectory(done));

@@ -181,6 +181,7 @@ export class GroupCommit {
   }
 
   private runPaused(task: (resume: () => void) => void): void {
+    assert(!this.bodiesBusy && !this.headersBusy, 'no write is in progress while appends are paused');
     this.paused = 'running';
     task(() => {
       this.paused = this.laterPauses.shift() ?? null;
@@ -271,6 +272,10 @@ export class GroupCommit {
   }
 
   private writeBodies(): void {
+    assert(
+      !this.bodiesBusy && this.paused === null,
+      'prepares are written one group at a time, and not during a pause',
+    );
     const { disk, identity } = this.options;
     const { group, sizeBytes } = this.takeBodies();
     const first = group[0];
@@ -278,8 +283,10 @@ export class GroupCommit {
     if (first === undefined) return this.options.mark?.('append-waits-for-file');
     const { logFile, offset } = this.durableEnd;
     assert(first.place.segment > logFile || first.place.offset >= offset, 'an append overwrites no durable record');
+    assert(sizeBytes % blockBytes === 0, 'records fill whole blocks');
     const bytes = this.bodyBuffer.take(sizeBytes);
     for (const { prepare, place } of group) {
+      assert(place.segment === first.place.segment, 'a group of records goes into one log file');
       encodeRecordInto(bytes, place.offset - first.place.offset, prepare, place, identity);
       this.options.ages.note(place.segment, prepare.header);
     }
@@ -311,6 +318,7 @@ export class GroupCommit {
   }
 
   private completeBodies(group: readonly (Placed & Append)[]): void {
+    assert(this.bodiesBusy, 'a write of prepares completes once');
     this.bodiesBusy = false;
     const last = group.at(-1)?.place;
     if (last !== undefined) {
@@ -362,6 +370,7 @@ export class GroupCommit {
   }
 
   private completeHeaders(group: readonly Placed[]): void {
+    assert(this.headersBusy, 'a write of header records completes once');
     this.headersBusy = false;
     for (const { prepare, recorded } of group) {
       this.settle(prepare.header.op);

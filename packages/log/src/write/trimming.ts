@@ -1,4 +1,4 @@
-import { type CheckpointRef, err, type Op, ok } from '@kimberlite/base';
+import { assert, type CheckpointRef, err, ok, type Op } from '@kimberlite/base';
 import type { CheckpointEntry, CheckpointFiles } from '../checkpoint/checkpoint-files.ts';
 import type { CheckpointReceiver } from '../checkpoint/checkpoint-receiver.ts';
 import { type Done, eachInTurn, inTurn, type Task } from '../completion.ts';
@@ -133,6 +133,10 @@ export class Trimming {
     superblock.write({ trim }, () =>
       files.whenIdle(() => {
         if (this.stopped) return;
+        assert(
+          superblock.trim.op >= trim.op && superblock.trim.segment >= trim.segment,
+          'the low end is durable before a file below it is removed',
+        );
         const trimmed = files.moveLowEnd(lowest);
         this.removeFiles(this.options.holdFiles(trimmed, op) ? [] : trimmed, doomed);
       }),
