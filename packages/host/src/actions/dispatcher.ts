@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import type { StartedAction } from '@kimberlite/wire';
 import { type Lease, Leases, Proposal } from './leases.ts';
 import { Rotation, type RotationOptions } from './rotation.ts';
@@ -171,6 +172,7 @@ export class Dispatcher<State> {
   }
 
   private send(proposal: Proposal, sentUs: number): void {
+    assert(this.inFlight === null || this.inFlight.proposal === proposal, 'one proposal is in flight at a time');
     this.inFlight = { proposal, sentUs };
     this.options.propose(this.options.queue.encode(proposal.steps));
   }

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
 import type { ActionQueue } from '@kimberlite/wire';
 import type { HostContext } from '../context/host-context.ts';
@@ -85,6 +86,8 @@ export class HostActions<State> {
       this.view = replica.view;
       dispatcher.resume(replica.state);
     }
+    if (this.isServing)
+      assert(refusal === null && this.view === replica.view, 'only a serving primary dispatches actions');
   }
 
   applied(effects: readonly unknown[]): void {

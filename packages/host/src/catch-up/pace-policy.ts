@@ -1,4 +1,4 @@
-import { backoffMs } from '@kimberlite/base';
+import { assert, backoffMs } from '@kimberlite/base';
 
 // A voter that applies ops no faster than the primary commits them never catches up, and the cluster then tolerates one
 // failure less. The primary therefore limits its writes, in rounds. Between two rounds it runs freely to measure its
@@ -74,6 +74,7 @@ export class PacePolicy {
     if (before !== null) this.round = this.continues(before, nowUs) ? before : null;
     else for (const [voter, bytes] of lagging) this.round ??= this.roundFor(voter, ownBytes - bytes, nowUs);
     if (this.round === before) return;
+    assert(this.round === null || this.round.share >= keptShare, 'a primary keeps at least half of its full rate');
     this.own = new Progress();
     this.own.add(nowUs, ownBytes);
   }
@@ -84,6 +85,7 @@ export class PacePolicy {
   }
 
   private roundFor(voter: number, lagBytes: number, nowUs: number): Round | null {
+    assert(this.round === null, 'a limit is derived only from a rate without a limit');
     const progress = this.voters.get(voter);
     const speed = progress?.rate() ?? 0;
     // The higher reading counts, so that neither a stall nor a load that has just risen makes the limit too low.
