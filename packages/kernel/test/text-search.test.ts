@@ -94,6 +94,12 @@ test('the entries for all characters are frozen', () => {
   expect(hash.digest('hex').slice(0, 16)).toMatchInlineSnapshot(`"ad8f7118f00a5c64"`);
 });
 
+test('rows with equal scores are ordered by their primary key', () => {
+  const library = new Library();
+  for (const id of [3, 1, 2]) library.fill('t', 1, () => ({ title: 'Green tea' }), id);
+  expect(library.find('tea')).toEqual([1, 2, 3]);
+});
+
 test('titles, short texts, repeats and whole words rank first', () => {
   const library = new Library();
   const filler = manyWords(200);

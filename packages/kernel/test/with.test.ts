@@ -177,6 +177,8 @@ test('a full reply ends the page early, and a row that cannot fit is an error', 
     ]);
     expect(pages.flat().map(({ id }) => id)).toEqual(kernel.all('orders', { orderBy }).map(({ id }) => id));
   }
+  const asked = { tenantId: 1, table: 'orders', with: { lines: { where: { n: { gt: 10 } } } } };
+  expect(kernel.askInLog(asked, 3)).toMatchObject({ value: { rows: [{ id: 1 }, { id: 2 }] } });
   for (const n of [13, 14, 15]) add(1, n);
   const error = errorOf(kernel, 'users', { with: { orders: { with: { lines: true } } } });
   expect(error).toMatchObject({ code: 'QueryTooExpensive', bound: 'queryReplyBytesMax', table: 'users' });

@@ -201,6 +201,7 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   const { command } = entry;
   if (draft.rules.hasFairShares && 'tenantId' in command) beginTenant(draft, command.tenantId);
   const outcome = run(draft, entry);
+  assert(draft.position >= entry.position, 'a command may skip positions, but never goes back');
   if (draft.work.size > 0) continueWork(draft, command, outcome, entry.rowsMax !== undefined);
   if (draft.accounting > 1) reclaim(draft);
   // Checked last, because the remembered outcome and the background build also use the budget.
@@ -252,6 +253,7 @@ export class Batch {
     const before = entry.isChained === true ? this.previous : undefined;
     const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : denial;
     this.previous = applyOne(this.draft, entry, refusal);
+    assert(!this.draft.hasSavepoint, 'a command ends every savepoint that it begins');
     return this.previous;
   }
 

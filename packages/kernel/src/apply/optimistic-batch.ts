@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import type { KernelError, Outcome, Parsed } from '@kimberlite/language';
 import { type MutationChanges, runOf } from '@kimberlite/language/commands';
 import { isRowWrite } from '../commands/rows/apply-row.ts';
@@ -102,6 +103,7 @@ export class OptimisticBatch extends Batch {
   }
 
   private startAgain(applied: readonly unknown[]): Outcome {
+    assert(this.applied !== null, 'a batch starts again at most once');
     const { edit, context } = this.draft;
     dropEdit(edit);
     this.draft = new Draft(this.firstState);
@@ -110,6 +112,7 @@ export class OptimisticBatch extends Batch {
     this.applied = null;
     for (let i = 0; i < applied.length; i += 2)
       super.applyParsed(applied[i] as CommittedCommand<Parsed>, applied[i + 1] as KernelError | undefined);
-    return this.previous as Outcome;
+    assert(this.previous !== undefined, 'a batch that starts again repeats at least one command');
+    return this.previous;
   }
 }

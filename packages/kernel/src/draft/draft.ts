@@ -19,7 +19,14 @@ import {
   type TableState,
   type TenantState,
 } from '../state/state.ts';
-import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
+import {
+  dropEdit,
+  type Edit,
+  endEdit,
+  forkBranch,
+  newEdit,
+  type OrderedMap,
+} from '../storage/collections/ordered-map.ts';
 import { type Rules, rulesIn } from '../versions/rules.ts';
 import { CommandContext, repeatedBytesMax, WorkCounters } from './bookkeeping.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
@@ -187,6 +194,8 @@ export class Draft {
 
   /** The finished state. The draft, and with it the edit token, must not be used afterwards. */
   finish(): KernelState {
+    assert(this.savepoint === null, 'a state is finished only between commands');
+    assert(this.edit.branch !== forkBranch, 'a fork never becomes a state');
     endEdit(this.edit);
     return this.soFar();
   }
@@ -304,6 +313,11 @@ export class Draft {
 
   get hasSavepoint(): boolean {
     return this.savepoint !== null;
+  }
+
+  /** Whether a command may be rejected after it has written: a savepoint undoes the writes, and a fork is discarded. */
+  get canUndoWrites(): boolean {
+    return this.savepoint !== null || this.edit.branch === forkBranch;
   }
 
   /** Whether the transaction has so far removed more bytes than it has added. */

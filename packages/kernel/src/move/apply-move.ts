@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import type { FreezeTenant, KernelError, MovePeer, MovePhase, MoveTenant } from '@kimberlite/language';
 import { movesMax } from '@kimberlite/language';
 import { tenantKey } from '@kimberlite/language/packed';
@@ -47,6 +48,7 @@ const lastArrival = (record: MoveRecord | undefined): MoveRecord | null =>
 function start(draft: Draft, command: MoveTenant, phase: MovePhase, peer?: Pick<MoveRecord, keyof MovePeer>): void {
   const { tenantId, move } = command;
   const before = findMove(draft, tenantId);
+  assert(linkedMove(before) === null, 'a tenant has one unfinished move at a time');
   putMove(draft, {
     tenantId,
     move,
@@ -124,6 +126,10 @@ const release: Step<'release'> = (draft, command, record) => {
   dropMoveTables(draft, tenantId);
   const { position, timestamp } = draft;
   update(draft, tenantId, { phase: 'released', copy, digest, position, timestamp, fencedUntil: null });
+  assert(
+    movedProblem(draft, tenantId) !== undefined,
+    'a cluster refuses the commands of a tenant that it has released',
+  );
   return announce(draft, tenantId);
 };
 
@@ -149,6 +155,7 @@ const activate: Step<'activate'> = (draft, command, record) => {
   if (unlinked !== undefined) return unlinked;
   markArrival(draft, tenantId, position);
   update(draft, tenantId, { phase: 'arrived', position, timestamp, cursor: null, idleSince: null, arrival: null });
+  assert(movedProblem(draft, tenantId) === undefined, 'a cluster accepts the commands of a tenant that has arrived');
   return announce(draft, tenantId);
 };
 
@@ -218,6 +225,7 @@ const steps: { readonly [Name in StepName]: Step<Name> } = {
 };
 
 function takeStep(draft: Draft, command: MoveTenant): Failure {
+  assert(draft.hasSavepoint, 'a step of a move can be undone');
   const problem = (steps[command.step] as Step<StepName>)(draft, command, findMove(draft, command.tenantId));
   return problem ?? (draft.moves.size > movesMax ? tooManyMoves(movesMax) : undefined);
 }

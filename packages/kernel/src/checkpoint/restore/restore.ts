@@ -32,6 +32,7 @@ export function finishRestore(state: KernelState, clockUs: number): KernelState 
   if (restored === null || !restored.isPending) return state;
   const position = firstPosition(state, restored.gaps, clockUs);
   assert(Number.isSafeInteger(position), 'positions are safe integers');
+  assert(position > state.position, 'a restored cluster continues above the positions of its backup');
   const gaps = boundedGaps([...restored.gaps, [state.position, position]]);
   return { ...state, position, restored: { cluster: restored.cluster, isPending: false, gaps } };
 }

@@ -74,6 +74,7 @@ function addAction(draft: Draft, tenantId: number, row: ActionRow): Failure {
 
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applyStartAction(draft: Draft, command: StartAction): Failure {
+  assert(draft.canUndoWrites, 'starting an action can be undone');
   const { tenantId } = command;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const runId = command.runId ?? nextUuid(draft, tenantId);

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import {
   type Cancel,
   failedTimerKeptMs,
@@ -84,6 +85,7 @@ function firstRow(
 
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Failure {
+  assert(draft.canUndoWrites, 'setting a timer can be undone');
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
   const { timestamp } = draft;
   const { runningTimer } = draft.context;

@@ -44,6 +44,7 @@ export function spendOnSearch(draft: Draft, examined: number, work: number): voi
 }
 
 function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedFields>): Failure {
+  assert(table.edit === draft.edit, 'rows are inserted into a table that the draft owns');
   const { rows } = command;
   const generatesIds = rows.some((row) => lacksId(table, row));
   const returned = returnedRows(table, command.returning ?? (generatesIds ? keyNames(table) : undefined));
@@ -122,6 +123,7 @@ const endsEarly = (returned: ReturnedRows | null, count: number): boolean => ret
 
 /** After a rejection, the caller must roll back the draft. */
 export function applyBulkCommand(draft: Draft, command: BulkCommand<PackedFields>): Failure {
+  assert(draft.canUndoWrites, 'a write of several rows can be undone');
   const found = draft.table(command.tenantId, command.table);
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);
   const rows = command.type === 'InsertMany' ? command.rows.length : (command.limit ?? bulkRowsMax);

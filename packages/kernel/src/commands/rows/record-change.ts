@@ -121,6 +121,7 @@ export function storeChange(
 
 /** Removes the oldest full chunks for as long as `isExcess` holds. */
 function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: FullChunk) => boolean): void {
+  assert(log.edit === draft.edit, 'a draft trims only its own copy of a change log');
   const chunksMax = draft.accounting === 1 ? Number.POSITIVE_INFINITY : trimmedChunksMax;
   const { floor } = log;
   const chunks: FullChunk[] = [];

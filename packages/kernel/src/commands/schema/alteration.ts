@@ -62,6 +62,7 @@ function sizeProblem(draft: Draft, table: TableState, altered: TableState): Fail
 
 /** Puts a table in the place of its earlier version. The caller accounts for any change of its rows. */
 function replaceTable(draft: Draft, table: TableState, altered: TableState): Failure {
+  assert(altered.key === table.key && altered.created === table.created, 'an altered table keeps its identity');
   for (const [each, by] of [
     [table, -1],
     [altered, 1],
@@ -103,6 +104,8 @@ export function alterSchema(
   altered: TableState,
   { addChecks, purge = false }: AlterTable,
 ): Failure {
+  assert(table.alteration === null, 'a table has one alteration at a time');
+  assert(altered.columns.length >= table.columns.length, 'a dropped column keeps its place');
   const tooLarge = sizeProblem(draft, table, altered);
   if (tooLarge !== undefined) return tooLarge;
   const alteration = makeAlteration(table, altered, draft.position, purge);
@@ -189,7 +192,8 @@ function finish(draft: Draft, table: TableState, { target, convertsRows, indexes
 }
 
 function abandon(draft: Draft, table: TableState, failure: Omit<AlterationFailure, 'position'>): void {
-  const lastFailure = { position: (table.alteration as Alteration).created, ...failure };
+  assert(table.alteration !== null, 'only an alteration in progress is abandoned');
+  const lastFailure = { position: table.alteration.created, ...failure };
   draft.count(table.tenantId, -copiedBytes(table));
   const problem = replaceTable(draft, table, { ...table, alteration: null, lastFailure });
   assert(problem === undefined, 'the end of an alteration adds no index');

@@ -111,6 +111,7 @@ export function addIndex(
 ): { readonly indexedRows: number; readonly state: 'ready' | 'building' } | KernelError {
   const { tenantId } = table;
   const key = namedKey(tenantId, name);
+  assert(!draft.indexes.has(key), 'a new index replaces none');
   const index: IndexState = {
     edit: draft.edit,
     kind: 'index',
@@ -161,6 +162,7 @@ const usedBytes = (out: Digest, index: IndexState): number =>
 
 /** Adds the next rows to an index that the draft owns, or to its last run. */
 function scanRows(draft: Draft, table: TableState, own: IndexState, rowsMax: number): Failure {
+  assert(own.edit === draft.edit, 'a draft builds only its own copy of an index');
   const { entryBytes } = own;
   const { take, isSliceFull } = sliceOf(draft, table, own, rowsMax, textBuild.opRowsMax);
   const failure = fill(table, own, rowsMax, take, isSliceFull);
@@ -191,6 +193,7 @@ export function continueIndex(draft: Draft, found: IndexState, rowsMax: number):
 }
 
 export function removeIndex(draft: Draft, index: IndexState): void {
+  assert(draft.indexes.has(index.key), 'an index is removed once');
   const bytes = usedBytes(entity, index);
   draft.indexes = draft.indexes.delete(index.key, draft.edit);
   draft.digest.subtract(entity);

@@ -104,6 +104,7 @@ export function continueProjection(draft: Draft, found: ProjectionState, rowsMax
 }
 
 export function removeProjection(draft: Draft, projection: ProjectionState): void {
+  assert(draft.projections.has(projection.key), 'a projection is removed once');
   const bytes = usedBytes(entity, projection);
   draft.projections = draft.projections.delete(projection.key, draft.edit);
   draft.digest.subtract(entity);

@@ -114,6 +114,8 @@ export function removeTenant(draft: Draft, tenantId: number): undefined {
   draft.digest.subtract(entity);
   draft.count(0, -bytes);
   draft.forget();
+  assert(draft.tenant(tenantId) === undefined, 'a removed tenant is gone');
+  assert(!draft.changes.has(key) && !draft.idempotency.has(key), 'a removed tenant leaves no history or outcomes');
   eraseTenantNames(draft);
   // The change log is gone, so only this effect makes the tenant's watches notice the deletion.
   draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
@@ -181,6 +183,7 @@ function createBareTable(draft: Draft, command: CreateTable): Failure {
 export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>, isExempt = false): TableState | KernelError {
   const { tenantId } = parts;
   const table = newTable({ created: draft.position, ...parts });
+  assert(!draft.tables.has(table.key), 'a new table replaces none');
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = isExempt ? undefined : draft.growthProblem(tenantId, bytes);
@@ -208,6 +211,7 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
 
 /** Costs nothing per row, because the table keeps the sum of its rows' hashes. */
 export function removeTable(draft: Draft, table: TableState): void {
+  assert(draft.tables.has(table.key), 'a table is removed once');
   for (const indexKey of table.indexes) removeIndex(draft, draft.indexOf(indexKey));
   for (const key of table.projections) removeProjection(draft, draft.projectionOf(key));
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));

@@ -1,3 +1,4 @@
+import { assert } from '@kimberlite/base';
 import { firstPositionMax } from '@kimberlite/language/validation';
 import { changeTenant } from '../../draft/change-tenant.ts';
 import type { Draft } from '../../draft/draft.ts';
@@ -26,6 +27,7 @@ export function raisePosition(draft: Draft, above: number): void {
 export function markArrival(draft: Draft, tenantId: number, released: number): void {
   skipPositions(draft, released);
   const { position: arrived } = draft;
+  assert(arrived > released, 'the positions of a moved tenant keep rising');
   const { gaps = [], cursorCluster = null } = draft.tenant(tenantId)?.lineage ?? {};
   // Gaps must ascend, whichever position the command names.
   const earlier = gaps.filter(([, next]) => next <= released);

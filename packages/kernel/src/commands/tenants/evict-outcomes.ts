@@ -49,6 +49,7 @@ function hasExpired({ timestamp }: Draft, window: IdempotencyWindow): boolean {
 
 /** Removes one outcome from the draft's own window, an expired one if there is any. The `writer` loses a tie between shares. */
 export function evictOutcome(draft: Draft, window: IdempotencyWindow, measure: Measure, writer?: string): void {
+  assert(window.edit === draft.edit, 'a draft evicts only from its own copy of a window');
   const chosen = hasExpired(draft, window) ? undefined : oldestOfLargest(window, measure, writer);
   const outcome = chosen ?? oldestOutcome(window);
   assert(outcome !== undefined, 'an empty window needs no eviction');

@@ -1,4 +1,4 @@
-import { sessionTokenMsMax } from '@kimberlite/base';
+import { assert, sessionTokenMsMax } from '@kimberlite/base';
 import { type KernelError, revocationGraceUs, type SignOut } from '@kimberlite/language';
 import { parseFields } from '@kimberlite/language/shapes';
 import type { Draft } from '../../draft/draft.ts';
@@ -51,6 +51,7 @@ export function putSignOut(draft: Draft, given: SignOutRow, isExempt = false): K
 
 /** After a rejection, the caller must roll back the draft. */
 export function applySignOut(draft: Draft, command: SignOut): KernelError | undefined {
+  assert(draft.canUndoWrites, 'a sign-out can be undone');
   const { tenantId, subject, sessions = [], at = draft.timestamp } = command;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   if (draft.rules.signsOutWhenFull && draft.hasFreed) useFreedSpace(draft, tenantId);
