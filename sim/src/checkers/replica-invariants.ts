@@ -28,4 +28,29 @@ export function assertReplica<S>(r: Replica<S>): void {
     assert(read === null || segments.held.includes(read.root), 'the disk holds the root of every base and walk');
   assert(segments.adoptedBytes <= segments.appliedBytes, 'the base covers only applied changes');
   assert(segments.fetch.storing >= 0, 'the disk completes each batch of segments once');
+
+  assertViews(r);
+  assertReads(r);
+}
+
+function assertViews<S>(r: Replica<S>): void {
+  const { superblock, viewChange, divergence } = r;
+  assert(superblock.flushing !== null || !superblock.flushWanted, 'a flush waits only for the one in flight');
+  assert(superblock.flushing !== null || r.durable.view === r.view, 'a view that is not durable is being written');
+  for (const { view } of viewChange.dvcs.values()) assert(view === r.view, 'reported logs are for this view');
+  assert(r.status !== 'recovering-head' || !viewChange.voted, 'a replica unsure of its head has not voted');
+  if (divergence.quarantine === null && divergence.dispute === null) return;
+  assert(!r.intake.serving, 'a replica that may have diverged does not serve');
+  for (const acks of r.replication.acks.values())
+    assert((acks & (1 << r.self)) === 0, 'a primary that may have diverged does not count its own ack');
+}
+
+function assertReads<S>({ reading }: Replica<S>): void {
+  const { count, waiting, turns } = reading.answering;
+  let byClient = 0;
+  for (const queries of waiting.values()) byClient += queries.size;
+  let byCaller = 0;
+  for (const clients of turns.values()) for (const queries of clients.values()) byCaller += queries.size;
+  assert(byClient === count && byCaller === count, 'a deferred query is queued once by client and once by caller');
+  assert(reading.startedRound - reading.confirmedRound <= 1, 'one read round is unconfirmed at a time');
 }

@@ -46,6 +46,7 @@ import { type AttemptCalls, simulatedActions } from './action-port.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { DownReports } from './down-reports.ts';
+import { assertState } from '../checkers/state-invariants.ts';
 import { Flips } from '../nemesis/memory-flips.ts';
 import { secondCluster, simCluster } from './format-machines.ts';
 import { Gateways } from './gateways.ts';
@@ -143,6 +144,8 @@ export class Cluster {
   /** When the latest wait of a primary's requests for an upgrade ends, or 0. */
   upgradeWaitEndUs = 0;
   readonly flips = new Flips();
+  /** Replicas compute equal states, so `assertState` checks each position only at the first replica to reach it. */
+  private assertedPosition = 0;
   failure: Failure | null = null;
   /** Called when a process fails. Returns true if an injected fault, such as a disk error, explains the failure. */
   excuse: ((replica: number, error: Error) => boolean) | null = null;
@@ -480,12 +483,18 @@ export class Cluster {
     alive: () => boolean,
   ): StateMachine<KernelState> {
     const { runObserver } = this;
-    if (runObserver === undefined) return machine;
     return {
       ...machine,
       apply: (state, request) => {
         const applied = machine.apply(state, request);
-        if (alive()) runObserver.executed({ replica, request, applied });
+        if (!alive()) return applied;
+        runObserver?.executed({ replica, request, applied });
+        // An application's own state machine has a state of another type.
+        const isKernel = 'tables' in applied.state;
+        if (isKernel && applied.state.position > this.assertedPosition && !this.flips.wasEver(replica)) {
+          this.assertedPosition = applied.state.position;
+          assertState(applied.state);
+        }
         return applied;
       },
     };
