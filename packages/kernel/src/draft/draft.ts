@@ -195,7 +195,6 @@ export class Draft {
   /** The finished state. The draft, and with it the edit token, must not be used afterwards. */
   finish(): KernelState {
     assert(this.savepoint === null, 'a state is finished only between commands');
-    assert(this.edit.branch !== forkBranch, 'a fork never becomes a state');
     endEdit(this.edit);
     return this.soFar();
   }
