@@ -104,7 +104,7 @@ export interface EncodedCommand {
   readonly isQuery: boolean;
   readonly hasId: boolean;
   readonly isRevocation?: boolean;
-  /** The tenant that it follows to another cluster, or 0. */
+  /** The tenant by which the command is routed if that tenant has moved to another cluster, or 0 for none. */
   readonly tenantId: number;
 }
 
@@ -137,7 +137,7 @@ export function encodeJsonCommand(command: unknown, version: number): Result<Enc
   return valid.ok ? encoded(encodeCommand(valid.value), given) : encodeConverted(given, rejection(valid.error));
 }
 
-/** JSON needs the SDK's conversion only for a `timeZone`, which validation refuses. Valid commands therefore skip it. */
+/** Tries a refused JSON command again after the SDK's conversion. Only a `timeZone` needs that conversion, so commands that are valid as they are skip it. */
 function encodeConverted(given: CommandInput, refusal: CallFailure): Result<EncodedCommand, CallFailure> {
   try {
     const converted = convertInput(given, untyped);
@@ -150,7 +150,7 @@ function encodeConverted(given: CommandInput, refusal: CallFailure): Result<Enco
   }
 }
 
-/** The same for a query, but it throws a `KimberliteError`. */
+/** Encodes a query that was given as JSON. Throws a `KimberliteError` if it is invalid. */
 export function encodeJsonQuery(
   given: object,
   version: number,

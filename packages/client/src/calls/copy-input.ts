@@ -3,7 +3,7 @@ import { setMember } from '@kimberlite/language/shapes';
 import { isRecord } from '@kimberlite/language/values';
 import { toDate, toMicros } from './dates.ts';
 
-/** Above the depth of any valid command. It ends the walk of an object that contains itself. */
+/** The deepest nesting that is copied, which is more than any valid command has. It stops the copy of an object that contains itself. */
 const depthMax = 4 * nestingMax;
 
 /** How many more objects may be copied. Each takes at least a byte, so the size of a request bounds them. */
@@ -15,7 +15,7 @@ function copyAt(value: unknown, depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (depth > depthMax || --objectsLeft < 0) throw new RangeError('too large to copy');
   if (isRecord(value)) {
-    // A spread is several times slower once it has met many kinds of object.
+    // Copy in a loop, because a spread is several times slower once it has met many kinds of object.
     const copy: Record<string, unknown> = {};
     for (const name in value) {
       if (name === '__proto__') throw new RangeError('not a valid name');

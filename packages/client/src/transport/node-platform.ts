@@ -15,7 +15,7 @@ import { receiveSmallFrames, smallFrame } from './small-frames.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
-/** Clients share it, because a node that follows a moved tenant has many, and each would parse all public CAs. */
+/** The TLS context for the latest CA. All clients share it, because a node that follows a moved tenant has many, and each would otherwise parse all public CAs. */
 let lastTrusted: { readonly ca: string; readonly context: SecureContext } | undefined;
 
 const refusalLengthMax = 500;
@@ -64,7 +64,7 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
   };
   const lostTrust = new LostTrustWarning();
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
-    /** Set only if the name has several addresses of one family. Those of `localhost` lead to one host. */
+    /** The address that the socket has reached. It is tracked only if the name has several of one family, since the IPv4 and IPv6 addresses of `localhost` lead to one host. */
     let address: string | undefined;
     const lookup = socketLookup((host, done) =>
       resolver.resolve(host, (error, found) => {

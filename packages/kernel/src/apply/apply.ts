@@ -144,7 +144,7 @@ function runOnce(
       const { position, op, timestamp } = draft;
       return { ok: true, position, op, timestamp, isReplay: false, result: { skipped: true } };
     }
-    // This comes first, so that the error does not confirm a guess at the fingerprint.
+    // Check the owner before the command's hash. Otherwise the error would tell another caller whether it has guessed the fingerprint.
     if (owner !== undefined && !mayReplay(owner, known.owner)) {
       return { ok: false, error: foreignIdempotencyId(id, known.position), position: draft.position };
     }
@@ -175,7 +175,7 @@ function runOnce(
 }
 
 function run(draft: Draft, { command, idempotencyId, owner, share }: CommittedCommand<Parsed>): Outcome {
-  // This precedes a replay, because only the cluster that serves the tenant knows all of its keys.
+  // Check for a move before replaying a remembered outcome, because only the cluster that serves the tenant knows all of its idempotency keys.
   if (draft.moves.size > 0 && 'tenantId' in command && command.type !== 'MoveTenant') {
     const moved = draft.tenant(command.tenantId)?.move === null ? undefined : movedProblem(draft, command.tenantId);
     if (moved !== undefined) return reject(draft, moved);

@@ -87,7 +87,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   FreezeTenant: applyFreezeTenant,
   SkipTimer: applySkipTimer,
   HoldWork: applyHoldWork,
-  // The primary replaces the calls that it runs, so this one was left out.
+  // The primary replaces each Invoke that it runs with a Transaction, so an Invoke in the log was not run.
   Invoke: () => callNotRun(),
   TimerFired: fireTimers,
   AdvanceActions: applyAdvanceActions,
@@ -96,7 +96,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   ReclaimHistory: (draft, { limitBytes }) => reclaimHistoryTo(draft, limitBytes),
 };
 
-/** The limit spares transactions, because a mutation that is logged as one has already seen the results of its parts. */
+/** Lowers the `limit` of an UpdateWhere or a DeleteWhere to the op's `rowsMax`. Parts of a transaction are not limited, because a mutation that is logged as a transaction has already seen their results. */
 function withinOpLimit(
   { rowsMax }: CommandContext,
   command: Parsed<TransactionPart['type']>,

@@ -14,11 +14,11 @@ const misfit = new Error('a command without a savepoint must be undone');
 
 /** What a replica remembers between batches. It affects only their speed. */
 export interface Caution {
-  /** The number of transactions that must still succeed in a row before any does without its savepoint. */
+  /** The number of transactions that must still succeed in a row before transactions run without a savepoint again. */
   transactions: number;
 }
 
-/** What a rejected or repeated transaction sets that to: a base, and more for each command that starting again repeats. */
+/** After a rejected or repeated transaction, `Caution.transactions` is at least `base`, plus `perCommand` for each command that restarting the batch would apply again. */
 const cautious = { base: 256, perCommand: 32 } as const;
 
 /**
@@ -32,7 +32,7 @@ export class OptimisticBatch extends Batch {
   private readonly firstPrevious: Outcome | undefined;
   private readonly sealed: SealedRuns | undefined;
   private readonly caution: Caution | undefined;
-  /** Null after a command that may be costly to repeat. Only the first edit can be undone cheaply. */
+  /** The draft's first edit token, while the batch is cheap to restart. Only that edit can be undone cheaply. Null after a command that may be costly to repeat. */
   private cheapEdit: Edit | null;
   /** The commands so far, each followed by its denial. Null once the batch has started again. */
   private applied: (CommittedCommand<Parsed> | KernelError | undefined)[] | null = [];
@@ -79,7 +79,7 @@ export class OptimisticBatch extends Batch {
       : isRowWrite(command);
     // Each command also takes a step of any background work.
     if (!isCheap || draft.work.size > 0) this.cheapEdit = null;
-    // Half of the limit is left for the transaction itself. A rejected command may have worked much without changing a byte.
+    // A restart is no longer cheap after half of `repeatedBytesMax`, since the other half is left for this transaction. Nor is it after a rejected command, which may have done much work without changing a byte.
     if (2 * this.changedBytes > repeatedBytesMax || this.previous?.ok === false) this.cheapEdit = null;
     if (!isCheap || !isTransaction || caution === undefined) return super.applyParsed(entry, denial);
     if (caution.transactions === 0 && draft.edit === this.cheapEdit) draft.context.inPlaceOfRollback = misfit;

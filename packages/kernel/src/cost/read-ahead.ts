@@ -55,10 +55,10 @@ function announceRows(
   for (const row of rows) {
     const key = keyCells.keyOf(table, row, protocolVersion, true);
     if (typeof key === 'string') table.rows.readAhead(key);
-    // The key is generated or invalid, and so are probably the others.
+    // This row's key is generated or invalid, and the other rows' keys probably are too. Without indexes, there is then nothing to read ahead.
     else if (table.indexes.length === 0) return;
     fields.open(table, set ?? row);
-    // A generated id follows all others.
+    // A generated id sorts after all existing keys.
     announceEntries(state, table, typeof key === 'string' ? key : '\u00ff', fieldAt);
   }
 }

@@ -7,7 +7,7 @@ import type { KeyPlace } from '../storage/pages/page-tree.ts';
 
 /** The work that a draft has done. A rollback leaves it counted. */
 export class WorkCounters {
-  /** May be that of an earlier op; `Draft.spentInOp` is that of the current one. */
+  /** The work of the latest op that counted any, which may be an earlier op. `Draft.spentInOp` gives that of the current one. */
   spent: Spent;
   /** Bytes of the changes that the current op has stored. It is apart from `spent` because every write adds to it. */
   storedChangeBytes = 0;
@@ -43,21 +43,18 @@ export class CommandContext {
   rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
   mutationWriter: RunWriter | null = null;
-  /** Stores the changes of its run without a savepoint. It is set by a batch that can start again. */
+  /** Stores the changes of the command's logged mutation without a savepoint. `OptimisticBatch` sets it, and restarts if it throws. */
   storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
-  /**
-   * If set, its savepoint keeps nothing for a rollback. A rejection throws this, and so does a change beyond `repeatedBytesMax`. It is
-   * set by a batch that can start again.
-   */
+  /** If set, the command's savepoint keeps nothing for a rollback. A rejection throws this error instead, and so does a change beyond `repeatedBytesMax`. `OptimisticBatch` sets it, and then restarts. */
   inPlaceOfRollback: Error | undefined = undefined;
   /** The prefetched rows in the order of their commands, and the first that no command has passed. */
   upcomingRows: readonly UpcomingRow[] | null = null;
   upcomingAt = 0;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
-  /** Undefined if it returns no data. A rollback restores it. */
+  /** The data that the command returns, if any. A rollback restores the earlier value. */
   result: CommandResult | undefined = undefined;
-  /** Whether it has changed which row of some table expires first. A rollback restores it. */
+  /** Whether the command has changed which row of some table expires first. A rollback restores the earlier value. */
   timerMoved = false;
   /** Set in a rehearsal. It takes the entries that a row would change in a text index, which stays as it is. */
   takeWords: ((indexKey: string, entries: readonly string[]) => void) | undefined = undefined;

@@ -45,16 +45,16 @@ const attributed =
 const tableKeys = new Map<string, Pick<TableState, 'tenantId' | 'key'>>();
 
 interface Savepoint {
-  /** The edit token before it. */
+  /** The draft's edit token before the savepoint. */
   readonly edit: Edit;
-  /** Records that have changed in place since, each followed by a copy from before. */
+  /** The records that were changed in place since the savepoint, each followed by a copy of its earlier content. */
   readonly records: object[];
-  /** The tests that must pass when it ends. */
+  /** The tests that must pass when the savepoint ends. */
   readonly deferred: Deferred[];
-  /** What has been removed since, less what has been added. */
+  /** The bytes removed since the savepoint, less those added. */
   freedBytes: number;
   freedRows: number;
-  /** Whether writes may use that again, even beyond a quota or the budget. */
+  /** Whether writes may reuse the freed bytes and rows, even beyond a quota or the budget. */
   reusesFreed: boolean;
 }
 

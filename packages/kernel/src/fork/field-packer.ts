@@ -46,7 +46,7 @@ export function packValue(slab: PackedWriter, value: unknown): boolean {
     slab.intCell(value as number);
     return true;
   }
-  // The handler's own bytes could misstate their length.
+  // Copy a byte array first, because the handler's object could override `length`.
   if (typeof value !== 'string')
     return writeValue(slab, value instanceof Uint8Array ? new Uint8Array(value) : value, 0);
   const asciiEnd = slab.length + textHeaderBytes + value.length;
@@ -96,7 +96,7 @@ export class FieldPacker {
       }
       count++;
     }
-    // A getter or a proxy may have made a call of its own.
+    // Reading the argument can run a getter or a proxy. If that made another call, the shared buffer has changed and the packed values are unusable.
     if (slab.stamp !== stamp) return null;
     if (step === null && last !== null && count === expected.length)
       return new PackedFields(expected, slab.bytes, slab.data, from, last);

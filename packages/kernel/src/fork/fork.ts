@@ -32,7 +32,7 @@ export interface ForkedOp {
   readonly version: number;
 }
 
-/** Returned to a savepoint to roll back a run that has failed, and one that has not. */
+/** A savepoint rolls back when it gets a rejection. These two placeholders roll back a run that has failed, and a run that has succeeded but must not be kept. */
 const failed = callNotRun();
 const undone = callNotRun();
 

@@ -201,7 +201,7 @@ function reserve(chunk: ChangeChunk, bytes: number): void {
     chunk.earlier = { block: lastBlock(chunk), earlier: chunk.earlier };
     chunk.length = 0;
     chunk.count = 0;
-    // The next changes will probably be as large.
+    // Size the block for a whole number of such changes, since the next ones will probably be as large.
     resizeChunk(chunk, bytes > logBlockBytes ? bytes : blockBytes(logBlockBytes - (logBlockBytes % bytes)));
   } else if (length + bytes > sizeBytes) {
     resizeChunk(chunk, Math.max(length + bytes, Math.min(logBlockBytes, length + (length >> 1))));

@@ -95,7 +95,7 @@ function changeSteps(
     const entry = { kind, keyAt, value, head, tail, expiresAt, bytesAt, at, memory };
     steps.push(
       rehearsal.row(namedKey(tenantId, reader.table), (draft, table) => {
-        // The entry's check covers the row's version.
+        // Use the run's own position, because it becomes the row's version, which the entry's check covers.
         draft.position = position;
         storeInTable(draft, table, entry, key);
       }),
@@ -144,7 +144,7 @@ function ownSteps(rehearsal: Rehearsal, state: KernelState, command: Parsed): re
   return command.rows.map((row) => rehearsal.row(table.key, (draft, own) => insertRow(draft, own, row, command, null)));
 }
 
-/** It reads nothing itself. */
+/** Lists the steps that prefetch what a command needs. Making the list reads nothing. */
 export function commandSteps(rehearsal: Rehearsal, state: KernelState, command: Parsed): readonly Step[] {
   const id = (command as { readonly idempotencyId?: string }).idempotencyId;
   const steps = ownSteps(rehearsal, state, command);

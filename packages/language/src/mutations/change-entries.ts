@@ -34,7 +34,7 @@ export class MutationWriter {
   readonly from: number;
   /** False once the run has made a change that the entries lack. It is then logged as commands. */
   isComplete = true;
-  /** Those of the latest entry. */
+  /** The latest entry's table index, and the bytes at the head and tail of its row that equal the old row's. */
   protected tableIndex = 0;
   protected head = 0;
   protected tail = 0;

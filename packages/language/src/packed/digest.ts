@@ -89,7 +89,7 @@ export class Digest implements Lanes {
   }
 }
 
-/** Never modify it. It is not frozen, because that would give it another hidden class than other digests. */
+/** The zero hash. Never modify it. It is not frozen, because that would give it another hidden class than other digests. */
 export const zeroDigest: Lanes = new Digest();
 
 export const isSameHash = (x: Lanes, y: Lanes): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;

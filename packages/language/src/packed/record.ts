@@ -117,7 +117,7 @@ export function writeAbsent(data: DataView, at: number, key: string): void {
   data.setUint32(writeByteString(data, at + keyOffset, key), 0);
 }
 
-/** The same for the key of the record at `from`. */
+/** Writes a record that marks a key as absent, copying the key from the record at `from`. */
 export function copyAsAbsent(data: DataView, at: number, source: DataView, from: number): void {
   const length = keyLengthAt(source, from);
   data.setUint16(at, length | absentFlag);

@@ -5,7 +5,7 @@ import type { Column, Row } from '../values/value.ts';
 import { cellEnd } from './packed.ts';
 import { readCell, type RowView } from './row-view.ts';
 
-/** Rows that are built member by member first. Compiling a literal costs about as much as they do. */
+/** How many rows are built member by member before an object literal is compiled for them. Compiling costs about as much as building that many. */
 const rowsBeforeLiteral = 64;
 
 /** Builds rows that have the same names. */
@@ -37,13 +37,13 @@ export interface ShownTimes {
 interface ShownColumn {
   readonly column: Column;
   readonly place: number;
-  /** Among the members of the result. */
+  /** The column's index among the members of the result. */
   readonly index: number;
   readonly isJson: boolean;
   readonly convert: ShownTimes['convert'] | null;
 }
 
-/** A handler may change the bytes that it gets, which must not reach the schema. */
+/** A column's default value. Bytes are copied, because a handler may change the ones that it gets. */
 function defaultOf(column: Column): unknown {
   const value = unstoredValue(column);
   return value instanceof Uint8Array ? new Uint8Array(value) : value;

@@ -14,7 +14,7 @@ type Item = Record<string, unknown>;
 
 const none: readonly never[] = [];
 
-/** A search is planned for its operands, so its `where` stays plain. Any other is a guard on one row. */
+/** Whether the item searches for rows. Its plan depends on its operands, so its `where` is decoded to plain data. Any other `where` only guards one row. */
 export const isSearch = (type: unknown): boolean =>
   type === 'UpdateWhere' || type === 'DeleteWhere' || type === 'Query';
 
@@ -126,12 +126,12 @@ export class CallReader {
     return this.read(shapes, at, positions.alone) as ParsedCommand | null;
   }
 
-  /** The same for a query, which is plain data. */
+  /** Reads a query as plain data. Null if it is malformed. */
   readQuery(shapes: readonly PreparedShape[], at: number): Query | null {
     return this.read(shapes, at, positions.query) as Query | null;
   }
 
-  /** The same for a read by key. */
+  /** Decodes a read by key. Null if it is malformed. */
   readGet(shapes: readonly PreparedShape[], at: number): KeyRead | null {
     return this.read(shapes, at, positions.get) as KeyRead | null;
   }

@@ -25,7 +25,7 @@ import { expandedBytesMax, writeValue } from './write-value.ts';
 
 /** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
 const stepsMax = 16 * conditionsMax;
-/** The same for the records within one item. A valid `with` has fewer members. */
+/** The most members of the records nested within one item. A valid `with` has fewer. */
 const nestedMembersMax = 512;
 const placeholder = 1;
 
@@ -60,12 +60,12 @@ export class CallWriter {
     return this.write(command, positions.alone, idempotencyId, takesWhere);
   }
 
-  /** The same for a query. */
+  /** Writes a query. Null if it has no shape. */
   writeQuery(query: unknown): Heading | null {
     return this.write(query, positions.query, undefined, true);
   }
 
-  /** The same for a `KeyRead` with a plain key. */
+  /** Writes a `KeyRead` with a plain key. Null if it has no shape. */
   writeGet(get: unknown): Heading | null {
     return this.write(get, positions.get, undefined, true);
   }
@@ -122,7 +122,7 @@ export class CallWriter {
     return this.expandedBytes + this.values.length > expandedBytesMax ? null : shape;
   }
 
-  /** The most frequent call has fixed members, which need no lookup. */
+  /** Writes a read by key, which is the most frequent call. Its members are fixed, so they need no lookup. */
   private keyRead(from: Step, { table, key, select }: Unknowns): Step | null {
     if (typeof table !== 'string' || !isRecord(key)) return null;
     const step = this.fields(from.to('type').to('Get').to('table').to(table).to('key'), key, true);

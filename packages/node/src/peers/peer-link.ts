@@ -89,7 +89,7 @@ export class PeerLink {
     });
     socket.on('pong', () => this.onPong());
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      // The first one says why; ending the connection may make another.
+      // Keep the first error, which is the cause. Ending the connection may raise another.
       if (this.lastError === '') this.lastError = error.code ?? error.message;
     });
     socket.on('close', (code, reason) => this.end(code, reason.toString()));
@@ -175,7 +175,7 @@ export class PeerLink {
     this.silentTicks = 0;
   }
 
-  /** A dial that nothing answers is no refusal: the host is down or cut off. */
+  /** Ends a handshake that has timed out. If the dial was never answered, that is not reported as a refusal: the host is down or cut off. */
   private onDeadline(): void {
     const within = `within ${handshakeTimeoutMs} ms`;
     if (this.raw !== null)

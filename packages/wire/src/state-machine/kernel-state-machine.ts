@@ -158,7 +158,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   const { op, timestamp } = when;
   const { version, chained, sender, rowsMax, costs } = run;
   const sealed = run.forks?.sealedRunsOf(op);
-  // A batch that starts again would blur the costs of its commands.
+  // A dry run is not optimistic, because a batch that starts again would blur the costs of its commands.
   const caution = costs === undefined ? run.staleRuns.caution : undefined;
   const onTextWork = (work: number): void => run.textWork.add(op, work);
   const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), onTextWork, sealed, caution);
@@ -403,7 +403,7 @@ export function createKernelStateMachine({
     heapModel: kernelHeapModel(admitted),
     access: kernelAccessPolicy(admitted),
     admit: (body, checksum) => {
-      // Clients resend requests that wait in a long queue.
+      // The request may be admitted already, because clients resend requests that wait in a long queue.
       if (admitted.peek(checksum) !== undefined) return ok(undefined);
       const read = readCommands(body);
       if (!read.ok) return read;
@@ -423,7 +423,7 @@ export function createKernelStateMachine({
         const applied =
           applyFirstCommand(state, request) ??
           apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter, forks);
-        // Only now, because a request that lacks a segment is applied again.
+        // Remove the request from the cache only after it is applied, because a request that lacks a segment is applied again.
         admitted.take(request.checksum);
         forks.release(request.op, applied.state.position);
         return applied;

@@ -65,7 +65,7 @@ const operands = new FieldReader();
 /** The `set`, `add`, `min` and `max` of one command at a time, which give the cells of each row that it updates. */
 class CheckedAssignments {
   readonly cells = new RowCells();
-  /** Reused, so only the first `count` are the command's. */
+  /** The list is reused, so only its first `count` entries belong to the current command. */
   private readonly operations: Operation[] = [];
   private count = 0;
 
@@ -226,13 +226,13 @@ export function insertRow(
   const old = findExisting(table, key, found)?.old ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
-  // A row that `findMerged` has missed has a generated key.
+  // A merging Upsert gets here only if `findMerged` found no row. If a row exists after all, a generated key has collided with it.
   if (old !== null && (!isUpsert || command.merge === true))
     return duplicateKey(table, shownKeyOf(table, record.view()), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
     return preconditionFailed(table, shownKeyOf(table, record.view()), command.ifVersion, version);
   }
-  // `writeRow` would copy the table, and the id must be noted in that same copy.
+  // If there is an id to record, get the draft's own copy of the table first. Otherwise `writeRow` would make that copy, and `noteId` would change the original.
   const id = table.lastId === null ? undefined : idOf(table, record.view());
   const own = id === undefined ? table : draft.ownTable(table);
   const failure = writeAndReturn(draft, own, key, old, returned);

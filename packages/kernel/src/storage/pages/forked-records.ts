@@ -108,7 +108,7 @@ class ForkedCursor implements RecordCursor {
       const { key, memory, at } = writes.value;
       const order = source.memory === null ? 1 : (up ? 1 : -1) * compareKey(source.memory.data, source.at, key, 0);
       if (order < 0) break;
-      // Otherwise every short range would pass over all the deleted keys that follow it.
+      // Stop at the end of the range. Otherwise every short range would pass over all the deleted keys that follow it.
       if (until !== undefined && (up ? key > until : key < until)) return this.moveTo(null, 0, true);
       if (order === 0) source.next();
       if (memory !== null) return this.moveTo(memory, at, true);

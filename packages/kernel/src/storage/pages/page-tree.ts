@@ -117,7 +117,7 @@ export class PageTree extends PageDirectory implements RecordSource {
     return page.isGap ? (this.origin.base as StoredBase).cache.load(this, bound) : page;
   }
 
-  /** A checkpoint may store the version before, so the next one counts its pages again. */
+  /** Starts counting written pages afresh, because a checkpoint may store the previous version. */
   beginVersion(): void {
     this.writtenLow = noTag;
     this.writtenHigh = noTag;

@@ -105,7 +105,7 @@ export class Page implements KeyRange {
   usedAt = pageLoads.count;
   /** Set before a tree takes it out of its directory. */
   isReplaced = false;
-  /** At least that of every mark. Writes are marked with it. */
+  /** The generation with which writes are marked. No existing mark has a higher one. */
   generation: number;
   readonly low: string;
   readonly high: string | undefined;
@@ -264,7 +264,7 @@ export class Page implements KeyRange {
     else this.prefetchGuessed(guessed);
   }
 
-  /** Evenly spaced records mostly lie in key order too, so the cache misses for a record can overlap that for its slot. */
+  /** Touches the memory where the guessed record probably lies, so that its cache misses overlap the one for its slot. Evenly spaced records mostly lie in key order. */
   private prefetchGuessed(guessed: number): void {
     const { data } = this;
     const sizeBytes = (this.used / this.count) | 0;
