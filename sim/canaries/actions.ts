@@ -7,7 +7,10 @@ import { cast, settle, type Steps, steady } from './scenarios.ts';
 
 const world = { ...withWorkload({ actionRate: 0.6 }), seconds: 1.5 };
 
-/** The primary is cut off, or paused, for longer than the leases of its attempts. The next primary runs them again meanwhile. */
+/**
+ * The primary is cut off, or paused, for longer than the leases of its attempts. The next primary runs them again
+ * meanwhile.
+ */
 export function outlivedLeases(how: 'cut off' | 'paused'): ReturnType<typeof scenario> {
   function* steps(stage: Stage): Steps {
     yield steady(stage);

@@ -7,8 +7,8 @@ import { canaryOf } from './canaries.ts';
 import type { LookTask } from './look-into.ts';
 import { runOptionsOf } from './run-options.ts';
 
-// Usage: `node failure-process.js ROOT CANARY TASK`. Reports or replays a failed run as `kimberlite sim` does, but with the
-// patched build at ROOT.
+// Usage: `node failure-process.js ROOT CANARY TASK`. Reports or replays a failed run as `kimberlite sim` does, but with
+// the patched build at ROOT.
 
 interface Terminal {
   readonly out: (text: string) => void;

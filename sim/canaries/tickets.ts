@@ -1,7 +1,8 @@
 import { type Canary, functions, host, kernel, plain } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
-// A mutation's generated ids, and live queries across schema changes and deployments. The workload of tickets finds these.
+// A mutation's generated ids, and live queries across schema changes and deployments. The workload of tickets finds
+// these.
 
 const inTickets = { ...plain, world: { ...withWorkload({ ticketRate: 0.8 }), seconds: 2 }, seedsMax: 20 } as const;
 const inLive = { ...inTickets, caughtBy: { kind: 'live-queries', message: 'left unchanged' } } as const;

@@ -54,7 +54,8 @@ export interface RunOptions {
    */
   readonly upgradesVia?: readonly number[];
   /**
-   * Whether the seed may add the workloads of started actions and tickets. A seed that is pinned to a run without them turns it off.
+   * Whether the seed may add the workloads of started actions and tickets. A seed that is pinned to a run without them
+   * turns it off.
    * @default true
    */
   readonly actions?: boolean;

@@ -41,7 +41,9 @@ export interface RunPlan {
   readonly diskBytes?: number;
   /** Whether an archiver fetches the log, with outages. */
   readonly hasArchiver?: boolean;
-  /** The scrubber's period, and its delay after a boot. By default it starts after two seconds and runs continuously. */
+  /**
+   * The scrubber's period, and its delay after a boot. By default it starts after two seconds and runs continuously.
+   */
   readonly scrubSeconds?: number;
   /** The timeout of each step after the faults, in virtual seconds. It is well above every protocol timeout. */
   readonly patienceSeconds: number;

@@ -6,10 +6,16 @@ import type { RunPlan } from './plan.ts';
  * Selects the seeds that run with small disks. They are few, because such a run costs as much as several ordinary ones.
  */
 export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
-/** The disk sizes to draw from. On the larger disk, the rows take much more than the space that stays free. On the smaller one, the log does. */
+/**
+ * The disk sizes to draw from. On the larger disk, the rows take much more than the space that stays free. On the
+ * smaller one, the log does.
+ */
 const disksBytes = [16 * 2 ** 20, 32 * 2 ** 20];
 
-/** Turns some of the plans that the seed chooses freely into ones that begin with full disks. `random` is a stream of its own. */
+/**
+ * Turns some of the plans that the seed chooses freely into ones that begin with full disks. `random` is a stream of
+ * its own.
+ */
 export function withSmallDisks(seed: number, random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const { nodes, faults, seconds, startVersion, actions, moves } = options;
   const isFree = (options.plan ?? nodes ?? faults ?? seconds ?? startVersion ?? actions ?? moves) === undefined;

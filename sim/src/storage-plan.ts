@@ -15,8 +15,9 @@ const fewDocuments = 16;
 const checkpointIntervals = [8, 16, 24];
 
 /**
- * Adds small caches, a large table and faults of segments to some of the plans that the seed chooses freely, and the first two
- * to any plan that asks for such a fault. `random` is a stream of its own, so other plans do not depend on these draws.
+ * Adds small caches, a large table and faults of segments to some of the plans that the seed chooses freely, and the
+ * first two to any plan that asks for such a fault. `random` is a stream of its own, so other plans do not depend on
+ * these draws.
  */
 export function withStorage(random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const isFree = (options.plan ?? options.faults ?? options.seconds ?? options.startVersion) === undefined;

@@ -8,7 +8,10 @@ import { platformHasher } from '../src/front-end/platform-hasher.ts';
 const hourUs = 3_600_000_000;
 const workload = { keys: 4, window: 1, thinkUs: 60_000, plenty: 100, readRate: 0.1, sharedRate: 0, leases: 2 };
 
-/** Records how far each new timestamp is from true time. Clocks are wrong by whole hours here, so true time is the remainder. */
+/**
+ * Records how far each new timestamp is from true time. Clocks are wrong by whole hours here, so true time is the
+ * remainder.
+ */
 function recorder() {
   const errorsUs: number[] = [];
   let newest = 0;

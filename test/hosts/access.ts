@@ -36,7 +36,10 @@ export async function caughtUp(lab: Lab, count: number): Promise<void> {
   await expect.poll(current, { timeout: 120_000, interval: 500 }).toBe(count);
 }
 
-/** Returns the body, and throws unless the status is 200. Like a browser, it tries the name's addresses until one accepts. */
+/**
+ * Returns the body, and throws unless the status is 200. Like a browser, it tries the name's addresses until one
+ * accepts.
+ */
 export function httpsGet(url: string, ca: string): Promise<string> {
   return new Promise((resolve, reject) => {
     get(url, { ca, agent: false, signal: AbortSignal.timeout(httpTimeoutMs) }, (response) => {

@@ -1,4 +1,5 @@
-// For a shorter run, TEST_DRILL_SCENARIOS and TEST_DRILL_KILLED each take a list of scenarios, such as `kill-two,lost-zone`.
+// For a shorter run, TEST_DRILL_SCENARIOS and TEST_DRILL_KILLED each take a list of scenarios, such as
+// `kill-two,lost-zone`.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

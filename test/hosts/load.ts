@@ -44,7 +44,10 @@ export class CheckedLoad {
     this.loops = Object.entries(calls).map(([kind, call]) => this.repeat(kind, call));
   }
 
-  /** `more` adds kinds of calls, such as `{ route: () => httpsGet(url, ca) }`. The load ends with the test at the latest. */
+  /**
+   * `more` adds kinds of calls, such as `{ route: () => httpsGet(url, ca) }`. The load ends with the test at the
+   * latest.
+   */
   static async start(lab: Lab, more: Record<string, Call> = {}): Promise<CheckedLoad> {
     const db = await connect(accessOf(lab));
     cleanUp(() => db.close());
@@ -105,7 +108,10 @@ export class CheckedLoad {
     expect([...lost], 'acknowledged rows that are lost').toEqual([]);
   }
 
-  /** Waits until the archive has the last acknowledged write, and checks that it has no damage or gap. `args` go to `verify`. */
+  /**
+   * Waits until the archive has the last acknowledged write, and checks that it has no damage or gap. `args` go to
+   * `verify`.
+   */
   async checkArchive(...args: readonly string[]): Promise<void> {
     let verdict = { position: 0 };
     const isComplete = async () => {

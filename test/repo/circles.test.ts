@@ -4,7 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { repository } from '../support/files.ts';
 import { packageDirectory, type SourceFile, sourceFilesOf } from '../support/source-files.ts';
 
-/** How many dependencies of one folder on another are part of a circle, in each package. A count may only be lowered. */
+/**
+ * How many dependencies of one folder on another are part of a circle, in each package. A count may only be lowered.
+ */
 const counts: Record<string, number> = {
   auth: 0,
   backup: 0,

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-// The pages and headings that releases name in messages, alerts and generated files. Users keep those, so this list only
-// grows. When a page moves, leave one that starts with "# Moved" and has the listed headings.
+// The pages and headings that releases name in messages, alerts and generated files. Users keep those, so this list
+// only grows. When a page moves, leave one that starts with "# Moved" and has the listed headings.
 const released: Record<string, readonly string[]> = {
   'deploy/runbook.md': [
     'a-function-fails',

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { BaseSequencer, type Reporter, type TestModule, type TestSpecification } from 'vitest/node';
 import { sharedPool } from './shared-pool.ts';
 
-// A long file that starts last leaves the other workers idle. A fresh clone has no cache from which Vitest could know the
-// files' times, so the repository keeps them.
+// A long file that starts last leaves the other workers idle. A fresh clone has no cache from which Vitest could know
+// the files' times, so the repository keeps them.
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const record = join(root, 'test/file-times.json');
@@ -19,8 +19,9 @@ export class LongestFirst extends BaseSequencer {
     const times = readTimes();
     const seconds = ({ moduleId }: TestSpecification): number => times[relative(root, moduleId)] ?? Number.MAX_VALUE;
     const group = ({ project }: TestSpecification): number => project.config.sequence.groupOrder;
-    // A process can be shared only by consecutive files of one project. The shared pool comes last, because Vitest gives a
-    // single worker all files of the first project at once, and the pool could then not replace the process between them.
+    // A process can be shared only by consecutive files of one project. The shared pool comes last, because Vitest
+    // gives a single worker all files of the first project at once, and the pool could then not replace the process
+    // between them.
     const sharing = ({ project: { config, name } }: TestSpecification): string =>
       config.isolate ? '' : `${config.pool === sharedPool.name ? 2 : 1} ${name}`;
     return files.toSorted(

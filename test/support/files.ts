@@ -26,8 +26,8 @@ export interface TemporaryDirectory {
 }
 
 /**
- * Creates a directory, in memory if there is plenty and TMPDIR is unset: nodes spend much of a short test allocating and
- * syncing files. Pass `onDisk` to test the disk itself, or to execute files, which /dev/shm may forbid.
+ * Creates a directory, in memory if there is plenty and TMPDIR is unset: nodes spend much of a short test allocating
+ * and syncing files. Pass `onDisk` to test the disk itself, or to execute files, which /dev/shm may forbid.
  */
 export function temporaryDirectory({ onDisk = false } = {}): TemporaryDirectory {
   const isInMemory = !onDisk && process.env['TMPDIR'] === undefined && hasSpareMemory();

@@ -3,7 +3,10 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { packageDirectory, sourceFilesOf } from './source-files.ts';
 
-/** Tests a package's imports against the table of folders under "Layout" in its README, which lists the lowest layer first. */
+/**
+ * Tests a package's imports against the table of folders under "Layout" in its README, which lists the lowest layer
+ * first.
+ */
 export function testLayers(name: string): void {
   const readme = readFileSync(join(packageDirectory(name), 'README.md'), 'utf8');
   const layout = readme.split(/^## /m).find((section) => section.startsWith('Layout')) ?? '';

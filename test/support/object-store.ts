@@ -94,7 +94,9 @@ export async function serveHttp(handle: (request: IncomingMessage, response: Ser
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** `loseAnswer` lets the store carry the request out. `cutAnswer` sends half of the body. `pretend` answers 200 itself. */
+/**
+ * `loseAnswer` lets the store carry the request out. `cutAnswer` sends half of the body. `pretend` answers 200 itself.
+ */
 export type Fault = 'none' | 'reset' | 'throttle' | 'deny' | 'noRoute' | 'loseAnswer' | 'cutAnswer' | 'pretend';
 
 export interface FaultyStore {

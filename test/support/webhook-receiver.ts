@@ -8,7 +8,9 @@ import { until } from './wait.ts';
 /** The part of the receiver's URL that must appear nowhere. */
 export const webhookSecret = 'T0KEN-of-the-hook';
 
-/** Collects the messages that it accepts, until the test ends. Its answers quote the URL, as some services' errors do. */
+/**
+ * Collects the messages that it accepts, until the test ends. Its answers quote the URL, as some services' errors do.
+ */
 export async function startReceiver(host = '127.0.0.1') {
   const server = createServer(async (request, response) => {
     const message = await json(request).catch(() => null);

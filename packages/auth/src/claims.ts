@@ -131,7 +131,9 @@ function readUnverified<T>(token: string, parse: (payload: unknown) => Result<T,
   }
 }
 
-/** Reads what a token claims, without checking its signature or expiry. Returns null if it is not a Kimberlite token. */
+/**
+ * Reads what a token claims, without checking its signature or expiry. Returns null if it is not a Kimberlite token.
+ */
 export function readUnverifiedToken(token: string): Caller | null {
   return readUnverified(token, parseClaims);
 }

@@ -22,7 +22,9 @@ export interface TokenOptions {
   readonly deploy?: boolean;
   /** The user or service that holds the token. It appears in logs, and can be revoked as a whole. */
   readonly subject?: string;
-  /** The `sid` claim, by which a mutation can revoke the token. It needs one tenant, and a `ttlMs` of at most 30 days. */
+  /**
+   * The `sid` claim, by which a mutation can revoke the token. It needs one tenant, and a `ttlMs` of at most 30 days.
+   */
   readonly session?: string;
   /** Further JSON claims, which handlers see in `caller.claims`. The holder can read them too. */
   readonly claims?: Readonly<Record<string, unknown>>;

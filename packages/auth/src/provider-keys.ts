@@ -95,7 +95,9 @@ export class ProviderKeys {
     this.started = Promise.race([this.refresh(), sleep(startWaitMs, undefined, { ref: false })]);
   }
 
-  /** When the keys stop admitting logins unless a fetch succeeds, in milliseconds since 1970. Null without a key set. */
+  /**
+   * When the keys stop admitting logins unless a fetch succeeds, in milliseconds since 1970. Null without a key set.
+   */
   get expiresAtMs(): number | null {
     return this.fetchedAtMs === null ? null : this.fetchedAtMs + this.options.keepMs;
   }
@@ -121,8 +123,8 @@ export class ProviderKeys {
   }
 
   /**
-   * The keys that may have signed a token with this header. None means that the provider does not have the key; an error
-   * means that the node cannot tell now.
+   * The keys that may have signed a token with this header. None means that the provider does not have the key; an
+   * error means that the node cannot tell now.
    */
   async find(id: unknown, algorithm: string): Promise<Result<readonly KeyObject[], string>> {
     await this.started;

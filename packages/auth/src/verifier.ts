@@ -40,7 +40,9 @@ export interface VerifiedToken {
   readonly caller: Caller;
   /** True if the node's mapping gave the grant, which the client therefore cannot read from the token. */
   readonly isMapped: boolean;
-  /** Returns why the token has stopped being valid, or null. Revocation is checked against the replicated state instead. */
+  /**
+   * Returns why the token has stopped being valid, or null. Revocation is checked against the replicated state instead.
+   */
   readonly lapsed: (expiry?: 'ignore-expiry') => string | null;
 }
 
@@ -78,7 +80,10 @@ interface Signer {
 
 /** Checks a token's signature, audience, lifetime and claims. */
 export class TokenVerifier {
-  /** Records the use of `keys`, but not of the provider's keys. A token counts as used at its login, and whenever `lapsed` finds it valid. */
+  /**
+   * Records the use of `keys`, but not of the provider's keys. A token counts as used at its login, and whenever
+   * `lapsed` finds it valid.
+   */
   readonly usage = new KeyUsage();
   private readonly options: VerifierOptions;
   private readonly ownSigner: Signer;

@@ -62,8 +62,8 @@ function* clusterNotes({ lostTenants, version }: WithLaterHistory, targetVersion
 }
 
 /**
- * Returns a function that adds, to the state at `options.until`, the ids that were issued and the access that was revoked after it.
- * Call this before the replay to that target, so that the two states are not in memory together.
+ * Returns a function that adds, to the state at `options.until`, the ids that were issued and the access that was
+ * revoked after it. Call this before the replay to that target, so that the two states are not in memory together.
  */
 export async function prepareCarry(path: string, options: ReplayOptions): Promise<Carry> {
   if (options.until === undefined) return (replay) => ({ state: replay.state(), version: replay.version() });
@@ -71,7 +71,8 @@ export async function prepareCarry(path: string, options: ReplayOptions): Promis
   await reader.read(path);
   return (replay, versionMax) => {
     const target = kernelOf(replay.state(), options);
-    // The restored nodes may still run the release that made the backup, so stay within the protocol version at the backup's end.
+    // The restored nodes may still run the release that made the backup, so stay within the protocol version at the
+    // backup's end.
     const limit = versionMax === undefined ? protocolVersion : Math.min(versionMax, reader.history.end?.version ?? 0);
     const carried = new WithLaterHistory(target, reader.history, replay.version(), limit);
     const notes = [...damageWarnings(path, reader, target.position), ...omissionWarnings(carried)];

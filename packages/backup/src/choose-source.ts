@@ -24,7 +24,9 @@ export interface ChosenSource {
   readonly isComplete: boolean;
 }
 
-/** Replays the most advanced of one cluster's archives and data directories. A damaged one is an error, never skipped. */
+/**
+ * Replays the most advanced of one cluster's archives and data directories. A damaged one is an error, never skipped.
+ */
 export async function replayMostAdvanced(paths: readonly string[], options: ReplayOptions): Promise<ChosenSource> {
   const clusters = new Map<string, string>();
   const expectIn = (path: string) => (cluster: string) => {

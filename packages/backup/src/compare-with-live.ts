@@ -5,8 +5,9 @@ import type { Range } from './archive/catalog.ts';
 import type { MissingOps } from './network/missing-ops.ts';
 import { runInSlices } from './segments/run-in-slices.ts';
 
-// A busy cluster has left the archive's last state behind before anybody can ask for its hash. The restored state is therefore
-// advanced by the few ops that the archive lacked, to a state whose hash a node gave before the restore began.
+// A busy cluster has left the archive's last state behind before anybody can ask for its hash. The restored state is
+// therefore advanced by the few ops that the archive lacked, to a state whose hash a node gave before the restore
+// began.
 
 export interface HashComparison {
   readonly position: number;

@@ -15,7 +15,10 @@ import { withWorkspace, type Workspace } from './segments/workspace.ts';
 import type { StoreAccess } from './objects/location.ts';
 
 export interface CommandFilter {
-  /** A command's type, or the name of a machine's command. A transaction also has the types of its parts. Case is ignored. */
+  /**
+   * A command's type, or the name of a machine's command. A transaction also has the types of its parts. Case is
+   * ignored.
+   */
   readonly type?: string;
   readonly tenant?: number;
   readonly since?: Until;

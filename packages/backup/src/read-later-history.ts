@@ -42,7 +42,10 @@ async function mayRemoveBetween({ files }: Archive, { logs }: Range, fromOp: num
   return false;
 }
 
-/** Reads what a backup shows after `options.until`. Damage there does not stop a restore, because it is often the reason for it. */
+/**
+ * Reads what a backup shows after `options.until`. Damage there does not stop a restore, because it is often the reason
+ * for it.
+ */
 export class LaterHistoryReader {
   readonly history = new LaterHistory();
   /** Why the end of the backup cannot be read in full. */

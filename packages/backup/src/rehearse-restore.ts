@@ -53,7 +53,10 @@ export async function endOfArchive(archive: Archive): Promise<ArchiveEnd> {
   };
 }
 
-/** Restores an archive to its end with due work held, and compares the result with the running cluster. It only reads both. */
+/**
+ * Restores an archive to its end with due work held, and compares the result with the running cluster. It only reads
+ * both.
+ */
 export async function rehearseRestore(
   location: string,
   configs: readonly NodeConfig[],
@@ -72,7 +75,8 @@ export async function rehearseRestore(
     isRehearsal: true,
     // The timers of a custom state machine cannot reach outside.
     hold: !options.machine,
-    // Fetch the ops that the archive lacks before the replay. By the end of a long restore, the nodes may have trimmed them.
+    // Fetch the ops that the archive lacks before the replay. By the end of a long restore, the nodes may have trimmed
+    // them.
     beforeArchive: async (archive) => {
       const [at, range] = [performance.now(), restoredRange(archive)];
       read = {

@@ -1,6 +1,8 @@
 import { type ClientId, clientId } from './ids.ts';
 
-/** In ascending order. Each role may do everything that the earlier ones may, except that `read` cannot call mutations. */
+/**
+ * In ascending order. Each role may do everything that the earlier ones may, except that `read` cannot call mutations.
+ */
 export const roles = ['call', 'read', 'write', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
@@ -23,7 +25,9 @@ export interface Grant {
 export interface SignIn {
   /** The payload without the `kimberlite` claim, as JSON text. Empty if it was too long for a relay. */
   readonly claims: string;
-  /** The tenant that may revoke the token. No tenant may revoke one for all tenants, or it could lock out the operators. */
+  /**
+   * The tenant that may revoke the token. No tenant may revoke one for all tenants, or it could lock out the operators.
+   */
   readonly tenantId: number | null;
   readonly subject: string | null;
   /** The `sid` claim. */
@@ -44,9 +48,15 @@ export interface Caller extends Grant {
   readonly expiresAtMs: number;
   /** Set for a caller without a token, who may only call public functions. Its subject is then its address. */
   readonly isVisitor?: true;
-  /** Set for the verified token of a single call. No connection ends with its revocation, so the call checks that when it runs. */
+  /**
+   * Set for the verified token of a single call. No connection ends with its revocation, so the call checks that when
+   * it runs.
+   */
   readonly isPerCall?: true;
-  /** Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every function. */
+  /**
+   * Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every
+   * function.
+   */
   readonly internalRole?: Role | 'timer' | 'visitor';
   /**
    * Set if an action or a route calls, and the token of its own caller lists tables: that list.
@@ -67,7 +77,9 @@ export interface Caller extends Grant {
   readonly signIn?: SignIn;
 }
 
-/** What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`. */
+/**
+ * What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`.
+ */
 export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: 9_007_199_254_740_991 } as const;
 
 /**
@@ -92,7 +104,10 @@ export function callerFields({ issuer, subject, tokenId, role, tenantId }: Calle
   return { caller: { issuer, subject, tokenId, role, tenantId } };
 }
 
-/** Ends the client ids of visitors, so that every replica can tell their sessions. A random id has it by a chance of 2^-48. */
+/**
+ * Ends the client ids of visitors, so that every replica can tell their sessions. A random id has it by a chance of
+ * 2^-48.
+ */
 const visitorSuffix = '76697369746f';
 
 export const asVisitorClient = (id: ClientId): ClientId => clientId(id.slice(0, -visitorSuffix.length) + visitorSuffix);

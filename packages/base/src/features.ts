@@ -104,7 +104,9 @@ export const features = {
   'leading-status': 4,
   /** A tenant's turn at due work is shorter while other tenants have timers or expiries. */
   'short-turns': 4,
-  /** A checkpoint refers to segments instead of holding the state (content form 5), and the budget limits data on disk. */
+  /**
+   * A checkpoint refers to segments instead of holding the state (content form 5), and the budget limits data on disk.
+   */
   segments: 4,
   /** A tenant can be frozen, and moved to another cluster. `$moves` lists the moves. */
   'tenant-moves': 4,
@@ -112,11 +114,19 @@ export const features = {
   'tenant-revocations': 5,
   /** A tenant revokes the tokens of its own subjects and sessions. */
   'sign-outs': 5,
-  /** The `types` of a call may let a number stand for a timestamp, and the reverse, in a table that has never been altered. */
+  /**
+   * The `types` of a call may let a number stand for a timestamp, and the reverse, in a table that has never been
+   * altered.
+   */
   'loose-timestamps': 5,
-  /** Callers that handlers see under one id, such as `anonymous`, have separate idempotency keys in actions and routes. */
+  /**
+   * Callers that handlers see under one id, such as `anonymous`, have separate idempotency keys in actions and routes.
+   */
   'separate-run-keys': 5,
-  /** An op may begin with a limit for the rows of its bulk writes and due work, so that full disks can store its changes. */
+  /**
+   * An op may begin with a limit for the rows of its bulk writes and due work, so that full disks can store its
+   * changes.
+   */
   'limited-ops': 5,
   /** Nodes pass the calls of HTTP requests, actions and routes to the primary over one link, each with its caller. */
   'forwarded-calls': 5,
@@ -132,13 +142,21 @@ export const features = {
   'build-turns': 5,
   /** A large index is built in sorted runs, which are then merged. */
   'index-runs': 5,
-  /** A search takes `match`, completes a Korean syllable, and may read the rows of a narrow `where` instead of its index. */
+  /**
+   * A search takes `match`, completes a Korean syllable, and may read the rows of a narrow `where` instead of its
+   * index.
+   */
   'wider-search': 5,
-  /** A table or tenant that a restore has discarded leaves a record of its ids, and CarryOver imports ids and revocations. */
+  /**
+   * A table or tenant that a restore has discarded leaves a record of its ids, and CarryOver imports ids and
+   * revocations.
+   */
   'issued-ids': 6,
   /** Replicas tell each other how far each has acknowledged, and which views prepared their committed ops. */
   'log-summaries': 6,
-  /** A remembered outcome records its caller, and a full idempotency window evicts from the caller that holds the most. */
+  /**
+   * A remembered outcome records its caller, and a full idempotency window evicts from the caller that holds the most.
+   */
   'key-shares': 6,
   /** A node's watchdog reports to its peers which function endangers the process. */
   'crash-notices': 6,
@@ -152,7 +170,9 @@ export const features = {
   'full-sign-outs': 6,
   /** The head of `$releases` can withdraw the files of releases that are not in force. */
   'withdrawn-files': 6,
-  /** Before a planned handover, a primary names its successor to clients, and commits and announces the ops in flight. */
+  /**
+   * Before a planned handover, a primary names its successor to clients, and commits and announces the ops in flight.
+   */
   'prepared-handovers': 6,
   /** A client can ping a node, and a status says whether the node has just lost a peer. */
   'client-pings': 6,
@@ -163,5 +183,8 @@ export const features = {
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
-/** Whether a feature is enabled under version `inForce`. Code that runs for every command compares with `features` instead. */
+/**
+ * Whether a feature is enabled under version `inForce`. Code that runs for every command compares with `features`
+ * instead.
+ */
 export const isInForce = (feature: Feature, inForce: number): boolean => inForce >= features[feature];

@@ -64,8 +64,8 @@ export const queryQueueBytesMax = 33_554_432;
 export const watchesPerConnectionMax = 32_768;
 
 /**
- * The pause after a live query or a live call has read for `tookMs`. All changes during a pause cost one read, and an expensive read
- * is repeated less often.
+ * The pause after a live query or a live call has read for `tookMs`. All changes during a pause cost one read, and an
+ * expensive read is repeated less often.
  */
 export const livePauseMs = (tookMs: number): number => Math.max(50, 3 * tookMs);
 
@@ -89,8 +89,8 @@ export const checkpointPartsMax = 131_072;
 
 /**
  * A checkpoint is due after this many ops or `checkpointIntervalBytes` of bodies, which bounds replay at restart. The
- * interval is fixed at format time and must match on all replicas; the handshake checks it. From protocol version 2, both
- * grow with a large state (see `vsr/src/checkpoint/schedule.ts`).
+ * interval is fixed at format time and must match on all replicas; the handshake checks it. From protocol version 2,
+ * both grow with a large state (see `vsr/src/checkpoint/schedule.ts`).
  */
 export const checkpointIntervalOpsDefault = 16_384;
 export const checkpointIntervalBytes = 67_108_864;

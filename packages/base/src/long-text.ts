@@ -1,6 +1,6 @@
 /**
- * `decodeUtf8` passes texts of at least `bytesMin` to `decode`. A process may set a native decoder here, which must give the same
- * results. Pure packages cannot name one themselves.
+ * `decodeUtf8` passes texts of at least `bytesMin` to `decode`. A process may set a native decoder here, which must
+ * give the same results. Pure packages cannot name one themselves.
  */
 export const longText = {
   bytesMin: Number.POSITIVE_INFINITY,

@@ -1,4 +1,6 @@
-/** The outcome of something that may fail for reasons outside the program: untrusted bytes, a rejected command, a disk. */
+/**
+ * The outcome of something that may fail for reasons outside the program: untrusted bytes, a rejected command, a disk.
+ */
 export type Result<T, E> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: E };
 
 export const ok = <T>(value: T): { readonly ok: true; readonly value: T } => ({ ok: true, value });

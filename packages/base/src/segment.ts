@@ -2,12 +2,15 @@ import { assert } from './assert.ts';
 import { FixedReader, FixedWriter } from './bytes.ts';
 import type { Checksum } from './ids.ts';
 
-// A segment is an immutable piece of a checkpointed state, named by the checksum of its bytes. It lists the segments that it
-// refers to, so storage and transfer can follow a state from its root without understanding it.
+// A segment is an immutable piece of a checkpointed state, named by the checksum of its bytes. It lists the segments
+// that it refers to, so storage and transfer can follow a state from its root without understanding it.
 //
 // Little-endian: branches u16 · leaves u16 · 16 for each branch's name · 16 for each leaf's name · payload
 
-/** The largest segment. It fits a frame, and holds the largest record: a remembered outcome whose returned JSON packs into just over 2 MiB. */
+/**
+ * The largest segment. It fits a frame, and holds the largest record: a remembered outcome whose returned JSON packs
+ * into just over 2 MiB.
+ */
 export const segmentBytesMax = 2_621_440;
 
 const countsBytes = 4;
@@ -64,7 +67,10 @@ export class SegmentUnavailable extends Error {
   }
 }
 
-/** Abandons a request whose search has had many misses, so that the replica can search in slices and then apply it again. */
+/**
+ * Abandons a request whose search has had many misses, so that the replica can search in slices and then apply it
+ * again.
+ */
 export class SearchDeferred extends Error {
   constructor() {
     super('the search must run in slices');
@@ -73,8 +79,9 @@ export class SearchDeferred extends Error {
 }
 
 /**
- * Yields the segments that a checkpoint adds, each after those that it refers to. Their bytes are valid until the next step, and
- * some may be stored already. Null stands for about a millisecond of work without output. It may throw `SegmentUnavailable`.
+ * Yields the segments that a checkpoint adds, each after those that it refers to. Their bytes are valid until the next
+ * step, and some may be stored already. Null stands for about a millisecond of work without output. It may throw
+ * `SegmentUnavailable`.
  */
 export type SegmentSteps<Result> = Generator<Segment | null, Result, undefined>;
 

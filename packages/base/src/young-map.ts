@@ -2,9 +2,9 @@
 const setsMin = 128;
 
 /**
- * A long-lived map whose entries live for one call. Once the table of a `Map` is in V8's old generation, so are all its later tables,
- * and each discarded one keeps its entries alive until a full collection. This map moves to a new `Map` now and then, so that its
- * entries die young. An iterator may miss the changes that follow a `set`.
+ * A long-lived map whose entries live for one call. Once the table of a `Map` is in V8's old generation, so are all its
+ * later tables, and each discarded one keeps its entries alive until a full collection. This map moves to a new `Map`
+ * now and then, so that its entries die young. An iterator may miss the changes that follow a `set`.
  */
 export class YoungMap<Key, Value> {
   private map = new Map<Key, Value>();

@@ -68,7 +68,8 @@ const methodsOf =
 
     async function deleteMany(target: Target): Promise<number> {
       if (keyOf(target) === 'session') return deleteSessions(alone, perform, filterFor(target));
-      // If the only condition is a range, as for expired rows, sort by that field. Each page can then follow the field's index, and reads no other rows.
+      // If the only condition is a range, as for expired rows, sort by that field. Each page can then follow the
+      // field's index, and reads no other rows.
       const range =
         target.where?.length === 1 && target.where.find(({ operator = 'eq' }) => /^[lg]te?$/.test(operator));
       const shape = { select: ['id'], ...(range && { orderBy: [range.field] }) };

@@ -36,7 +36,9 @@ function conditionOf({ field, operator = 'eq', value, mode }: CleanedWhere, comp
   }
 }
 
-/** As in better-auth's SQL adapters, a row must match every `AND` clause, and one of the `OR` clauses if there are any. */
+/**
+ * As in better-auth's SQL adapters, a row must match every `AND` clause, and one of the `OR` clauses if there are any.
+ */
 export function filterOf(clauses: readonly CleanedWhere[] = []): Filter {
   const computed: Record<string, object> = {};
   const [and, or]: [object[], object[]] = [[], []];

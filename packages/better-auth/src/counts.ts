@@ -38,8 +38,8 @@ const model = 'rateLimit';
 const prefix = 'count:';
 
 /**
- * Counts across nodes, in better-auth's table. `lastRequest` holds the end of the window, so that better-auth prunes no row early.
- * `local` counts what the table refuses, as over a quota.
+ * Counts across nodes, in better-auth's table. `lastRequest` holds the end of the window, so that better-auth prunes no
+ * row early. `local` counts what the table refuses, as over a quota.
  */
 export function sharedCounts(adapter: DBAdapter, local: MemoryCounts, warn: (error: unknown) => void): Counts {
   const whereOpen = (key: string) => [

@@ -13,7 +13,10 @@ type Context = ActionContext & Pick<RouteContext, 'origin'>;
 
 const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, or set BETTER_AUTH_URL on the nodes";
 
-/** The node lets any origin reach these paths. It is no option of `route`, because a node of release 0.5.0 would refuse that. */
+/**
+ * The node lets any origin reach these paths. It is no option of `route`, because a node of release 0.5.0 would refuse
+ * that.
+ */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
 /** The node lets this route go on calling after it has signed out the token of its own request. */
@@ -28,8 +31,9 @@ function currentContext(): Context {
 }
 
 /**
- * better-auth clears the cookie of a session that has ended. But a page asks for a token as soon as its old one is revoked, so this
- * response can arrive just after one that replaced the session, as a change of password does. It must not clear the new cookie.
+ * better-auth clears the cookie of a session that has ended. But a page asks for a token as soon as its old one is
+ * revoked, so this response can arrive just after one that replaced the session, as a change of password does. It must
+ * not clear the new cookie.
  */
 async function keepSessionCookie(auth: Auth, headers: Headers): Promise<void> {
   const { sessionToken, dontRememberToken } = (await auth.$context).authCookies;
@@ -61,8 +65,8 @@ async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptio
 }
 
 /**
- * Runs [better-auth](https://www.better-auth.com) 1.7 on the nodes, under `/api/auth`. `GET /api/auth/kimberlite-token` exchanges
- * its session for a token with the role `call`, which is revoked when the session is deleted.
+ * Runs [better-auth](https://www.better-auth.com) 1.7 on the nodes, under `/api/auth`. `GET /api/auth/kimberlite-token`
+ * exchanges its session for a token with the role `call`, which is revoked when the session is deleted.
  * @example
  * const auth = defineAuth({ emailAndPassword: { enabled: true } });
  * export const tables = { ...auth.tables, notes };

@@ -1,6 +1,7 @@
-// better-auth encrypts second factors, providers' tokens and private keys, and tries only one secret on each. The adapter therefore
-// hands it such values encrypted with its own secret, whichever the stored value has. Giving it the other secrets would not do: it
-// would also believe cookies that were encrypted with them, and one of them is in a table.
+// better-auth encrypts second factors, providers' tokens and private keys, and tries only one secret on each. The
+// adapter therefore hands it such values encrypted with its own secret, whichever the stored value has. Giving it the
+// other secrets would not do: it would also believe cookies that were encrypted with them, and one of them is in a
+// table.
 import type { ActionContext } from '@kimberlite/functions';
 import type { BetterAuthOptions } from 'better-auth';
 import { symmetricDecrypt, symmetricEncrypt } from 'better-auth/crypto';
@@ -11,7 +12,11 @@ import type { Perform } from './transaction.ts';
 
 type Key = Parameters<typeof symmetricEncrypt>[0]['key'];
 
-/** Matches a value that better-auth has encrypted: a nonce, a ciphertext and a tag in hex. It may have a version prefix, and be quoted or followed by a count of attempts. Other text of this form stays as it is, because no secret fits its tag. */
+/**
+ * Matches a value that better-auth has encrypted: a nonce, a ciphertext and a tag in hex. It may have a version prefix,
+ * and be quoted or followed by a count of attempts. Other text of this form stays as it is, because no secret fits its
+ * tag.
+ */
 const encrypted = /^("?)(\$ba\$\d+\$)?([\da-f]{80}[\da-f]*)("|:\d+)?$/;
 
 /** How many stored forms of converted values are remembered. Each is needed only until its request ends. */
@@ -40,8 +45,9 @@ async function convert(value: string, from: AsyncIterable<string> | string[], ke
 }
 
 /**
- * The columns that better-auth and its plugins encrypt, by model. A column that a user fills must never be converted: a reader of the
- * tables could otherwise save another user's one-time code as a name, and find it encrypted with the stored secret.
+ * The columns that better-auth and its plugins encrypt, by model. A column that a user fills must never be converted: a
+ * reader of the tables could otherwise save another user's one-time code as a name, and find it encrypted with the
+ * stored secret.
  */
 function encryptedColumns(options: BetterAuthOptions): ReadonlyMap<string, readonly string[]> {
   const models = getAuthTables(options);
@@ -73,7 +79,10 @@ export class EncryptedValues {
     this.context = context;
   }
 
-  /** The stored form of a value that better-auth has read. It uses up a backup code on condition that the column is unchanged. */
+  /**
+   * The stored form of a value that better-auth has read. It uses up a backup code on condition that the column is
+   * unchanged.
+   */
   originalOf<T>(value: T): T | string {
     return this.originals.get(value) ?? value;
   }

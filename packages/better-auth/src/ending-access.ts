@@ -72,8 +72,8 @@ function watchPassword(context: Context): (userId: string) => Promise<boolean> {
 }
 
 /**
- * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then misses. The
- * sign-in therefore looks again once its session exists. Any later reset finds the session.
+ * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then
+ * misses. The sign-in therefore looks again once its session exists. Any later reset finds the session.
  */
 function recheckSignIn(context: Context, mustFinish = false): void {
   const { internalAdapter } = context;
@@ -98,8 +98,8 @@ function recheckSignIn(context: Context, mustFinish = false): void {
 }
 
 /**
- * A change of the password would overwrite a reset that commits during its check, so an intruder who repeats changes could undo every
- * reset. The change therefore looks again in the transaction that writes the password.
+ * A change of the password would overwrite a reset that commits during its check, so an intruder who repeats changes
+ * could undo every reset. The change therefore looks again in the transaction that writes the password.
  */
 function recheckChange(context: Context): void {
   const { internalAdapter } = context;

@@ -29,7 +29,10 @@ export const callbackPaths = ['/callback/', '/sso/saml2/callback/', '/sso/saml2/
 const refusal = (status: number, code: string, message: string): Response =>
   Response.json({ code, message }, { status });
 
-/** The options that `createHandler` relies on. Unless it throws them, better-auth prints unexpected errors past its logger. */
+/**
+ * The options that `createHandler` relies on. Unless it throws them, better-auth prints unexpected errors past its
+ * logger.
+ */
 export const handlerOptions = ({ rateLimit, logger, onAPIError }: BetterAuthOptions): BetterAuthOptions => ({
   rateLimit: withLimiter(rateLimit),
   logger: boundedLogger(logger),

@@ -1,5 +1,5 @@
-// A password's hash takes 32 MiB and one of Node's four worker threads. Unbounded, a burst of sign-ups would take a quarter of the
-// routes' memory, and every file read, DNS lookup and other sign-in would wait behind it.
+// A password's hash takes 32 MiB and one of Node's four worker threads. Unbounded, a burst of sign-ups would take a
+// quarter of the routes' memory, and every file read, DNS lookup and other sign-in would wait behind it.
 import { hashPassword, verifyPassword } from 'better-auth/crypto';
 import { Turns } from './turns.ts';
 

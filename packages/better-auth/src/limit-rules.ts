@@ -1,5 +1,6 @@
-// better-auth counts an address's requests to each path, such as three sign-ins in ten seconds. Many people can share an address, so
-// here that rule applies to one account at one address, and the address as a whole gets a multiple of it.
+// better-auth counts an address's requests to each path, such as three sign-ins in ten seconds. Many people can share
+// an address, so here that rule applies to one account at one address, and the address as a whole gets a multiple of
+// it.
 import { unescape } from 'node:querystring';
 import { storesProfile, type Visit } from './visit.ts';
 
@@ -24,7 +25,10 @@ type Kind = 'guess' | 'message' | 'entry';
 /** The member of the body that names the account. Any other member could be a decoy. */
 type Source = 'email' | 'username' | 'phoneNumber' | 'cookie';
 
-/** A `guess` checks a password or a code, a `message` sends mail, and an `entry` has no account yet. The first match applies. */
+/**
+ * A `guess` checks a password or a code, a `message` sends mail, and an `entry` has no account yet. The first match
+ * applies.
+ */
 const paths: readonly (readonly [RegExp, Kind, Source?])[] = [
   [/^\/sign-in\/email(-otp)?$/, 'guess', 'email'],
   [/^\/email-otp\/(check-verification-otp|verify-email|reset-password)$/, 'guess', 'email'],
@@ -52,7 +56,10 @@ function times(factor: number, { window, max }: Rule): Rule {
   return { window: longer, max: Math.ceil((factor * max * longer) / window) };
 }
 
-/** Each session or two-factor challenge that a request names. All of them count, because only better-auth knows which is valid. */
+/**
+ * Each session or two-factor challenge that a request names. All of them count, because only better-auth knows which is
+ * valid.
+ */
 function credentialsOf({ headers }: Request, cookieNames: readonly string[]): string[] {
   const values = (headers.get('cookie') ?? '').split(';').flatMap((cookie) => {
     const [name = '', value = ''] = cookie.split('=', 2);

@@ -26,7 +26,10 @@ class Limited extends Error {
   }
 }
 
-/** Adds a last rule, which passes a request to the `Limiter`. The application's own rules and storage stay with better-auth. */
+/**
+ * Adds a last rule, which passes a request to the `Limiter`. The application's own rules and storage stay with
+ * better-auth.
+ */
 export function withLimiter(given: RateLimit = {}): RateLimit {
   const enabled = given.enabled ?? true;
   if (given.customStorage !== undefined) return { ...given, enabled };
@@ -42,8 +45,8 @@ const isCounted = ({ counts }: Limit, status: number): boolean =>
   counts === 'all' || (counts === 'successes' ? status < 400 : status >= 300 && status < 500);
 
 /**
- * Applies the limits of `limit-rules.ts`. A request counts once its outcome is known, so only as many run at once as could still
- * fail. A burst of guesses therefore gains nothing, and a burst of correct passwords only waits.
+ * Applies the limits of `limit-rules.ts`. A request counts once its outcome is known, so only as many run at once as
+ * could still fail. A burst of guesses therefore gains nothing, and a burst of correct passwords only waits.
  */
 export class Limiter {
   private readonly local = new MemoryCounts();

@@ -17,7 +17,9 @@ function lineOf(message: string, details: readonly unknown[]): string {
   return line.length > entryLengthMax ? `${line.slice(0, entryLengthMax)}…` : line;
 }
 
-/** better-auth's messages quote what visitors send. This keeps each on one line, and bounds their length and their rate. */
+/**
+ * better-auth's messages quote what visitors send. This keeps each on one line, and bounds their length and their rate.
+ */
 export function boundedLogger(given: Logger = {}): Logger {
   const windows = new Map<string, { readonly endMs: number; length: number }>();
   const log: Logger['log'] = (level, message, ...details: unknown[]) => {

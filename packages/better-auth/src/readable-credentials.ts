@@ -20,7 +20,9 @@ function remedyFor({ id, options }: BetterAuthPlugin, { lasting }: Secrets): str
 
 const warned = new WeakSet<BetterAuthPlugin>();
 
-/** Warns once of each such plugin. Their options are the application's to change, because its clients depend on them. */
+/**
+ * Warns once of each such plugin. Their options are the application's to change, because its clients depend on them.
+ */
 export function warnOfReadableCredentials({ plugins = [] }: BetterAuthOptions, secrets: Secrets): void {
   for (const plugin of plugins) {
     const remedy = remedyFor(plugin, secrets);

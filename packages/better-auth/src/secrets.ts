@@ -14,8 +14,8 @@ export interface Secrets {
   /** A further secret whose signatures are accepted, because other nodes may be using it during a rotation. */
   readonly accepted: string | undefined;
   /**
-   * Encrypts lasting values in place of `current`, while that follows from the signing key. An operator replaces that key without
-   * keeping the old one, which must not destroy users' second factors.
+   * Encrypts lasting values in place of `current`, while that follows from the signing key. An operator replaces that
+   * key without keeping the old one, which must not destroy users' second factors.
    */
   readonly lasting: string | undefined;
 }
@@ -60,8 +60,8 @@ async function defaultSecret(context: ActionContext): Promise<{ secret: string; 
 }
 
 /**
- * better-auth believes what it has signed, such as a cached session, so tenants must not share a configured secret. Tenant 1 uses it
- * unchanged, and so can read what an earlier installation has encrypted.
+ * better-auth believes what it has signed, such as a cached session, so tenants must not share a configured secret.
+ * Tenant 1 uses it unchanged, and so can read what an earlier installation has encrypted.
  */
 const forTenant = (secret: string, tenantId: number): string =>
   tenantId === 1 || !secret ? secret : derive(secret, `tenant ${tenantId}`);

@@ -11,8 +11,8 @@ const pageRowsMax = 250;
 const lastRowsMax = 20;
 
 /**
- * Deletes the matching sessions, and returns their number. All but the last few go in mutations of their own, also if `perform` belongs
- * to a transaction that later fails: ending a session too early is safe.
+ * Deletes the matching sessions, and returns their number. All but the last few go in mutations of their own, also if
+ * `perform` belongs to a transaction that later fails: ending a session too early is safe.
  */
 export async function deleteSessions(alone: Perform, perform: Perform, filter: Filter): Promise<number> {
   const query = (limit: number): object => ({ ...filter, select: ['id'], limit });
@@ -35,7 +35,10 @@ export async function deleteSessions(alone: Perform, perform: Perform, filter: F
   return count + (await perform({ type: 'end', model, query: query(pageRowsMax) })).rows.length;
 }
 
-/** Bans a user in a tenant that is full. A ban enlarges the user's row, so this first frees space by deleting sessions that better-auth would delete next anyway. */
+/**
+ * Bans a user in a tenant that is full. A ban enlarges the user's row, so this first frees space by deleting sessions
+ * that better-auth would delete next anyway.
+ */
 export const banWhenFull = (call: Call, filter: Filter, set: Row, userColumn: string): Promise<Row | null> =>
   transact(call, async (perform) => {
     const target = { model: 'user', query: { ...filter, limit: 1 } };
@@ -50,9 +53,9 @@ export const banWhenFull = (call: Call, filter: Filter, set: Row, userColumn: st
   });
 
 /**
- * Returns a function that examines the next page of sessions, and deletes the expired ones. Each new session calls it, so sessions are
- * examined far faster than they are added, without an index or a timer. The rows have no expiry of their own, because an earlier
- * release or the application could extend a session without moving it.
+ * Returns a function that examines the next page of sessions, and deletes the expired ones. Each new session calls it,
+ * so sessions are examined far faster than they are added, without an index or a timer. The rows have no expiry of
+ * their own, because an earlier release or the application could extend a session without moving it.
  */
 export function sweeper(alone: Perform): (expiryColumn: string) => Promise<void> {
   let lastId: unknown;

@@ -1,5 +1,5 @@
-// better-auth checks signatures with one secret. During a rotation the nodes use two, so a request's cookies and link that the
-// accepted secret has signed get the current one's signature before better-auth, or any hook, sees them.
+// better-auth checks signatures with one secret. During a rotation the nodes use two, so a request's cookies and link
+// that the accepted secret has signed get the current one's signature before better-auth, or any hook, sees them.
 import { createHmac } from 'node:crypto';
 import { unescape } from 'node:querystring';
 import type { Auth } from 'better-auth';
@@ -15,7 +15,10 @@ interface ApiInput {
   readonly query?: { readonly token?: unknown };
 }
 
-/** A cookie and a link's token both end with a dot and the HMAC of what precedes it. Null unless the accepted secret has signed it. */
+/**
+ * A cookie and a link's token both end with a dot and the HMAC of what precedes it. Null unless the accepted secret has
+ * signed it.
+ */
 function signAgain(text: string, encoding: 'base64' | 'base64url', { accepted, current }: Rotation): string | null {
   const value = text.slice(0, text.lastIndexOf('.'));
   const signedBy = (secret: string): string =>
@@ -23,7 +26,9 @@ function signAgain(text: string, encoding: 'base64' | 'base64url', { accepted, c
   return constantTimeEqual(text, signedBy(accepted)) ? signedBy(current) : null;
 }
 
-/** Each matches what precedes a value, and the value. The bearer plugin's token is the value of the session's cookie. */
+/**
+ * Each matches what precedes a value, and the value. The bearer plugin's token is the value of the session's cookie.
+ */
 const signedHeaders = { cookie: /(=)([^;\s]{45,})/g, authorization: /^(bearer +)(\S+)/i };
 
 function headersOf(given: ApiInput['headers'], rotation: Rotation): Headers {

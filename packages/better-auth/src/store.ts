@@ -1,4 +1,5 @@
-// The internal functions through which the adapter reads and writes. They run in the node, and better-auth in the process of routes.
+// The internal functions through which the adapter reads and writes. They run in the node, and better-auth in the
+// process of routes.
 import { createHash } from 'node:crypto';
 import { type HandlerContext, mutation, query, type QueryContext, reject, z } from '@kimberlite/functions';
 import type { Tables } from './tables.ts';
@@ -6,8 +7,8 @@ import type { Tables } from './tables.ts';
 export type Row = Record<string, unknown>;
 
 /**
- * An update or a delete changes the rows that its `query` finds. Two more types delete sessions: `end` takes all that match when it
- * commits, and `expire` revokes nothing, because tokens expire with their session.
+ * An update or a delete changes the rows that its `query` finds. Two more types delete sessions: `end` takes all that
+ * match when it commits, and `expire` revokes nothing, because tokens expire with their session.
  */
 export type Operation = { readonly model: string } & (
   | { readonly type: 'find' | 'delete' | 'end' | 'expire'; readonly query: object }
@@ -32,7 +33,9 @@ const revocationTtlMs = 2 * tokenTtlMs;
 
 export const digestOf = ({ rows }: Found): string => createHash('sha256').update(JSON.stringify(rows)).digest('base64');
 
-/** The columns are known only at run time, so the handle takes the types of an untyped table. It still converts Dates. */
+/**
+ * The columns are known only at run time, so the handle takes the types of an untyped table. It still converts Dates.
+ */
 const definitionOf = (tables: Tables, model: string): string => tables[model] as unknown as string;
 
 /** Characters of a page as JSON. A mutation may return twice as many. */

@@ -52,7 +52,10 @@ interface CoreRows {
   verification: Verification;
 }
 
-/** The tables of sessions, accounts, verifications and plugins. Their types assume better-auth's own names, and ids that are text. */
+/**
+ * The tables of sessions, accounts, verifications and plugins. Their types assume better-auth's own names, and ids that
+ * are text.
+ */
 export type AuthTables<Options extends BetterAuthOptions> = {
   readonly [Model in Exclude<keyof CoreRows | Names<Schemas<Options>>, 'user'>]: TableOf<
     (Model extends keyof CoreRows ? CoreRows[Model] : { id: string }) &

@@ -43,9 +43,10 @@ const withoutListing = (steps: readonly Step[], ended: object): readonly Step[] 
   );
 
 /**
- * Runs `work` as one serializable transaction, although a mutation cannot wait for it. From the first write on, each operation runs
- * in a mutation that repeats the earlier ones and rolls back. A last mutation repeats them all, and commits if each has the same
- * result. The cost is quadratic, but better-auth's transactions have few operations, and a mutation's limits bound them.
+ * Runs `work` as one serializable transaction, although a mutation cannot wait for it. From the first write on, each
+ * operation runs in a mutation that repeats the earlier ones and rolls back. A last mutation repeats them all, and
+ * commits if each has the same result. The cost is quadratic, but better-auth's transactions have few operations, and a
+ * mutation's limits bound them.
  */
 export async function transact<T>(call: Call, work: (perform: Perform) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
@@ -63,7 +64,8 @@ export async function transact<T>(call: Call, work: (perform: Perform) => Promis
       if (hasEnded) return performAlone(call, operation);
       hasWritten ||= operation.type !== 'find';
       const before = operation.type === 'end' ? withoutListing(steps, operation.query) : steps;
-      // A read runs alone if no earlier write can affect it. Otherwise each page of sessions would repeat and check the earlier pages.
+      // A read runs alone if no earlier write can affect it. Otherwise each page of sessions would repeat and check the
+      // earlier pages.
       const isAlone =
         operation.type === 'find' && (operation.model === 'session' ? !steps.some(writesSessions) : !hasWritten);
       const found = await (isAlone ? performAlone(call, operation) : write(call, [...before, { operation }], false));

@@ -1,4 +1,6 @@
-/** The longest that one request keeps its turn, so that a request that hangs, as in a hook, does not block the others. */
+/**
+ * The longest that one request keeps its turn, so that a request that hangs, as in a hook, does not block the others.
+ */
 const turnMsMax = 10_000;
 
 interface Queue {
@@ -14,8 +16,8 @@ export class Turns {
   private readonly queues = new Map<string, Queue>();
 
   /**
-   * Waits until fewer requests run than `capacity` returns, and resolves with the function that ends the turn. Resolves with null
-   * once the capacity is zero. Ending a turn may lower the capacity by one.
+   * Waits until fewer requests run than `capacity` returns, and resolves with the function that ends the turn. Resolves
+   * with null once the capacity is zero. Ending a turn may lower the capacity by one.
    */
   async take(key: string, capacity: () => Promise<number> | number): Promise<(() => void) | null> {
     const queue = this.queues.get(key) ?? { last: Promise.resolve(), members: 0, running: 0 };

@@ -39,7 +39,8 @@ export interface DefinedAuth<Options extends AuthOptions> {
   /** Returns the context of the running route or action, so that a callback of better-auth can call your functions. */
   context<App = unknown>(): ActionContext<App> & Pick<RouteContext, 'origin'>;
   /**
-   * Runs better-auth's server API in one of your routes or actions. An action needs `baseURL`, `BETTER_AUTH_URL` or the nodes' `domains`.
+   * Runs better-auth's server API in one of your routes or actions. An action needs `baseURL`, `BETTER_AUTH_URL` or the
+   * nodes' `domains`.
    * @example
    * const signedIn = await auth.run(context, (api) => api.getSession({ headers: request.headers }));
    */

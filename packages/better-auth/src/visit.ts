@@ -1,4 +1,5 @@
-// Checks a request's body before better-auth parses it. Parsed and validated, a megabyte of `{},` takes many times its size.
+// Checks a request's body before better-auth parses it. Parsed and validated, a megabyte of `{},` takes many times its
+// size.
 
 /** A request that better-auth may handle. */
 export interface Visit {

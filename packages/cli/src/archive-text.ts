@@ -3,7 +3,9 @@ import { secondsText } from './restore-drill/seconds-text.ts';
 
 const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
-/** A line for each archive. A node that was down has missed reports, so the one that knows most archivers is believed. */
+/**
+ * A line for each archive. A node that was down has missed reports, so the one that knows most archivers is believed.
+ */
 export function describeArchives({ replicas }: StatusDocument): readonly string[] {
   const bestLast = replicas
     .flatMap((row) => (row.reachable ? (row.archives ?? []) : []))

@@ -6,7 +6,10 @@ import { line } from './terminal.ts';
 /** The wait before the process exits, which lets the command's output drain. */
 const exitAfterMs = 500;
 
-/** Runs a command that loads an application's module only to check it. The module's timers and sockets neither end nor prolong it. */
+/**
+ * Runs a command that loads an application's module only to check it. The module's timers and sockets neither end nor
+ * prolong it.
+ */
 export async function besideModule<T>({ terminal }: Context, command: () => Promise<T>): Promise<T> {
   containApplication({
     report: () => {},

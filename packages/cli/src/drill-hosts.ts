@@ -7,7 +7,10 @@ import type { ClusterOptions, Context } from './context.ts';
 /** Loaded on demand, because a scratch cluster needs none of it. */
 const faults = () => import('@kimberlite/operations/faults');
 
-/** Turns `--cluster` into endpoints. The drill uses ssh if `cluster up` manages the directory, unless `--endpoints` is given too. */
+/**
+ * Turns `--cluster` into endpoints. The drill uses ssh if `cluster up` manages the directory, unless `--endpoints` is
+ * given too.
+ */
 export async function withChosenCluster(
   context: Context,
   flags: DrillFlags & ClusterOptions,

@@ -1,4 +1,5 @@
-// Finds the application that a drill runs: the project's for a scratch cluster, and the one in force on a running cluster.
+// Finds the application that a drill runs: the project's for a scratch cluster, and the one in force on a running
+// cluster.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';

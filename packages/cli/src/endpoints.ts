@@ -70,7 +70,9 @@ export const chooseEndpoints = (flag: string | undefined, env: Environment, dire
 
 const hasTls = (url: string): boolean => url.startsWith('wss:');
 
-/** Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave. */
+/**
+ * Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave.
+ */
 export function resolveEndpoints(flags: EndpointFlags, env: Environment, directory: string): Endpoints {
   if (flags.login !== undefined) return flags.login;
   const urls = chooseEndpoints(flags.endpoints, env, directory);

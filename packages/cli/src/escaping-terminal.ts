@@ -2,13 +2,15 @@ import { escapeControls } from '@kimberlite/base';
 import type { Terminal } from './terminal.ts';
 
 const clearLine = '\r\u001b[K';
-/** Text is split at what the CLI itself may write: newlines, and with colours on, bold, dim and the foreground colours. */
+/**
+ * Text is split at what the CLI itself may write: newlines, and with colours on, bold, dim and the foreground colours.
+ */
 const plainLayout = /(\n)/;
 const colouredLayout = /(\n|\u001b\[(?:1|2|22|3[1-69])m)/;
 
 /**
- * Escapes control characters in everything that a command writes. It cannot distinguish a user's newline or colour from the CLI's
- * own, so code that prints a value also passes it through `escapeControls` or `JSON.stringify`.
+ * Escapes control characters in everything that a command writes. It cannot distinguish a user's newline or colour from
+ * the CLI's own, so code that prints a value also passes it through `escapeControls` or `JSON.stringify`.
  */
 export function escapingTerminal(raw: Omit<Terminal, 'outVerbatim'>): Terminal {
   const layout = raw.colors.isColorSupported ? colouredLayout : plainLayout;

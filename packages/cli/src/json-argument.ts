@@ -4,8 +4,8 @@ import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import type { Context } from './context.ts';
 
 /**
- * A JSON argument, or all of stdin where it is `-`. Malformed JSON is wrong usage: nothing was sent. With `acceptsLines`,
- * JSON lines are read as an array.
+ * A JSON argument, or all of stdin where it is `-`. Malformed JSON is wrong usage: nothing was sent. With
+ * `acceptsLines`, JSON lines are read as an array.
  */
 export async function readArgument(context: Context, argument: string, acceptsLines = false): Promise<unknown> {
   const text = argument === '-' ? textOf(await readWhole(asUtf8(context.stdin()))) : argument;

@@ -5,8 +5,8 @@ import type { Context } from './context.ts';
 import { devClusterIdIn, type EndpointFlags, hasGivenEndpoints, resolveEndpoints } from './endpoints.ts';
 
 /**
- * A configuration has only the peer addresses of the other nodes. Their client ports are taken to be numbered as `init` numbers
- * them, or else to equal this node's.
+ * A configuration has only the peer addresses of the other nodes. Their client ports are taken to be numbered as `init`
+ * numbers them, or else to equal this node's.
  */
 export function peerEndpoints(config: NodeConfig): readonly string[] {
   const { replica, replicas, client, advertisedClient, tlsCert } = config;

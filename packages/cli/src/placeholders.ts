@@ -1,7 +1,10 @@
 import { readFileSync, statSync } from 'node:fs';
 import { type ConfigProblem, configKeys, decodeTextFile, parseConfigText, variableOf } from '@kimberlite/node';
 
-/** The first `${NAME}` or `${NAME:-default}` in a value. A shell or Docker Compose would replace it, but Kimberlite does not. */
+/**
+ * The first `${NAME}` or `${NAME:-default}` in a value. A shell or Docker Compose would replace it, but Kimberlite does
+ * not.
+ */
 export const placeholderIn = (value: string): string | undefined =>
   /\$\{[A-Za-z_]\w*(?=[}:?+=-])/.exec(value)?.[0].concat('}');
 

@@ -1,8 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Loads the host, the replica and the log with all their functions compiled. V8 otherwise compiles a function at its first call, and
- * a backup first calls about 300 of them when it takes over, while writes wait. Call it before anything imports those packages.
+ * Loads the host, the replica and the log with all their functions compiled. V8 otherwise compiles a function at its
+ * first call, and a backup first calls about 300 of them when it takes over, while writes wait. Call it before anything
+ * imports those packages.
  */
 export async function precompileReplica(): Promise<void> {
   // The large dependencies, with auth's zod, stay lazy: most of their code never runs.

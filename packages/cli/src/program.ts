@@ -289,7 +289,10 @@ Start here:
 Exit codes: 0 success, 1 the operation failed, 2 wrong usage.
 `;
 
-/** Removes the source's line breaks so that help wraps to the terminal. Breaks after a sentence or before an indent stay. */
+/**
+ * Removes the source's line breaks so that help wraps to the terminal. Breaks after a sentence or before an indent
+ * stay.
+ */
 const flowing = (text: string): string => text.replaceAll(/(?<![.:\n])\n(?![\n ])/g, ' ');
 
 /** Makes a command and its subcommands throw instead of exiting, and write to the context's terminal. */

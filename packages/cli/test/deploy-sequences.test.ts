@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { DeployFixture } from './deploy-fixture.ts';
 import { type Draw, type ModelRelease, RandomReleases, valueOf } from './random-releases.ts';
 
-// Deploys random changes of a schema, with failures, interruptions and rollbacks, and calls the release in force between any two
-// commands. PROPERTY_SEED sets the first seed, and DEPLOY_SEEDS their number.
+// Deploys random changes of a schema, with failures, interruptions and rollbacks, and calls the release in force
+// between any two commands. PROPERTY_SEED sets the first seed, and DEPLOY_SEEDS their number.
 
 const fixture = new DeployFixture();
 const firstSeed = Number(process.env['PROPERTY_SEED'] ?? 1);

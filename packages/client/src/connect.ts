@@ -16,8 +16,8 @@ export interface ConnectOptions extends TenantClientOptions {
   readonly ints?: 'auto' | 'bigint';
   /**
    * How every condition treats null, unless a query or watch sets its own `nulls`. With `'sql'`, a comparison with null
-   * is unknown and matches nothing. With `'lowest'`, null is below every value, so `lt`, `lte`, `ne` and `not` can match
-   * it. Tables from `defineTable` use `'sql'` regardless.
+   * is unknown and matches nothing. With `'lowest'`, null is below every value, so `lt`, `lte`, `ne` and `not` can
+   * match it. Tables from `defineTable` use `'sql'` regardless.
    * @default 'lowest'
    */
   readonly nulls?: Nulls;

@@ -1,4 +1,5 @@
-// `@kimberlite/client/embedded`: the parts of the SDK that a node uses, and what the CLI shares with that. It is not public.
+// `@kimberlite/client/embedded`: the parts of the SDK that a node uses, and what the CLI shares with that. It is not
+// public.
 import type { Duplex } from 'node:stream';
 import { assert, err, features, isInForce, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome, Query } from '@kimberlite/language';
@@ -66,9 +67,9 @@ function movedPlatformOf({ ca, requiresTls, headers }: MovedAccess): Platform {
 }
 
 /**
- * Creates a client whose every connection is a stream from `openStream` to the enclosing node. Advertised endpoints count
- * as unreachable, so the client asks that node to forward. Calls wait until it has connected. Only with `moved` does it
- * follow a tenant to another cluster.
+ * Creates a client whose every connection is a stream from `openStream` to the enclosing node. Advertised endpoints
+ * count as unreachable, so the client asks that node to forward. Calls wait until it has connected. Only with `moved`
+ * does it follow a tenant to another cluster.
  */
 export function embeddedDriver(token: string | undefined, openStream: () => Duplex, moved?: MovedAccess): Driver {
   const here = nodePlatform(openStream);
@@ -137,7 +138,10 @@ export function encodeJsonCommand(command: unknown, version: number): Result<Enc
   return valid.ok ? encoded(encodeCommand(valid.value), given) : encodeConverted(given, rejection(valid.error));
 }
 
-/** Tries a refused JSON command again after the SDK's conversion. Only a `timeZone` needs that conversion, so commands that are valid as they are skip it. */
+/**
+ * Tries a refused JSON command again after the SDK's conversion. Only a `timeZone` needs that conversion, so commands
+ * that are valid as they are skip it.
+ */
 function encodeConverted(given: CommandInput, refusal: CallFailure): Result<EncodedCommand, CallFailure> {
   try {
     const converted = convertInput(given, untyped);

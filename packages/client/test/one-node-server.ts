@@ -45,7 +45,10 @@ export class OneNodeServer {
   losesAnswers = false;
   /** The protocol version that it negotiates and reports to be in force. */
   version = 1;
-  /** If set, every request with commands is refused as invalid, as a released node refuses a member that it does not know. */
+  /**
+   * If set, every request with commands is refused as invalid, as a released node refuses a member that it does not
+   * know.
+   */
   refusesRequests = false;
   requests = 0;
   /** Requests and queries that arrived in compact form. */

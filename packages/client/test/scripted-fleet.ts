@@ -26,7 +26,8 @@ export class ScriptedFleet {
   constructor({ seed = 1, scheme = 'ws', follows = true } = {}) {
     this.random = seedRandom(seed);
     for (const name of 'abc') {
-      // `pointers` says where a tenant went. A `forged` error answers calls but no probes, and a cluster that `lags` ends watches.
+      // `pointers` says where a tenant went. A `forged` error answers calls but no probes, and a cluster that `lags`
+      // ends watches.
       const endpoint = `${scheme}://${name}:1`;
       this.clusters[name] = { name, id: name.repeat(32), endpoint, pointers: {}, replies: new Map() };
     }

@@ -182,13 +182,17 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
   throw new Error(`no replica stayed primary long enough to be stopped, in ${stopAttemptsMax} attempts`);
 }
 
-/** The timeout of a status request while the backups are paused. It is well below the shortest silence for which a replica gives up its view. */
+/**
+ * The timeout of a status request while the backups are paused. It is well below the shortest silence for which a
+ * replica gives up its view.
+ */
 const statusTimeoutMs = 100;
 
 /** Null if the node was no longer the primary, or answered too slowly. */
 async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: Probe): Promise<number | null> {
   try {
-    // Ask twice. The first answer shows that the primary has read what the backups had sent, and the second that nothing more was waiting.
+    // Ask twice. The first answer shows that the primary has read what the backups had sent, and the second that
+    // nothing more was waiting.
     await probe.status(statusTimeoutMs);
     const { role, status } = await probe.status(statusTimeoutMs);
     if (role !== 'primary' || status !== 'normal') return null;

@@ -31,8 +31,8 @@ export function compareHashes(rows: readonly (HashStatus | undefined)[]): Hashes
 export const isDiverged = ({ hashes }: HashesAtOp): boolean => new Set(hashes).size > 1;
 
 /**
- * Finds hashes of one op while clients write. Two busy replicas are seldom asked at the same op, but all hash every 64th op, and
- * show the newest of those in their status.
+ * Finds hashes of one op while clients write. Two busy replicas are seldom asked at the same op, but all hash every
+ * 64th op, and show the newest of those in their status.
  */
 export class SeenHashes {
   /** By op, and then by replica. */

@@ -149,7 +149,8 @@ export class Load {
   /** Counts the registers with an acknowledged write that began after `at`, in milliseconds. */
   writtenSince(at: number): number {
     const names = new Set<string>();
-    // The history is in order of return, so stop at a call that returned before `at`: all earlier ones began before it too.
+    // The history is in order of return, so stop at a call that returned before `at`: all earlier ones began before it
+    // too.
     for (let i = this.history.length - 1; i >= 0; i--) {
       const call = this.history[i];
       if (call === undefined || (call.outcome === 'ok' && call.returnedAt < at)) break;
@@ -263,7 +264,9 @@ export class Load {
 
 type ShownRow = Readonly<Record<string, unknown>>;
 
-/** Every row of a table, these columns of it and its `$version`, read with the default consistency. The key comes first. */
+/**
+ * Every row of a table, these columns of it and its `$version`, read with the default consistency. The key comes first.
+ */
 export async function readTable(
   tenant: Tenant,
   name: string,

@@ -143,7 +143,8 @@ export class Probe {
     try {
       return this.access.token === undefined ? {} : { token: this.access.token() };
     } catch {
-      // The token file may be in the middle of an update. The node closes the connection, and the next dial reads it again.
+      // The token file may be in the middle of an update. The node closes the connection, and the next dial reads it
+      // again.
       return {};
     }
   }

@@ -31,7 +31,9 @@ export interface ProcessClusterOptions {
   readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
   /** Returns additional environment variables for a node that starts with this build. */
   readonly environment?: (replica: number, bin: string) => Readonly<Record<string, string>>;
-  /** Replaces this process's environment for the nodes. They then also run in `directory`, where they find no `.env`. */
+  /**
+   * Replaces this process's environment for the nodes. They then also run in `directory`, where they find no `.env`.
+   */
   readonly isolated?: NodeJS.ProcessEnv;
   /** Gives the nodes of a secure cluster the signing key, so that an application can sign users in. */
   readonly signsTokens?: boolean;
@@ -62,8 +64,8 @@ interface Member extends Ports {
 }
 
 /**
- * Gives each node its share of the cores for V8's helper threads, up to Node's default of four. With more threads than cores, a
- * garbage collection waits for helpers that are not running, and can outlast the heartbeat timeout.
+ * Gives each node its share of the cores for V8's helper threads, up to Node's default of four. With more threads than
+ * cores, a garbage collection waits for helpers that are not running, and can outlast the heartbeat timeout.
  */
 const threadsFlag = (nodes: number): string =>
   `--v8-pool-size=${Math.min(Math.max(Math.floor(availableParallelism() / nodes), 1), 4)}`;

@@ -51,7 +51,10 @@ export function checkObjective(
   return { ...withProblems(report, [problem]), objective };
 }
 
-/** Formats a report as text: the verdict, counts, write gap, evidence and one line per problem. `where` follows the verdict. */
+/**
+ * Formats a report as text: the verdict, counts, write gap, evidence and one line per problem. `where` follows the
+ * verdict.
+ */
 export function describeReport(report: CheckedReport, where?: string): string {
   const { writeGapMs: gap, objective, application } = report;
   // An application's problems quote its users' text, whose lines must not pass for the report's own.

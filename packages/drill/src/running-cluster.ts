@@ -27,7 +27,10 @@ interface RunningNode {
 
 /** A supervisor may wait a while before it restarts a node that keeps exiting. */
 const restartMsMax = 120_000;
-/** How long to look for an op at which all nodes show a hash, before skipping the comparison. Nodes of the first releases show only their current hash, so there may be none while other clients write. */
+/**
+ * How long to look for an op at which all nodes show a hash, before skipping the comparison. Nodes of the first
+ * releases show only their current hash, so there may be none while other clients write.
+ */
 const othersWriteMs = 5_000;
 
 /**
@@ -52,7 +55,8 @@ export class RunningCluster implements StruckCluster {
   static async find(options: RunningClusterOptions): Promise<RunningCluster> {
     const { voters, access } = await findVoters(options);
     const members = voters.map((row) => strikable(row, access));
-    // Nodes on one machine cannot share a process id or a data directory. If they do, they run on other machines or in containers.
+    // Nodes on one machine cannot share a process id or a data directory. If they do, they run on other machines or in
+    // containers.
     if (new Set(members.map(({ pid }) => pid)).size < members.length)
       throw new Error(notHere('they share a process id'));
     if (new Set(members.map(({ dataDir }) => dataDir)).size < members.length) {
@@ -166,7 +170,10 @@ export function awaitPrimary(cluster: Surveyed, options: WaitOptions): Promise<n
   return waitFor('a primary in normal status', find, options);
 }
 
-/** Waits until every node is normal and has caught up, and returns their hashes at an op that includes all earlier writes. */
+/**
+ * Waits until every node is normal and has caught up, and returns their hashes at an op that includes all earlier
+ * writes.
+ */
 export async function awaitSettled(cluster: Surveyed, options: WaitOptions): Promise<HashesAtOp> {
   const before = await cluster.statuses();
   const committed = Math.max(...before.map((row) => row?.commit ?? 0));

@@ -21,7 +21,10 @@ export interface StruckCluster {
   statuses(): Promise<(NodeStatus | undefined)[]>;
   /** Waits for a primary in normal status. */
   primary(timeoutMs?: number): Promise<number>;
-  /** Waits until every node is normal and has caught up, and returns their hashes at one op, also while other clients write. */
+  /**
+   * Waits until every node is normal and has caught up, and returns their hashes at one op, also while other clients
+   * write.
+   */
   settled(timeoutMs?: number): Promise<HashesAtOp>;
   /** Leaves no process stopped. */
   close(): Promise<void>;

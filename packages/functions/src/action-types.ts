@@ -4,18 +4,20 @@ import type { CallerOrVisitor } from './context.ts';
 /** Options for an action's `call`. */
 export interface ActionCallOptions {
   /**
-   * A later call of this mutation with the same key and caller changes nothing, and gets the first outcome, whatever its input.
+   * A later call of this mutation with the same key and caller changes nothing, and gets the first outcome, whatever
+   * its input.
    * @default in a started action, a key made of `runId`, the name and the input
    */
   readonly idempotencyKey?: string | undefined;
   /**
-   * Makes the key, also the default one, remember only a commit. After a rejection, a later call or attempt runs the mutation again.
+   * Makes the key, also the default one, remember only a commit. After a rejection, a later call or attempt runs the
+   * mutation again.
    * @default false
    */
   readonly retryRejected?: boolean | undefined;
   /**
-   * Calls as the holder of this token, such as one from a cookie, with only that user's rights. If the member is present but null,
-   * undefined or empty, the call is a visitor's.
+   * Calls as the holder of this token, such as one from a cookie, with only that user's rights. If the member is
+   * present but null, undefined or empty, the call is a visitor's.
    */
   readonly token?: string | null | undefined;
 }
@@ -96,12 +98,15 @@ export type ParameterName<Pattern extends string> = string extends Pattern
 export interface RouteContext<App = unknown, Pattern extends string = string> extends ActionContext<App> {
   /** The decoded segments that the pattern names, and as `*` the rest of the path. */
   readonly params: { readonly [Name in ParameterName<Pattern>]: string };
-  /** The caller's IPv4 address or IPv6 network, such as `2001:db8:0:1::/64`, also behind `trustedProxies`. A node always sets it. */
+  /**
+   * The caller's IPv4 address or IPv6 network, such as `2001:db8:0:1::/64`, also behind `trustedProxies`. A node always
+   * sets it.
+   */
   readonly address?: string | undefined;
   /**
-   * The site's origin, for links that you send out. A caller can choose the port in `request.url`, or name loopback. This is undefined
-   * unless that URL is a node's own, or has a name of `domains` or `allowedHosts` with the default port or the node's. A node on loopback
-   * without such names, as under `dev`, also accepts its `allowedOrigins`.
+   * The site's origin, for links that you send out. A caller can choose the port in `request.url`, or name loopback.
+   * This is undefined unless that URL is a node's own, or has a name of `domains` or `allowedHosts` with the default
+   * port or the node's. A node on loopback without such names, as under `dev`, also accepts its `allowedOrigins`.
    */
   readonly origin?: string | undefined;
 }
@@ -114,7 +119,8 @@ export interface RouteHttpOptions {
    */
   readonly bodyBytesMax?: number;
   /**
-   * Origins that may use the route besides the nodes' `allowedOrigins`. With `'*'`, any may, and the handler sets the CORS headers.
+   * Origins that may use the route besides the nodes' `allowedOrigins`. With `'*'`, any may, and the handler sets the
+   * CORS headers.
    * @default []
    */
   readonly origins?: readonly string[] | '*';
@@ -129,8 +135,8 @@ export interface RouteHttpOptions {
    */
   readonly exactLength?: boolean;
   /**
-   * Starts every caller's requests as gradually as a visitor's, so that a burst of large responses cannot exhaust the memory of routes.
-   * Without this option, the edition 0.6 does so for all requests but long polls.
+   * Starts every caller's requests as gradually as a visitor's, so that a burst of large responses cannot exhaust the
+   * memory of routes. Without this option, the edition 0.6 does so for all requests but long polls.
    */
   readonly paced?: boolean;
 }

@@ -24,8 +24,9 @@ export interface CheckedTransaction<App> {
 }
 
 /**
- * Returns `tx`, with types that check the names and inputs of `start` and `schedule`. To return their result from a handler of `App`,
- * keep it in a variable with a declared type, because the type of `App` depends on what its handlers return.
+ * Returns `tx`, with types that check the names and inputs of `start` and `schedule`. To return their result from a
+ * handler of `App`, keep it in a variable with a declared type, because the type of `App` depends on what its handlers
+ * return.
  * @example
  * const app = defineFunctions({
  *   order: mutation(z.int(), ({ tx }, id) => {

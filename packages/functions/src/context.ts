@@ -12,8 +12,8 @@ export interface FunctionCaller {
   /** The issuer of the token, if it names one. */
   readonly issuer: string | null;
   /**
-   * The token's claims except `kimberlite`, such as `sid` or `email`. Absent without a token, and in timers and started actions.
-   * It is not enumerable, so storing or returning the caller leaves it out.
+   * The token's claims except `kimberlite`, such as `sid` or `email`. Absent without a token, and in timers and started
+   * actions. It is not enumerable, so storing or returning the caller leaves it out.
    */
   readonly claims?: { readonly [name: string]: JsonValue };
 }
@@ -66,7 +66,8 @@ export type { CallTiming };
 /** Options of `tx.start`. */
 export interface StartOptions {
   /**
-   * The number of failed attempts after which the action has failed. An attempt that a failover interrupts does not count.
+   * The number of failed attempts after which the action has failed. An attempt that a failover interrupts does not
+   * count.
    * @default 10
    */
   readonly attempts?: number;
@@ -112,7 +113,10 @@ export interface RevokeOptions {
 
 /** The method of a {@link MutationTransaction} for tokens. A fake transaction may omit it. */
 interface TokenControls {
-  /** Revokes tokens and closes their connections if the call commits. It affects only tokens that are limited to this tenant. */
+  /**
+   * Revokes tokens and closes their connections if the call commits. It affects only tokens that are limited to this
+   * tenant.
+   */
   revokeTokens(options: RevokeOptions): void;
 }
 
@@ -122,7 +126,10 @@ interface TimerControls {
   retryTimer(timer: string): { readonly retried: boolean };
 }
 
-/** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
+/**
+ * Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler
+ * catches it.
+ */
 export interface MutationTransaction
   extends Omittable<ActionControls>,
     Omittable<TokenControls>,

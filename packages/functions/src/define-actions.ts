@@ -36,7 +36,8 @@ export interface ActionDefiner<More, Rejected> {
     options?: ActionOptions<Role> & AttemptLimits,
   ): DefinedAction<z.input<Schema>, Awaited<Returned> | Rejected, NoInfer<Role>, App>;
   /**
-   * Adds a middleware, which runs before the handler. It resolves with members to add to the context, `reject(…)`, or nothing.
+   * Adds a middleware, which runs before the handler. It resolves with members to add to the context, `reject(…)`, or
+   * nothing.
    * @example
    * const userAction = action.use(async ({ call }: ActionContext<typeof data>) => ({ user: await call('me') }));
    */
@@ -71,8 +72,8 @@ function limitsOf({ concurrency, perSecond }: AttemptLimits): AttemptLimits {
 }
 
 /**
- * Defines an asynchronous function that may use the network, and reaches data through `call`. A client can await it, and a mutation
- * can start it with `tx.start`.
+ * Defines an asynchronous function that may use the network, and reaches data through `call`. A client can await it,
+ * and a mutation can start it with `tx.start`.
  * @example
  * const charge = action(z.object({ id: z.int() }), async ({ call, runId, signal }, { id }) => {
  *   await fetch(provider, { method: 'POST', headers: { 'Idempotency-Key': runId }, signal });
@@ -127,8 +128,8 @@ function routeSettingsOf(options: ActionOptions<RouteRole> & RouteHttpOptions): 
 }
 
 /**
- * Defines a handler for HTTP requests to the nodes' client port. The pattern is a method or `ALL`, and a path in which `:name` matches
- * one segment and a final `*` the rest.
+ * Defines a handler for HTTP requests to the nodes' client port. The pattern is a method or `ALL`, and a path in which
+ * `:name` matches one segment and a final `*` the rest.
  * @example
  * const hello = route('GET /hello/:name', ({ params }) => new Response(`Hello, ${params.name}`), { public: true });
  */

@@ -17,7 +17,8 @@ import { callSite, composeSync, type Extended, middlewareFor, type Rejections } 
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 import { type AnyValue, asZodSchema, type Validator } from './standard-schema.ts';
 
-// About the type parameter `Schema` below: another library's validator does not fit it, so the compiler falls back to its constraint, which is a zod schema of the same input and output.
+// About the type parameter `Schema` below: another library's validator does not fit it, so the compiler falls back to
+// its constraint, which is a zod schema of the same input and output.
 
 /** Makes the compiler refuse an async handler. */
 type Synchronous<Returned> = 0 extends 1 & Returned
@@ -41,7 +42,8 @@ export interface MutationDefiner<Context, Rejected> {
     options?: FunctionOptions<Role, Public>,
   ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
   /**
-   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
+   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or
+   * nothing.
    * @example
    * const userMutation = mutation.use(({ tx, caller }) => {
    *   const user = tx.table(users).get({ id: caller.id });
@@ -72,7 +74,8 @@ export interface QueryDefiner<Context, Rejected> {
     options?: FunctionOptions<Role, Public>,
   ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
   /**
-   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
+   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or
+   * nothing.
    * @example
    * const userQuery = query.use(({ tx, caller }) => {
    *   const user = tx.table(users).get({ id: caller.id });
@@ -89,8 +92,8 @@ export interface QueryDefiner<Context, Rejected> {
 }
 
 /**
- * Defines a function that reads and writes as one serializable transaction. It commits once, but may run more than once, so it
- * should change nothing outside `tx`.
+ * Defines a function that reads and writes as one serializable transaction. It commits once, but may run more than
+ * once, so it should change nothing outside `tx`.
  * @example
  * const rename = mutation(z.object({ name: z.string() }), ({ tx, caller }, { name }) => {
  *   tx.table(users).update({ id: caller.id }, { name });
@@ -149,7 +152,10 @@ export function query<
 }
 query.use = middlewareFor<QueryDefiner<QueryContext, never>['use']>(query, composeSync);
 
-/** Checks the options of a definition, which may also have `others`. A misspelt one would leave it open to every token. @internal */
+/**
+ * Checks the options of a definition, which may also have `others`. A misspelt one would leave it open to every
+ * token. @internal
+ */
 export function accessOf<Role>(
   kind: string,
   options: FunctionOptions<Role>,

@@ -25,7 +25,8 @@ export const isRejection = (value: unknown): value is Rejection =>
 /** Who may call a function. */
 export interface FunctionOptions<Role, Public extends boolean = boolean> {
   /**
-   * The lowest role of a token that may call it. With `'timer'`, only timers may; with `'internal'`, only actions, routes and timers.
+   * The lowest role of a token that may call it. With `'timer'`, only timers may; with `'internal'`, only actions,
+   * routes and timers.
    * @default 'call'
    */
   readonly role?: Role;
@@ -80,7 +81,9 @@ export interface Query<Input = unknown, Returned = unknown, Role = QueryRole>
   readonly types?: Types<Input, Returned>;
 }
 
-/** Limits the attempts of a started action, in all tenants of a cluster together. Awaited calls neither count nor wait. */
+/**
+ * Limits the attempts of a started action, in all tenants of a cluster together. Awaited calls neither count nor wait.
+ */
 export interface AttemptLimits {
   /**
    * The most attempts that run at once.
@@ -150,8 +153,8 @@ export interface Types<Input, Returned> {
   readonly rejection: Extract<Returned, Rejection>;
 }
 
-// Programs of release 0.3.0 read `input` and call `handler` on any member of `Functions`. The parameters of a method are bivariant, so
-// every `Action` and `Route` fits these two types, and the reverse.
+// Programs of release 0.3.0 read `input` and call `handler` on any member of `Functions`. The parameters of a method
+// are bivariant, so every `Action` and `Route` fits these two types, and the reverse.
 
 /** An {@link Action} in {@link Functions}. */
 export interface ListedAction extends Omit<Action, 'handler'> {

@@ -1,5 +1,5 @@
-// A safer default can stop a program that relies on the old one. A module therefore gets new defaults only by naming an edition,
-// and one that names none behaves as in release 0.5.0.
+// A safer default can stop a program that relies on the old one. A module therefore gets new defaults only by naming an
+// edition, and one that names none behaves as in release 0.5.0.
 
 /** The editions, oldest first. Each includes the changes of those before it. */
 const editions = ['0.6'] as const;
@@ -46,8 +46,9 @@ export const editionHas = (functions: object, change: EditionChange): boolean =>
   rankOf(editionOf(functions)) >= rankOf(editionChanges[change].since);
 
 /**
- * Marks the functions with an edition, or with none. The mark survives `{ ...app, sendMail: fake }`, so a test that replaces a
- * function keeps the edition. A module that spreads another one into `defineFunctions` does not inherit its edition.
+ * Marks the functions with an edition, or with none. The mark survives `{ ...app, sendMail: fake }`, so a test that
+ * replaces a function keeps the edition. A module that spreads another one into `defineFunctions` does not inherit its
+ * edition.
  * @internal
  */
 export const withEdition = <F extends object>(functions: F, edition: Edition | undefined): F =>
@@ -62,8 +63,8 @@ export function problemOfEdition(functions: object): string | null {
 }
 
 /**
- * Reports a mistake in the options of `defineFunctions`. Releases up to 0.5.0 ignored a second argument, so it throws only if the
- * argument holds an edition, and otherwise warns.
+ * Reports a mistake in the options of `defineFunctions`. Releases up to 0.5.0 ignored a second argument, so it throws
+ * only if the argument holds an edition, and otherwise warns.
  * @internal
  */
 export function checkModuleOptions(options: unknown): void {

@@ -40,7 +40,10 @@ export const composeSync: Compose = (middleware, handler) =>
 export const composeAsync: Compose = (middleware, handler) => async (context, input) =>
   proceed(await middleware(context, input), handler, context, input);
 
-/** Implements `use` for a function such as `mutation`. The definitions are ordinary ones, whose handlers run the middleware first. */
+/**
+ * Implements `use` for a function such as `mutation`. The definitions are ordinary ones, whose handlers run the
+ * middleware first.
+ */
 export function middlewareFor<Use>(
   define: (input: never, handler: never, options: never) => object,
   compose: Compose,

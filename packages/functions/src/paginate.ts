@@ -7,8 +7,8 @@ const pageSizeMax = 5_000;
 const splitRowsMin = 50;
 
 /**
- * Marks a query whose cursor may be from before its `where` changed. The call is then rejected, and the list starts again. The value
- * is the page's `until`, if it has one.
+ * Marks a query whose cursor may be from before its `where` changed. The call is then rejected, and the list starts
+ * again. The value is the page's `until`, if it has one.
  */
 export const ofPage = Symbol.for('kimberlite.page');
 
@@ -40,8 +40,8 @@ export const pageInput: z.ZodType<PageInput, PageInput> = z.object({
 });
 
 /**
- * Reads one page of a growing list, for `useList` and `FunctionsClient.list`. `read` must spread `range` into one query, and return
- * that query's result unchanged. It runs several times.
+ * Reads one page of a growing list, for `useList` and `FunctionsClient.list`. `read` must spread `range` into one
+ * query, and return that query's result unchanged. It runs several times.
  * @example
  * feed: query(z.object({ page: pageInput }), ({ tx }, { page }) =>
  *   paginate(page, (range) => tx.table(posts).query({ orderBy: [{ column: 'id', direction: 'desc' }], ...range })),

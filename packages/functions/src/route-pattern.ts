@@ -51,7 +51,10 @@ function paramsOf({ segments }: Pattern, given: readonly string[]): Record<strin
 /** Starts at a root or a drive. */
 const absolute = /^([/\\]|[a-z][:|]([/\\?#]|$))/i;
 
-/** The value as the URL parser reads it: without tabs, line breaks, and spaces or controls at its ends, and with `%2e` for a dot. */
+/**
+ * The value as the URL parser reads it: without tabs, line breaks, and spaces or controls at its ends, and with `%2e`
+ * for a dot.
+ */
 function asUrlPath(value: string): string {
   const text = value.replaceAll(/[\t\n\r]/g, '');
   let [start, end] = [0, text.length];

@@ -1,6 +1,9 @@
 import { z } from 'zod';
 
-/** A synchronous validator that implements [Standard Schema](https://standardschema.dev), such as one of valibot or ArkType. */
+/**
+ * A synchronous validator that implements [Standard Schema](https://standardschema.dev), such as one of valibot or
+ * ArkType.
+ */
 export interface StandardSchema<Input = unknown, Output = Input> {
   /** The members that the standard defines. */
   readonly '~standard': {
@@ -10,8 +13,9 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-// For a choice such as `isNew ? created : changed`, the compiler would infer `Input` and `Output` from one schema and then refuse the
-// other. When its candidates disagree, it prefers one from a parameter, and zod's `pipe` has a parameter that accepts every type.
+// For a choice such as `isNew ? created : changed`, the compiler would infer `Input` and `Output` from one schema and
+// then refuse the other. When its candidates disagree, it prefers one from a parameter, and zod's `pipe` has a
+// parameter that accepts every type.
 
 /** Exists only as a type, which lets an input be one of several zod schemas. */
 type Piped<Value> = { readonly pipe: (target: { readonly _zod: { readonly output: Value } }) => unknown };
@@ -51,7 +55,10 @@ function report(issues: readonly StandardIssue[], context: z.RefinementCtx): voi
   }
 }
 
-/** A definition's `input` is always a zod schema. Returns an invalid argument unchanged, for `defineFunctions` to report. @internal */
+/**
+ * A definition's `input` is always a zod schema. Returns an invalid argument unchanged, for `defineFunctions` to
+ * report. @internal
+ */
 export function asZodSchema<Input>(given: unknown): z.ZodType<unknown, Input> {
   const { safeParse, '~standard': standard } = (given ?? {}) as Partial<StandardSchema> & { safeParse?: unknown };
   if (typeof safeParse === 'function' || typeof standard?.validate !== 'function') return given as never;

@@ -25,7 +25,9 @@ function primaryWith(rows) {
   return primary;
 }
 
-/** Runs the reads as a live call, then applies the command. Tells whether the filters matched and the result changed. */
+/**
+ * Runs the reads as a live call, then applies the command. Tells whether the filters matched and the result changed.
+ */
 function effectOf(primary, reads, command, filterBytesMax = 262_144) {
   const { machine } = primary;
   const call = machine.liveCalls.open(encodeQueryCall({ tenantId: 1, name: 'read', input: encodeValue(reads) }));

@@ -61,7 +61,9 @@ export class Primary {
     ]);
   }
 
-  /** Expands requests as one op, which must leave the state as it was. `inFlight` has the requests of each earlier op. */
+  /**
+   * Expands requests as one op, which must leave the state as it was. `inFlight` has the requests of each earlier op.
+   */
   expand(requests, inFlight = []) {
     const opOf = (each, i) => ({
       op: this.op + 1 + i,

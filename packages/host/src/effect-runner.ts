@@ -93,7 +93,8 @@ export class EffectRunner<State> {
         return timers.cancel(effect.timer);
       case 'write-to-log': {
         const { op, id } = effect.prepare.header;
-        // Send the buffered prepares before writing locally. The backups need a round trip as well as a write, and the I/O thread that this write wakes may take the processor.
+        // Send the buffered prepares before writing locally. The backups need a round trip as well as a write, and the
+        // I/O thread that this write wakes may take the processor.
         host.ports.network.transmit?.();
         return log.append(effect.prepare, () => {
           scrub.appended(op, id);

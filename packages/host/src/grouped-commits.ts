@@ -1,26 +1,31 @@
 import { op as toOp, pipelineMax, type PrepareHeader } from '@kimberlite/base';
 import type { Message, Replica } from '@kimberlite/vsr';
 
-// A prepare announces the commit of the op before it, and a backup applies that op before it writes the new one. Callers would thus
-// wait for each op twice: once on the primary, and once on the backups. Applying an op alone also costs more than applying it in a
-// row with others, because the processor's caches have lost the code.
+// A prepare announces the commit of the op before it, and a backup applies that op before it writes the new one.
+// Callers would thus wait for each op twice: once on the primary, and once on the backups. Applying an op alone also
+// costs more than applying it in a row with others, because the processor's caches have lost the code.
 //
-// A backup without readers therefore takes the commit numbers of only some messages, and applies its ops in groups. Backups end their
-// groups at different ops, so that the others can form a quorum meanwhile. With large ops, for example, one of two backups applies
-// at commits 4, 8 and 12, and the other at 2, 6 and 10. Ignoring a commit number is safe, because every later message repeats it.
+// A backup without readers therefore takes the commit numbers of only some messages, and applies its ops in groups.
+// Backups end their groups at different ops, so that the others can form a quorum meanwhile. With large ops, for
+// example, one of two backups applies at commits 4, 8 and 12, and the other at 2, 6 and 10. Ignoring a commit number is
+// safe, because every later message repeats it.
 //
-// Each `spanUsMax` limits the log time of a group. The primary has applied its ops within that time, so it also bounds their work.
+// Each `spanUsMax` limits the log time of a group. The primary has applied its ops within that time, so it also bounds
+// their work.
 
 type PrepareMessage = Extract<Message, { readonly type: 'prepare' }>;
 type HeartbeatMessage = Extract<Message, { readonly type: 'heartbeat' }>;
 
 /** A group of small ops has up to `pipelineMax` of them, and ends at any heartbeat. */
 const small = { opBytesMax: 4096, spanUsMax: 15_000 } as const;
-/** A group with a larger op outlasts heartbeats. `bytesMax` leaves out bulk writes, which would block the backup for too long. */
+/**
+ * A group with a larger op outlasts heartbeats. `bytesMax` leaves out bulk writes, which would block the backup for too
+ * long.
+ */
 const large = { opsMax: 4, bytesMax: 131_072, spanUsMax: 100_000 } as const;
 /**
- * Only a heartbeat whose commits are applied shows that a backup is caught up, and that counts for a second. Large ops are not grouped
- * once the last such heartbeat is this old.
+ * Only a heartbeat whose commits are applied shows that a backup is caught up, and that counts for a second. Large ops
+ * are not grouped once the last such heartbeat is this old.
  */
 const caughtUpAgeUsMax = 300_000;
 
@@ -38,7 +43,9 @@ export class GroupedCommits {
     return message.type === 'prepare' ? revisePrepare(r, message, nowUs) : this.reviseHeartbeat(r, message, nowUs);
   }
 
-  /** Once the writes pause, a heartbeat ends the group. It keeps its number, from which the backup knows that it lags. */
+  /**
+   * Once the writes pause, a heartbeat ends the group. It keeps its number, from which the backup knows that it lags.
+   */
   private reviseHeartbeat<State>(r: Replica<State>, message: HeartbeatMessage, nowUs: number): Message {
     const newest = r.wal.bodies.get(r.head)?.header;
     const isBusy = r.head - r.commit > 1 && nowUs - this.lastPrepareUs < r.timing.heartbeatMs * 1000;

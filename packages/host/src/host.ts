@@ -287,7 +287,8 @@ export class Host<State> {
   }
 
   /**
-   * Asks clients to connect to the next primary. `transfer` or `stop` should follow once the notice is no longer pending.
+   * Asks clients to connect to the next primary. `transfer` or `stop` should follow once the notice is no longer
+   * pending.
    * @internal
    */
   announceHandover(isUp: (peer: ReplicaId) => boolean): { readonly isPending: boolean } {
@@ -370,7 +371,8 @@ export class Host<State> {
   private annotate(message: Message): Message {
     if (message.type === 'prepare-ok') {
       const { type, from, view, op, id, round, checkpoint } = message;
-      // Send each state report in only one ack: it changes rarely, and costs more to decode than the rest. If that ack is lost, the answers to heartbeats repeat the report.
+      // Send each state report in only one ack: it changes rarely, and costs more to decode than the rest. If that ack
+      // is lost, the answers to heartbeats repeat the report.
       const report = message.report === this.ackedReport ? null : message.report;
       this.ackedReport = message.report;
       const ack = { type, from, view, op, id, round, checkpoint, report };
@@ -491,7 +493,10 @@ export class Host<State> {
     this.monitors.check(replica, this.phase);
   }
 
-  /** Leaves out what the replica should not see: requests that exceed the memory, and commits that nothing here waits for. */
+  /**
+   * Leaves out what the replica should not see: requests that exceed the memory, and commits that nothing here waits
+   * for.
+   */
   private revise(replica: Replica<State>, event: Event, nowUs: number): Event {
     if (event.type !== 'message') return this.guardMemory(replica, event);
     if (replica.now < this.readersUntilUs || this.clients.watches.hasAny) return event;

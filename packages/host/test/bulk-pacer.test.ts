@@ -8,7 +8,10 @@ const insertMany = (from: number, length = 2_000) =>
   ({ type: 'InsertMany', ...table, rows: rows(from, length) }) as const;
 const deleteAll = { type: 'DeleteWhere', ...table, where: { id: { gte: 0 } } } as const;
 
-/** Hosts with a budget of 100 MiB, which allows 160 MiB of buffers beside their 21 MiB of heap. The test sets the buffers in MiB. */
+/**
+ * Hosts with a budget of 100 MiB, which allows 160 MiB of buffers beside their 21 MiB of heap. The test sets the
+ * buffers in MiB.
+ */
 function start(versionMax = 3) {
   const buffers = { live: 110, garbage: 0, collections: 0, isCollectorStuck: false };
   const hosts = new Hosts({

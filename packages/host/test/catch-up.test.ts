@@ -84,7 +84,10 @@ test('ops are converted to bytes and times, also long ago and before a state syn
 });
 
 describe('hosts under a client that writes without a pause', () => {
-  /** After six seconds in which a backup applies no ops, it applies `speed` times the full rate. Returns each second's share of that rate. */
+  /**
+   * After six seconds in which a backup applies no ops, it applies `speed` times the full rate. Returns each second's
+   * share of that rate.
+   */
   function run(speed: number, seconds: number, versionMax?: number) {
     const hosts = new Hosts({ versionMax });
     const [slow] = hosts.backups;

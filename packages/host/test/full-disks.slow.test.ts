@@ -8,7 +8,10 @@ const table = { tenantId: 1, table: 't' };
 const text = 'x'.repeat(2_000);
 const heap = () => ({ limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} });
 
-/** A cluster with a table whose neighbouring rows are of different kinds. It has `rowsMax` rows, or as many as the disks take. */
+/**
+ * A cluster with a table whose neighbouring rows are of different kinds. It has `rowsMax` rows, or as many as the disks
+ * take.
+ */
 function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, before = [], ...options } = {}) {
   const disk = (simulated) => void (simulated.faults.capacityBytes = diskBytes);
   const hostOptions = { geometry, heap, disk, ...options };

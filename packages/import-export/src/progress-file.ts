@@ -33,7 +33,9 @@ export function writeProgress(file: string, progress: object): void {
 
 export const removeProgress = (file: string): void => rmSync(progressFileOf(file), { force: true });
 
-/** Writes an import's progress if possible. A read-only directory, as on a disk of backups, must not prevent an import. */
+/**
+ * Writes an import's progress if possible. A read-only directory, as on a disk of backups, must not prevent an import.
+ */
 export function noteProgress(file: string, progress: object): boolean {
   try {
     writeProgress(file, progress);

@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fail } from '@kimberlite/tooling';
 
-/** Holds text on disk until it is needed, so that its size does not count against memory. The file is opened on first use. */
+/**
+ * Holds text on disk until it is needed, so that its size does not count against memory. The file is opened on first
+ * use.
+ */
 export class Spool {
   private handle: number | null = null;
   private readonly path: string | null;

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { isRecord } from '@kimberlite/kernel';
 
-// How an export holds timers: as transactions of Schedule commands, in the order of their due times. A batch is atomic, so its
-// timers can cancel each other from the start, and its idempotency key lets the cluster set them only once. Started actions
-// have batches of the same form.
+// How an export holds timers: as transactions of Schedule commands, in the order of their due times. A batch is atomic,
+// so its timers can cancel each other from the start, and its idempotency key lets the cluster set them only once.
+// Started actions have batches of the same form.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -29,8 +29,8 @@ export const mayStartActions = ({ call, commands }: Row): boolean =>
   (Array.isArray(commands) && commands.some((part) => isRecord(part) && part['type'] === 'StartAction'));
 
 /**
- * The origin of a timer whose file names none, as those of releases before 0.6.0 do. Every import of the file then gives the timer's
- * actions the same ids.
+ * The origin of a timer whose file names none, as those of releases before 0.6.0 do. Every import of the file then
+ * gives the timer's actions the same ids.
  */
 export const impliedOrigin = (timer: unknown): string =>
   `${createHash('sha256').update(String(timer)).digest('hex').slice(0, 32)}@0`;
@@ -39,8 +39,8 @@ export const impliedOrigin = (timer: unknown): string =>
 export const noVersion = 1;
 
 /**
- * Replaces each row version that a Schedule requires. Imported rows get new versions, so an export writes `{ "ofRow": key }` for the
- * version that the row has, and the import looks it up.
+ * Replaces each row version that a Schedule requires. Imported rows get new versions, so an export writes
+ * `{ "ofRow": key }` for the version that the row has, and the import looks it up.
  */
 export async function mapVersions(
   schedule: Row,

@@ -3,7 +3,8 @@ import { type Query, query, QueryRun, queryTables, type Row, validateQuery, type
 import { ConstrainedKernel } from './constrained-kernel.ts';
 import { Draw } from './histories/draw.ts';
 
-// Compares random queries over relations with nested loops over plain rows, in three-valued logic where the query asks for it.
+// Compares random queries over relations with nested loops over plain rows, in three-valued logic where the query asks
+// for it.
 
 interface Relation {
   readonly table: string;

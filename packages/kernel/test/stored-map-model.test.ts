@@ -11,7 +11,9 @@ interface Version {
   readonly model: Map<string, string>;
 }
 
-/** The invariants that are too costly to assert: pages divide the keys among them, and the totals agree with the pages. */
+/**
+ * The invariants that are too costly to assert: pages divide the keys among them, and the totals agree with the pages.
+ */
 function expectConsistentPages({ newestTree: tree }: TextMap): void {
   const left = { pageBytes: tree.pageBytes, patchBytes: tree.patchBytes, gapCount: tree.gapCount };
   let end: string | undefined = '';

@@ -11,7 +11,10 @@ export interface Disk {
   readonly create: (file: string, sizeBytes: number, done: Completion<void>) => void;
   /** Size in bytes. */
   readonly size: (file: string, done: Completion<number>) => void;
-  /** Exactly `lengthBytes`, or the error `short`. The bytes belong to the caller. The disk may put them in `spare`, which must fit them. */
+  /**
+   * Exactly `lengthBytes`, or the error `short`. The bytes belong to the caller. The disk may put them in `spare`,
+   * which must fit them.
+   */
   readonly read: (
     file: string,
     offset: number,
@@ -19,7 +22,10 @@ export interface Disk {
     done: Completion<Uint8Array>,
     spare?: Uint8Array,
   ) => void;
-  /** Fills `into` before it returns, or fails as `read` does. It sees completed writes. Without it, the log keeps all segments in memory. */
+  /**
+   * Fills `into` before it returns, or fails as `read` does. It sees completed writes. Without it, the log keeps all
+   * segments in memory.
+   */
   readonly readNow?: (file: string, offset: number, into: Uint8Array) => Result<void, DiskError>;
   /** Writes within the file's size. The caller must not modify `bytes` until completion. */
   readonly write: (file: string, offset: number, bytes: Uint8Array, done: Completion<void>) => void;

@@ -40,7 +40,10 @@ export interface PackSpace {
   readonly sizeBytes: () => number;
   /** Free space that checkpoints must leave: for their own file, for copying one pack, and for the next log file. */
   readonly workingBytes: () => number;
-  /** Reports an upper bound on the bytes of segments that no checkpoint has stored yet. When it creates a log file, the log reserves at most that much for them. */
+  /**
+   * Reports an upper bound on the bytes of segments that no checkpoint has stored yet. When it creates a log file, the
+   * log reserves at most that much for them.
+   */
   readonly expect: (unstoredBytes: number) => void;
   readonly isReclaiming: () => boolean;
   /** Starts a round of reclaiming although little has been written. */
@@ -64,7 +67,9 @@ export interface Log {
   readonly append: (prepare: Prepare, done: () => void) => void;
   /** The prepare with that id, or null when the log does not hold it intact. */
   readonly read: (op: Op, id: Checksum, done: (prepare: Prepare | null) => void) => void;
-  /** The id and length of the durable prepare at an op, or null. A later view may have replaced it in the replica's log. */
+  /**
+   * The id and length of the durable prepare at an op, or null. A later view may have replaced it in the replica's log.
+   */
   readonly stored: (op: Op) => { readonly id: Checksum; readonly lengthBytes: number } | null;
   /** Writes the superblock, one call at a time. `sequence` must increase while the log is open. */
   readonly writeSuperblock: (sequence: number, payload: Uint8Array, done: () => void) => void;
@@ -82,8 +87,8 @@ export interface Log {
   /** The segments of checkpoints. Those that no checkpoint file, kept checkpoint or held root needs are reclaimed. */
   readonly segments: SegmentStore;
   /**
-   * Keeps the segments of these checkpoints after their files are trimmed, until an erasure or a lack of space. It replaces the
-   * previous list, and ignores a root that is already gone.
+   * Keeps the segments of these checkpoints after their files are trimmed, until an erasure or a lack of space. It
+   * replaces the previous list, and ignores a root that is already gone.
    */
   readonly pinRoots: (roots: readonly Checksum[]) => void;
   /** Reads part `number`, from 0, and checks it against the manifest. Null if it is missing or damaged. */
@@ -118,9 +123,9 @@ export interface Log {
   readonly trim: (op: Op, keep: readonly CheckpointRef[]) => void;
   /**
    * Removes from the files all checkpoints before the committed op `point`, all prepares up to it, and all prepares of
-   * earlier views. The caller must have trimmed past it. One call at a time; closing the log abandons it. Completes with
-   * false if it must be repeated: it waits for a write, a repair, disk space, or a truncated prepare to be replaced, or
-   * the caller still keeps or holds an earlier root.
+   * earlier views. The caller must have trimmed past it. One call at a time; closing the log abandons it. Completes
+   * with false if it must be repeated: it waits for a write, a repair, disk space, or a truncated prepare to be
+   * replaced, or the caller still keeps or holds an earlier root.
    */
   readonly erase: (point: OpInView, done: (isErased: boolean) => void) => void;
   /**
@@ -136,9 +141,15 @@ export interface Log {
   ) => void;
   /** Makes the scrub continue from a step's position, before its first call. */
   readonly resumeScrub: (position: ScrubPosition) => void;
-  /** Completes with true if a pack has vanished or shrunk since it was opened. Its lost segments no longer count as stored. */
+  /**
+   * Completes with true if a pack has vanished or shrunk since it was opened. Its lost segments no longer count as
+   * stored.
+   */
   readonly checkPackSizes: (done: (isChanged: boolean) => void) => void;
-  /** Does now what the scrub does after the packs: repairs known damage, and reports the segments that `checkpoints` lack. */
+  /**
+   * Does now what the scrub does after the packs: repairs known damage, and reports the segments that `checkpoints`
+   * lack.
+   */
   readonly repairPacks: (checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void) => void;
   readonly held: HeldLog;
   /** Bytes of all files, except the held ones. */

@@ -24,7 +24,9 @@ type Recorded = Extract<HeaderRecord, { state: 'header' }>;
  */
 export function* readTrimmed(files: Files, wanted: TrimmedRead): Job<readonly Prepare[]> {
   const chain = yield* readChain(files, wanted.first, wanted.opsMax + pipelineMax);
-  // State sync can leave prepares that a later view replaced, so each must be proved committed. Either the caller knows a later prepare to be committed, or `pipelineMax` ops follow it, which no primary prepares on top of an uncommitted op.
+  // State sync can leave prepares that a later view replaced, so each must be proved committed. Either the caller knows
+  // a later prepare to be committed, or `pipelineMax` ops follow it, which no primary prepares on top of an uncommitted
+  // op.
   const known = chain.findLastIndex(({ header }) => wanted.isCommitted(header)) + 1;
   const committed = Math.max(chain.length - pipelineMax, known);
   const batch: Recorded[] = [];

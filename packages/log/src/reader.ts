@@ -112,7 +112,8 @@ function completeHeaders(
     eachInTurn(logFiles, scan, (scanned) => {
       if (!scanned.ok) return done(scanned);
       if (!isEndKnown(headers, found, last)) return finish({ cutOff: [], damagedGaps: [] });
-      // A trimmed prepare was certainly durable, although its header record may be deleted. The uncertain tail starts after it.
+      // A trimmed prepare was certainly durable, although its header record may be deleted. The uncertain tail starts
+      // after it.
       const trimmed = found.findLast(({ header }) => header.op < trim.op)?.place;
       inspectTail({ disk, identity }, found, trimmed !== undefined && isAfter(trimmed, last) ? trimmed : last, finish);
     });

@@ -97,7 +97,8 @@ function withSingleApply(definition: object, handlers: Readonly<Record<string, u
 }
 
 /**
- * Defines a replicated state machine. Make it the default export of a module, and run it with `kimberlite dev --machine`.
+ * Defines a replicated state machine. Make it the default export of a module, and run it with
+ * `kimberlite dev --machine`.
  * @throws `TypeError` for an invalid definition.
  * @example
  * export default defineMachine({

@@ -61,7 +61,10 @@ export type Transition<State, Command = NamedCommand> =
     }
   | { readonly error: NonNullable<unknown>; readonly state?: undefined };
 
-/** Accepts no value, but infers `T` from one. TypeScript 5.6 infers no parameter types from an intersection of `T` and handlers. */
+/**
+ * Accepts no value, but infers `T` from one. TypeScript 5.6 infers no parameter types from an intersection of `T` and
+ * handlers.
+ */
 type Capture<T> = T & { readonly '~never': never };
 
 /** An `apply` with one function for each command. */
@@ -98,8 +101,8 @@ export type CommandAccess = 'write' | 'admin' | 'timer';
 export type Queries<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
 
 /**
- * Accepts a query whose optional third parameter is its own. The compiler infers no parameter types from overloads whose type
- * parameters differ, so it takes them from the other member of {@link MachineQuery}.
+ * Accepts a query whose optional third parameter is its own. The compiler infers no parameter types from overloads
+ * whose type parameters differ, so it takes them from the other member of {@link MachineQuery}.
  */
 interface QueryWithoutContext<State> {
   (state: State, input: never): unknown;
@@ -150,8 +153,8 @@ export interface MachineDefinition<
   Apply,
 > extends Omit<Machine<Name, State, Commands, Out, Reads, OldState>, 'apply' | 'queries'> {
   /**
-   * A pure function for each command, or one for all. It must not change `state`, read a clock, use randomness or do I/O.
-   * With a function for each, clients know the result of each command and the messages of each topic.
+   * A pure function for each command, or one for all. It must not change `state`, read a clock, use randomness or do
+   * I/O. With a function for each, clients know the result of each command and the messages of each topic.
    */
   readonly apply:
     | ((state: NoInfer<State>, command: CommandOf<Commands>, context: ApplyContext) => Out)

@@ -27,8 +27,8 @@ export type TopicsLike<Topic extends string> = Topic extends unknown
   : never;
 
 /**
- * A {@link Broadcast} whose type records its topic, or the start of it, in the name of an absent member. A literal type for
- * `topic` would keep a program from adding a broadcast on another topic to an inferred array.
+ * A {@link Broadcast} whose type records its topic, or the start of it, in the name of an absent member. A literal type
+ * for `topic` would keep a program from adding a broadcast on another topic to an inferred array.
  */
 export type BroadcastOn<Topic extends string, Message> = Broadcast<Message> &
   (Topic extends unknown

@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import type { Address } from '../src/config/address.ts';
 
-/** A loopback port that refuses connections. It is the local end of a connection, so nothing else takes it meanwhile. */
+/**
+ * A loopback port that refuses connections. It is the local end of a connection, so nothing else takes it meanwhile.
+ */
 export async function refusingPort(): Promise<{ readonly at: Address; readonly release: () => void }> {
   const server = createServer((far) => far.on('error', () => {})).listen(0, '127.0.0.1');
   await once(server, 'listening');

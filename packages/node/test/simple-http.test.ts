@@ -20,7 +20,9 @@ function serverOf(request, isNodeAlone = false) {
   return server;
 }
 
-/** Sends the chunks on a connection that has had one request. Each write is read late, as by a full socket, or at once. */
+/**
+ * Sends the chunks on a connection that has had one request. Each write is read late, as by a full socket, or at once.
+ */
 async function converse(chunks, respond, isNodeAlone, isSlow) {
   const [requests, simple] = [[], []];
   let sent = '';

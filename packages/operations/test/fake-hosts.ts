@@ -37,7 +37,9 @@ export function configIn(files: Files): Record<string, string> | null {
   return parsed.get(text);
 }
 
-/** Hosts, nodes and time for the engine of `cluster up`. It notes each breach of the engine's promises in `breaches`. */
+/**
+ * Hosts, nodes and time for the engine of `cluster up`. It notes each breach of the engine's promises in `breaches`.
+ */
 export class FakeHosts {
   hosts: Record<string, FakeHost>;
   nowMs = Date.now();

@@ -10,7 +10,10 @@ export function scratch(): string {
   return directory;
 }
 
-/** Stand-ins for `ssh` and `sudo` that run commands here, as this user. `login` is shell code that finds the command in `$command`. */
+/**
+ * Stand-ins for `ssh` and `sudo` that run commands here, as this user. `login` is shell code that finds the command in
+ * `$command`.
+ */
 export function localSsh(login = 'exec sh -c "$command"', sudo = 'shift 2; exec "$@"'): Ssh {
   const directory = scratch();
   const ssh = `case " $* " in *" -O exit "*) exit ;; esac\nfor command; do :; done\n${login}`;

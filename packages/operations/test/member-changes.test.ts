@@ -2,7 +2,10 @@ import { quorumsOf } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { afterChange, type Membership, remainingChanges } from '../src/member/changes.ts';
 
-/** One word for each replica: voter, standby or no member; `-` if unlisted; then `down` or `empty`. Replica 0 is the primary. */
+/**
+ * One word for each replica: voter, standby or no member; `-` if unlisted; then `down` or `empty`. Replica 0 is the
+ * primary.
+ */
 function membership(text: string, waiting: readonly string[] = []): Membership {
   const nodes = text.split(' ').map((word, replica) => ({ word, replica, name: `db-${replica}` }));
   const matching = (pattern: RegExp) => nodes.filter(({ word }) => pattern.test(word));

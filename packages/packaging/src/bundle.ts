@@ -4,7 +4,10 @@ import { build, type Plugin } from 'esbuild';
 import { entryPoints } from './entry-points.ts';
 import { inFunctionScope } from './function-scope.ts';
 
-/** Keeps `import.meta.url` pointing at each module's own file. The packages are siblings in a checkout and in the tarball. */
+/**
+ * Keeps `import.meta.url` pointing at each module's own file. The packages are siblings in a checkout and in the
+ * tarball.
+ */
 const originalUrls = (repository: string, outdir: string): Plugin => ({
   name: 'original-urls',
   setup(bundler) {
@@ -16,7 +19,9 @@ const originalUrls = (repository: string, outdir: string): Plugin => ({
   },
 });
 
-/** Importing `node:http` reads all its exports, and its `WebSocket` loads undici, which a node does not need to start. */
+/**
+ * Importing `node:http` reads all its exports, and its `WebSocket` loads undici, which a node does not need to start.
+ */
 const requiredHttp: Plugin = {
   name: 'required-http',
   setup(bundler) {
@@ -83,8 +88,8 @@ export async function bundle(repository: string): Promise<void> {
 }
 
 /**
- * `kimberlite/better-auth` stays outside the bundle, and uses only the public API. A release can then hold it together with the
- * application's own better-auth, which the hosts lack.
+ * `kimberlite/better-auth` stays outside the bundle, and uses only the public API. A release can then hold it together
+ * with the application's own better-auth, which the hosts lack.
  */
 export async function bundleBetterAuth(repository: string): Promise<void> {
   await build({

@@ -33,8 +33,9 @@ export function writeEntryPoint(directory: string, name: string, code: string, t
 /**
  * Replaces `directory` with the root's entry points. They resolve to the workspace until packages are vendored there.
  *
- * The root's `imports` give Node the bundle, and browsers the separate modules. Its `exports` must not make this choice: a
- * test runner may resolve them as for a browser, and the SDK would then have other classes than `kimberlite/testing`.
+ * The root's `imports` give Node the bundle, and browsers the separate modules. Its `exports` must not make this
+ * choice: a test runner may resolve them as for a browser, and the SDK would then have other classes than
+ * `kimberlite/testing`.
  */
 export function writeRootEntryPoints(directory: string): void {
   rmSync(directory, { recursive: true, force: true });

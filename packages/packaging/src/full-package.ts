@@ -16,7 +16,10 @@ const besideBundle: Readonly<Record<string, RegExp>> = {
 /** Every bundled library keeps its licence, and its manifest for tools that list versions. */
 const notices = /^package\.json$|(^|\/)(licen[cs]e|copying|(copyright)?notice)[^/]*$/i;
 
-/** Fills `dist/node_modules` in `root`. Only the packages that a browser can import keep their modules beside the bundle. */
+/**
+ * Fills `dist/node_modules` in `root`. Only the packages that a browser can import keep their modules beside the
+ * bundle.
+ */
 export function vendorFullPackage(repository: string, root: string = repository): void {
   const packages = (...names: string[]): string[] => names.map((name) => join(repository, 'packages', name));
   const forBrowsers = withDependencies(packages('client', 'functions', 'machine'));

@@ -1,8 +1,8 @@
 import { transform } from 'esbuild';
 
-// V8 assumes that a module's imports, exports, functions and `var`s may change, and esbuild declares everything with `var`.
-// Optimized code therefore loads and checks each constant, class and callee on every use. Within a function, V8 knows which
-// variables are never assigned again, and compiles their values in.
+// V8 assumes that a module's imports, exports, functions and `var`s may change, and esbuild declares everything with
+// `var`. Optimized code therefore loads and checks each constant, class and callee on every use. Within a function, V8
+// knows which variables are never assigned again, and compiles their values in.
 
 const importStatement = /^import (?:\{([^}]*)\} from |[^"\n]+ from )?"[^"]+";\n/gm;
 const exportStatement = /^export \{([^}]*)\};\n/gm;
@@ -14,8 +14,8 @@ const specifiers = (list = ''): string[][] =>
     .filter(([name]) => name !== '');
 
 /**
- * Moves the code of a chunk into a function. Imports and exports become copies, so none may be assigned after its chunk has
- * loaded. Throws if an export is. `importCount` guards against a string that looks like an import statement.
+ * Moves the code of a chunk into a function. Imports and exports become copies, so none may be assigned after its chunk
+ * has loaded. Throws if an export is. `importCount` guards against a string that looks like an import statement.
  */
 export async function inFunctionScope(chunk: string, importCount: number): Promise<string> {
   const imports = [...chunk.matchAll(importStatement)];

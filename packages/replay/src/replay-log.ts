@@ -108,7 +108,9 @@ export interface ReplayLogOptions<State> {
   readonly onProgress?: (op: number) => void;
 }
 
-/** The marks that belong to the ops of this log, ascending. A quarantined replica's marks may describe a diverged state. */
+/**
+ * The marks that belong to the ops of this log, ascending. A quarantined replica's marks may describe a diverged state.
+ */
 export function marksInLog(reader: LogReader, durable: DurableState, marks: readonly StateMark[]): StateMark[] {
   if (durable.quarantined > 0) return [];
   const head = endOfLog(durable, reader.headers);

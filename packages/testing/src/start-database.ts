@@ -22,7 +22,10 @@ import { TestTokens, type TestUser } from './test-tokens.ts';
 
 /** The member of {@link TestControls} for cron jobs. A fake may omit it. */
 interface CronControls {
-  /** Brings a tenant's cron jobs to the module's export `crons`, as `kimberlite migrate` does. Returns a line for each change. */
+  /**
+   * Brings a tenant's cron jobs to the module's export `crons`, as `kimberlite migrate` does. Returns a line for each
+   * change.
+   */
   scheduleCrons(tenantId: number, crons: Crons): Promise<string[]>;
 }
 
@@ -33,12 +36,16 @@ export interface TestControls<Client> extends Omittable<CronControls> {
   /** The same port's `http://` URL, for routes and the HTTP API. */
   readonly url: string;
   /**
-   * Connects another client with a token for this user, whose role and limits the node enforces. It closes with the database.
+   * Connects another client with a token for this user, whose role and limits the node enforces. It closes with the
+   * database.
    * @example
    * const ada = await db.connectAs({ subject: 'ada', role: 'call' });
    */
   connectAs(user: TestUser): Promise<Client>;
-  /** Moves the node's clock forward. Resolves when the timers, expiries and started actions of that time have run, each at its deadline. */
+  /**
+   * Moves the node's clock forward. Resolves when the timers, expiries and started actions of that time have run, each
+   * at its deadline.
+   */
   advanceTime(ms: number): Promise<void>;
   /** Resolves when no started action is running or due. One that waits for its retry needs `advanceTime`. */
   settleActions(): Promise<void>;

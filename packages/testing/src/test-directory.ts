@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { isHex128 } from '@kimberlite/base';
 import { createDirectory, StartError } from '@kimberlite/node';
 
-// A test directory holds `cluster-id` and the node's data in `node/`. Other data directories are refused: a replica of a
-// larger cluster must never run as a cluster of its own.
+// A test directory holds `cluster-id` and the node's data in `node/`. Other data directories are refused: a replica of
+// a larger cluster must never run as a cluster of its own.
 
 const idFile = 'cluster-id';
 

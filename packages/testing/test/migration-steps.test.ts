@@ -45,7 +45,9 @@ describe('steps', () => {
     expect(await tenant.migrate(after, { steps })).toEqual(nothing);
   }
 
-  /** Runs `attempt` with a client that stops at its first command, then at its second, and so on, until none is left. */
+  /**
+   * Runs `attempt` with a client that stops at its first command, then at its second, and so on, until none is left.
+   */
   async function atEachCommand(attempt: (isThere: () => boolean) => Promise<void>): Promise<void> {
     let at = 0;
     for (; ; at++) {

@@ -8,8 +8,8 @@ import { conversions } from '../../kernel/src/index.ts';
 import { startDatabase } from '../src/index.ts';
 import { table } from './migration-fixture.ts';
 
-// Two versions of one application, with a table for each kind of schema change. Each table holds a counter, which each version
-// spells in its own way and advances with plain JavaScript.
+// Two versions of one application, with a table for each kind of schema change. Each table holds a counter, which each
+// version spells in its own way and advances with plain JavaScript.
 
 interface Counter {
   readonly type: string;

@@ -24,7 +24,8 @@ export class CliFailure extends Error {
   constructor(report: ErrorReport, fix?: string) {
     super(fix === undefined ? report.message : `${report.message}\n${fix}`);
     this.report = { ...report, message: this.message };
-    // A report with an outcome comes from the SDK. A newline in it is part of a value, except in a refused migration's list.
+    // A report with an outcome comes from the SDK. A newline in it is part of a value, except in a refused migration's
+    // list.
     const hasLines = report.outcome === undefined || Array.isArray(report['refused']);
     const problem = hasLines ? printableLines(report.message) : escapeControls(report.message);
     this.printable = fix === undefined ? problem : `${problem}\n${printableLines(fix)}`;
@@ -38,7 +39,10 @@ export class UsageFailure extends Error {
 
 export const fail = (code: string, message: string, fix?: string): CliFailure => new CliFailure({ code, message }, fix);
 
-/** Describes any thrown value. An error that is not from the CLI, the SDK or the system is a bug, with the code `Unexpected`. */
+/**
+ * Describes any thrown value. An error that is not from the CLI, the SDK or the system is a bug, with the code
+ * `Unexpected`.
+ */
 export function reportOf(error: unknown): ErrorReport {
   if (error instanceof CliFailure) return error.report;
   if (error instanceof UsageFailure) return { code: 'WrongUsage', message: error.message };

@@ -1,6 +1,8 @@
 const graceMs = 2000;
 
-/** Aborts shortly after `signal`. Calls in flight can finish, but cannot delay the exit if the cluster has no quorum. */
+/**
+ * Aborts shortly after `signal`. Calls in flight can finish, but cannot delay the exit if the cluster has no quorum.
+ */
 export function graceAfter(signal: AbortSignal): AbortSignal {
   const over = new AbortController();
   const begin = (): void => void setTimeout(() => over.abort(), graceMs).unref();

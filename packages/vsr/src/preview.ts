@@ -21,8 +21,8 @@ const isFor = <S>(kept: Kept<S>, state: S, request: AppliedRequest): boolean =>
   kept.state === state && requestFields.every((field) => kept.request[field] === request[field]);
 
 /**
- * Computes the state that a replica's uncommitted ops lead to, without changing the replica. A backup needs this to mark
- * an op that a client has seen acknowledged, because it learns of the commit later than the client.
+ * Computes the state that a replica's uncommitted ops lead to, without changing the replica. A backup needs this to
+ * mark an op that a client has seen acknowledged, because it learns of the commit later than the client.
  */
 export class Preview<S> {
   private readonly machine: StateMachine<S>;

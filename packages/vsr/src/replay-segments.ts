@@ -24,8 +24,8 @@ export interface LinkedSegment {
 }
 
 /**
- * The segments under a root, each after those that it refers to. It reads only branches, and repeats a shared segment unless
- * `skips` excludes it. Throws `SegmentUnavailable`.
+ * The segments under a root, each after those that it refers to. It reads only branches, and repeats a shared segment
+ * unless `skips` excludes it. Throws `SegmentUnavailable`.
  */
 export function* walkSegments(
   source: SegmentSource,

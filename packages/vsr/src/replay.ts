@@ -130,7 +130,9 @@ export interface Replay {
   ) => Foundation;
   /** Answers a query from the state after the last op, or from one that is derived from it. */
   readonly query: (body: Uint8Array, from?: unknown) => Uint8Array;
-  /** Applies the next op. An error leaves the state unchanged: the prepare is no valid successor, or a segment is lost. */
+  /**
+   * Applies the next op. An error leaves the state unchanged: the prepare is no valid successor, or a segment is lost.
+   */
   readonly apply: (prepare: Prepare) => Result<void, string>;
 }
 

@@ -4,7 +4,10 @@ import { chain, doViewChange, ofType, replicaOfThree, slot } from './replica-of-
 
 const prepares = chain(0, 2);
 
-/** Replica 1 as the primary of view 1, with two uncommitted ops. Returns the commit numbers that an ack makes it announce. */
+/**
+ * Replica 1 as the primary of view 1, with two uncommitted ops. Returns the commit numbers that an ack makes it
+ * announce.
+ */
 function primary(): (from: number, op: number, wants: boolean) => number[] {
   const node = replicaOfThree({ self: 1, slots: prepares.map((prepare) => slot(prepare, 'durable')) });
   node.start();

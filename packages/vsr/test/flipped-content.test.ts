@@ -38,7 +38,8 @@ function requests(count: number): readonly Prepare[] {
   return prepares;
 }
 
-// As with the state itself (`kernel/test/flipped-state.slow.test.ts`): a wrong session stops no replica that goes on from it.
+// As with the state itself (`kernel/test/flipped-state.slow.test.ts`): a wrong session stops no replica that goes on
+// from it.
 test('ops can be applied to any checkpoint that still decodes with a flipped bit', () => {
   const options = { cluster, hasher: sha256Hasher, stateMachine: byteMachine };
   const log = requests(60);

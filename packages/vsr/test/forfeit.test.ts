@@ -6,7 +6,10 @@ import { chain, doViewChange, replicaOfThree } from './replica-of-three.ts';
 
 const suffix = chain(0, 60).slice(-1 - pipelineMax);
 
-/** Replica 1, with an empty log, is to be the primary of each of these views; replica 2 has all of it and that checkpoint. */
+/**
+ * Replica 1, with an empty log, is to be the primary of each of these views; replica 2 has all of it and that
+ * checkpoint.
+ */
 function chosenFor(views: readonly number[], checkpoint: number) {
   const node = replicaOfThree({ self: 1 });
   node.start();

@@ -3,7 +3,10 @@ import { PagedCluster } from './paged-cluster.ts';
 
 const interval = 8;
 
-/** A backup has chosen a checkpoint, and its peers have since written many more. It has yet to store its segments and fetch the log. */
+/**
+ * A backup has chosen a checkpoint, and its peers have since written many more. It has yet to store its segments and
+ * fetch the log.
+ */
 function syncing() {
   const cluster = new PagedCluster({ interval });
   const { primary, backup } = cluster;

@@ -2,7 +2,9 @@ import { sha256Hasher } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { alone, register, request } from './replica-alone.ts';
 
-/** Each client keeps one request of its size in flight for ten seconds. Returns how many of each client's were answered. */
+/**
+ * Each client keeps one request of its size in flight for ten seconds. Returns how many of each client's were answered.
+ */
 function answered(bytesPerSecond: number, sizes: readonly number[]): number[] {
   const node = alone();
   const { replica } = node;

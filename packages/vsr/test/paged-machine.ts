@@ -60,8 +60,8 @@ function segmented({ source, hasher }: SegmentOptions): SegmentedStates<PagedSta
 }
 
 /**
- * `key=value` assigns, and replies with the previous assignment. `checkpoint` and `erase` request those actions, and `bulk` counts
- * as 32 MiB of changes. A query is a key.
+ * `key=value` assigns, and replies with the previous assignment. `checkpoint` and `erase` request those actions, and
+ * `bulk` counts as 32 MiB of changes. A query is a key.
  */
 export const pagedMachine: StateMachine<PagedState> = {
   initial: () => ({ position: 0, cells: new Map() }),

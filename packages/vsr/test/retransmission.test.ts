@@ -195,7 +195,8 @@ describe('a primary with an unacknowledged op', () => {
   });
 });
 
-// Of five, 1 and 2 hold an op that the new primary lacks, and 1 has died since it said so: a view change waits for this.
+// Of five, 1 and 2 hold an op that the new primary lacks, and 1 has died since it said so: a view change waits for
+// this.
 test('if the first peer that has an item does not answer, the next peer that has it is asked', () => {
   const { replica } = replicaOfThree({ self: 0 });
   replica.group = { ...replica.group, voters: [0, 1, 2, 3, 4] };

@@ -32,7 +32,10 @@ function checkpointOf(disk: TestCheckpoints) {
   throw new Error('a checkpoint');
 }
 
-/** Where its log begins, as it knows itself and would after a restart, once it has fetched a checkpoint from the primary. */
+/**
+ * Where its log begins, as it knows itself and would after a restart, once it has fetched a checkpoint from the
+ * primary.
+ */
 function trimmedAfterFetching(stable: boolean) {
   const [theirs, own] = [new TestCheckpoints(), new TestCheckpoints()];
   const ref = checkpointOf(theirs);
@@ -94,8 +97,8 @@ test('it also knows where its log begins if only the primary had that checkpoint
 });
 
 /**
- * Its primary has all of the log but what it cannot read, and the third is away. How often it asks for a checkpoint, once it is told
- * of one at that op.
+ * Its primary has all of the log but what it cannot read, and the third is away. How often it asks for a checkpoint,
+ * once it is told of one at that op.
  */
 function asksForCheckpoint(op: number, isHeard = true): number {
   const node = replicaOfThree({ self: 0, durable: { view: 1 } });

@@ -7,8 +7,8 @@ import { TestCheckpoints } from './test-checkpoints.ts';
 
 // Waits that would otherwise never end, and work that is no longer needed.
 
-// Replica 2 is down. Replica 0 fetched a checkpoint at op 1 from it before: it acknowledges what lies above, and says in its next
-// heartbeat-ok that op 1 is committed.
+// Replica 2 is down. Replica 0 fetched a checkpoint at op 1 from it before: it acknowledges what lies above, and says
+// in its next heartbeat-ok that op 1 is committed.
 test('an op with a quorum of acks commits once a backup reports the op below it as committed', () => {
   const prepares = chain(0, 2);
   const [, two] = prepares as [Prepare, Prepare];

@@ -33,5 +33,7 @@ export const zonesMax = 64;
 /** Maximum characters of a human-readable message. */
 export const messageTextLengthMax = 4096;
 
-/** Committed ops that a replica may have left to apply and still count as caught up: far more than are ever in flight. */
+/**
+ * Committed ops that a replica may have left to apply and still count as caught up: far more than are ever in flight.
+ */
 export const lagOpsMax = 1000;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { mostly, rowCommand, strange, values } from './compact-calls.ts';
 
-// Data commands of every type for `withTables`. Few shapes recur with many values, as in an application. Some are invalid, and some
-// are rejected when applied.
+// Data commands of every type for `withTables`. Few shapes recur with many values, as in an application. Some are
+// invalid, and some are rejected when applied.
 
 const small = mostly(fc.integer({ min: -1, max: 2 }), strange);
 const word = mostly(fc.constantFrom('a', 'b', 'é😀', null), strange);

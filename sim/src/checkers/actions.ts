@@ -10,7 +10,10 @@ import type { Ledger } from './ledger.ts';
 /** A primary that commits nothing for this long has lost its leases, and has had a second to notice. */
 const waitUsMax = actionLeaseMs * 1000 + 1_000_000;
 
-/** An attempt that outlives its lease must not go on beside the next one. Its primary has to abort it, unless that is paused. */
+/**
+ * An attempt that outlives its lease must not go on beside the next one. Its primary has to abort it, unless that is
+ * paused.
+ */
 function overlaps(fail: Fail): (replica: number, line: LogLine) => void {
   const latest = new Map<unknown, number>();
   const waitedUs = new Map<string, number>();
@@ -26,9 +29,9 @@ function overlaps(fail: Fail): (replica: number, line: LogLine) => void {
 }
 
 /**
- * An attempt runs only for an action whose mutation has committed, with that action's input. In the end, every such action has
- * succeeded, or has failed as often as it may and is listed as failed. The checker knows only the mutations' results and what the
- * ports saw.
+ * An attempt runs only for an action whose mutation has committed, with that action's input. In the end, every such
+ * action has succeeded, or has failed as often as it may and is listed as failed. The checker knows only the mutations'
+ * results and what the ports saw.
  */
 export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const committed = new Map<unknown, Started & { readonly tenantId: number }>();

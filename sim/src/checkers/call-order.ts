@@ -4,8 +4,8 @@ import type { Checker, Fail, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 
 /**
- * The calls of one SDK session commit in the order issued, and a linearizable read sees those issued before it. This covers every
- * workload. A mutation keeps its place only if it was issued while protocol version 4 was in force.
+ * The calls of one SDK session commit in the order issued, and a linearizable read sees those issued before it. This
+ * covers every workload. A mutation keeps its place only if it was issued while protocol version 4 was in force.
  */
 export function callOrder({ nowUs }: Pick<World, 'nowUs'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   let orderedFromUs = Number.POSITIVE_INFINITY;

@@ -235,7 +235,10 @@ export interface Checker {
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly liveEvent?: (client: number, event: LiveEvent) => void;
-  /** What clients have yet to receive from a cluster that has converged. The run waits for it, and fails if it does not come. */
+  /**
+   * What clients have yet to receive from a cluster that has converged. The run waits for it, and fails if it does not
+   * come.
+   */
   readonly awaited?: () => readonly Awaited[];
   readonly ended?: (ending: Ending) => void;
 }

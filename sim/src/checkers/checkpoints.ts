@@ -16,7 +16,10 @@ const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.to
 
 export const checkpointFileOf = (op: number): string => `checkpoint-${`${op}`.padStart(16, '0')}.ckp`;
 
-/** The root segment that a checkpoint file names. Null if the file is absent or holds the whole state, or the name is damaged. */
+/**
+ * The root segment that a checkpoint file names. Null if the file is absent or holds the whole state, or the name is
+ * damaged.
+ */
 export function rootIn({ storage, archive }: World, replica: number, file: string): Checksum | null {
   const head = storage(replica).bytesAt(file, blockBytes, 4 + hashBytes);
   const root = head === undefined ? null : rootOfContent(head);

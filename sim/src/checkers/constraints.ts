@@ -42,7 +42,10 @@ function brokenRule({ columns, checks }: Listed, row: Row): string | undefined {
   return check === undefined ? column && `the rules of column ${column.name}` : `check ${check}`;
 }
 
-/** The rows according to the changes that the kernel has reported. An alteration reports none, so it must keep every value. */
+/**
+ * The rows according to the changes that the kernel has reported. An alteration reports none, so it must keep every
+ * value.
+ */
 class ReportedRows {
   position = 0;
   private readonly tables = new Map<string, Map<unknown, Row>>(orderTables.map((table) => [table, new Map()]));
@@ -78,8 +81,9 @@ class ReportedRows {
 }
 
 /**
- * After every request and in every restored state, each row satisfies the constraints that `$tables` lists, and each reference
- * leads to a row. The rows are tested here, without the kernel's code for either. An alteration loses no write and changes no value.
+ * After every request and in every restored state, each row satisfies the constraints that `$tables` lists, and each
+ * reference leads to a row. The rows are tested here, without the kernel's code for either. An alteration loses no
+ * write and changes no value.
  */
 export function constraints(
   { flips }: Pick<World, 'flips'>,

@@ -57,8 +57,8 @@ interface Pending {
 const byDueTime = (a: Pending, b: Pending): number => a.dueAt - b.dueAt || (a.command.timer < b.command.timer ? -1 : 1);
 
 /**
- * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. A rejected one
- * sends nothing, and is kept and counted as failed. None is pending when the cluster is idle.
+ * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. A rejected
+ * one sends nothing, and is kept and counted as failed. None is pending when the cluster is idle.
  */
 export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const pending = new Map<string, Pending>();

@@ -69,8 +69,8 @@ export interface LogFileRecord {
 }
 
 /**
- * Calls `visit` for each record in a write to a log file whose frame names the location it is written to. The records hold
- * copies, because the log reuses `bytes` once the write has completed.
+ * Calls `visit` for each record in a write to a log file whose frame names the location it is written to. The records
+ * hold copies, because the log reuses `bytes` once the write has completed.
  */
 export function eachRecord(
   file: string,

@@ -11,7 +11,9 @@ export interface Model<Value> {
   readonly compare: (value: Value, state: KernelState, replica: number) => void;
 }
 
-/** Runs a model over the ledger. Compares it with each state that a replica reaches by a request that has concerned it. */
+/**
+ * Runs a model over the ledger. Compares it with each state that a replica reaches by a request that has concerned it.
+ */
 export function followModel<Value>(
   { flips }: Pick<World, 'flips'>,
   ledger: LedgerView,

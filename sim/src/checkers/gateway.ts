@@ -15,8 +15,8 @@ function notedIn([row]: readonly Row[]): Noted | undefined {
 }
 
 /**
- * Calls through a gateway run as their real callers and commit once, and each caller learns its own outcome. The checkers of
- * requests, replies, sessions and read confirmation see every delivery too.
+ * Calls through a gateway run as their real callers and commit once, and each caller learns its own outcome. The
+ * checkers of requests, replies, sessions and read confirmation see every delivery too.
  */
 export function gateway(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   /** The positions at which mutations have committed: by tenant, and by the id of their note. */

@@ -1,7 +1,9 @@
 import type { PrepareHeader } from '@kimberlite/base';
 import type { Checker, Fail } from './checker.ts';
 
-/** The ops that an archiver receives form one hash chain, and a replica refuses one only if it had reason to lose it. */
+/**
+ * The ops that an archiver receives form one hash chain, and a replica refuses one only if it had reason to lose it.
+ */
 export class HeldLog {
   readonly checker: Checker;
   private readonly fail: Fail;

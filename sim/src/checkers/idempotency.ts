@@ -42,15 +42,18 @@ function isOwn(outcome: Outcome, entry: LedgerEntry, position: number): boolean 
   return !outcome.isReplay && outcome.position === position && outcome.op === op && outcome.timestamp === timestamp;
 }
 
-/** A command that is chained to one that met a shared limit is rejected too, before its key is looked up. Its client resends it. */
+/**
+ * A command that is chained to one that met a shared limit is rejected too, before its key is looked up. Its client
+ * resends it.
+ */
 const isHeldBack = ({ outcomes }: LedgerEntry, index: number): boolean =>
   [outcomes[index - 1], outcomes[index]].every((outcome) => outcome?.ok === false && isCrowdedOut(outcome.error));
 
 /**
  * Each idempotency key takes effect once per tenant, across clients and restarts. Repeating a command returns the first
  * outcome with `isReplay` set, and a different command with the same key gets DuplicateIdempotencyId. No other command
- * gets either result. An outcome that is not a replay reports its own position, op and timestamp. A key with `retryRejected`
- * remembers only a success.
+ * gets either result. An outcome that is not a replay reports its own position, op and timestamp. A key with
+ * `retryRejected` remembers only a success.
  */
 export function idempotency(ledger: LedgerView, fail: Fail): Checker {
   const windows = new Map<string, Map<string, Remembered>>();

@@ -51,8 +51,8 @@ import { simTenant } from '../workloads/workload.ts';
  * Creates every checker. There is deliberately no switch to disable one (pitfall 44). Some also keep the records that
  * the others query: all prepares, the committed ops, the executions and the requests.
  *
- * The models of the workloads expect a tenant's whole history in this cluster's log. If tenants move, `acrossMoves` creates
- * them instead.
+ * The models of the workloads expect a tenant's whole history in this cluster's log. If tenants move, `acrossMoves`
+ * creates them instead.
  */
 export function createCheckers(
   world: World,

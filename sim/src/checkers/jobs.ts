@@ -87,8 +87,8 @@ const verdictOf = (outcome: Outcome | undefined): unknown =>
   outcome?.ok === false ? outcome.error.code : outcome?.result;
 
 /**
- * Every command about jobs has the outcome that a plain model gives it: ids rise and are not reused, a job is claimed once, and
- * returned rows are the written ones. Protocol version 1 rejects them all.
+ * Every command about jobs has the outcome that a plain model gives it: ids rise and are not reused, a job is claimed
+ * once, and returned rows are the written ones. Protocol version 1 rejects them all.
  */
 export function jobs(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const queue = new Queue();

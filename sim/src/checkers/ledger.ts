@@ -54,7 +54,10 @@ const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   a.client === b.client &&
   bytesEqual(a.body, b.body);
 
-/** The reply that all replicas agree on. Under an older version, the primary rewords its own for commands of a newer one. */
+/**
+ * The reply that all replicas agree on. Under an older version, the primary rewords its own for commands of a newer
+ * one.
+ */
 export function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8Array {
   if (storedReply === undefined || request.version === protocolVersion) return reply;
   return request.version === firstVersion ? storedReply : (restoreReply?.(storedReply) ?? storedReply);

@@ -141,8 +141,8 @@ class Shown<State> {
 /**
  * Compares one tenant's live queries with a model.
  *
- * - After each round, every live query of the client shows the model's result at the round's position, whether or not the round
- *   has a result for it. So a change that a query fails to follow is found at the next round.
+ * - After each round, every live query of the client shows the model's result at the round's position, whether or not
+ *   the round has a result for it. So a change that a query fails to follow is found at the next round.
  * - Positions never decrease, and the first is not before the writes that were acknowledged when the query started.
  * - A client's write resolves only when its live queries include it, or when it has waited for the stated time.
  * - In the end every live query is current, also one that has shown an error.

@@ -4,8 +4,8 @@ import type { Checker, Fail } from './checker.ts';
 import type { Groups } from './groups.ts';
 
 /**
- * A view starts with the do_view_changes of all voters, or of a quorum that has forgotten nothing (pitfall 64d). No replica reports
- * an old copy or a conflict that does not exist (pitfall 64e).
+ * A view starts with the do_view_changes of all voters, or of a quorum that has forgotten nothing (pitfall 64d). No
+ * replica reports an old copy or a conflict that does not exist (pitfall 64e).
  */
 export function oldCopies(groups: Groups, fail: Fail): Checker {
   const rolledBack = new Set<number>();
@@ -48,7 +48,8 @@ export function oldCopies(groups: Groups, fail: Fail): Checker {
       if (code === 'log-conflict' || (code === 'old-copy' && !rolledBack.has(replica)))
         falseAlarm ??= `replica ${replica} wrongly reports that ${message}`;
     },
-    // Fail only at the end. Another bug may have caused a real conflict, and its own checker should report first, because it names the cause.
+    // Fail only at the end. Another bug may have caused a real conflict, and its own checker should report first,
+    // because it names the cause.
     ended: ({ replicas }) => {
       if (falseAlarm !== undefined && replicas.length > 0) fail('old-copies', falseAlarm);
     },

@@ -70,7 +70,10 @@ export function write(items: Map<number, Item>, step: WriteStep, value: number):
   return [cellsOf(item)];
 }
 
-/** The first time after `timestamp` at which a repeating timer is due. `from` is an earlier due time, or when it was set. */
+/**
+ * The first time after `timestamp` at which a repeating timer is due. `from` is an earlier due time, or when it was
+ * set.
+ */
 export function nextDueAt({ timing, ms }: ScheduleStep, from: number, timestamp: number): number {
   const [start, everyUs] = timing === 'cron' ? [0, 1_000_000] : [from, ms * 1000];
   return start + (Math.floor((timestamp - start) / everyUs) + 1) * everyUs;

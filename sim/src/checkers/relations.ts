@@ -70,8 +70,9 @@ const cellsOf = (table: string, row: Readonly<Record<string, unknown>>): Cells =
 /**
  * Compares the related tables with a model that has no indexes, history or forks.
  *
- * - `relations`: each write has the model's outcome. Afterwards the tables have the model's rows, with their versions and expiry
- *   times, and so does a copy that is kept from the reported changes alone. Schema changes and checkpoints change no row.
+ * - `relations`: each write has the model's outcome. Afterwards the tables have the model's rows, with their versions
+ *   and expiry times, and so does a copy that is kept from the reported changes alone. Schema changes and checkpoints
+ *   change no row.
  * - `serializability`: a mutation has seen what the model sees at its position, including its own writes and cascades.
  * - `queries`: a query, also of the past, and a query function have the model's result.
  */

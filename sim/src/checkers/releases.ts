@@ -8,7 +8,10 @@ import type { Readable } from './reference.ts';
 
 type Rows = ReadonlyMap<string, { readonly hex: string; readonly version: number }>;
 
-/** A StoreRelease takes effect exactly if it names the current version of `head`, and replicas store the bytes that it has put. */
+/**
+ * A StoreRelease takes effect exactly if it names the current version of `head`, and replicas store the bytes that it
+ * has put.
+ */
 export function releases(world: Pick<World, 'flips'>, ledger: LedgerView, fail: Fail, readable: Readable): Checker {
   return followModel<Rows>(world, ledger, readable, {
     name: 'releases',

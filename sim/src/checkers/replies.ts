@@ -29,7 +29,9 @@ function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boole
   return sent.ok && withoutMessages(sent.value) === withoutMessages(outcomes);
 }
 
-/** Whether the reply differs only in the details of rejections that name no tenant, which any tenant's deletion erases. */
+/**
+ * Whether the reply differs only in the details of rejections that name no tenant, which any tenant's deletion erases.
+ */
 export function isErased({ outcomes }: Pick<LedgerEntry, 'outcomes'>, body: Uint8Array): boolean {
   const sent = decodeOutcomes(body);
   const lasting = (each: Outcome): unknown =>

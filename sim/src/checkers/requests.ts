@@ -57,8 +57,8 @@ class SessionModel {
   }
 
   /**
-   * Evicts the least recently used session, of a visitor if there is one. A simulated run never reaches the byte limit on stored
-   * outcomes, or the limit on the sessions of visitors.
+   * Evicts the least recently used session, of a visitor if there is one. A simulated run never reaches the byte limit
+   * on stored outcomes, or the limit on the sessions of visitors.
    */
   private evict(): void {
     let victim: LoggedSession | null = null;

@@ -4,16 +4,21 @@ import { isPack } from '../environment/stored-packs.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { checkpointFileOf, isCheckpointDurable, rootIn } from './checkpoints.ts';
 
-/** The bound in docs/internals/storage.md: 1.5 times the needed bytes, a quarter of a pack, and 1/16 until the next round. */
+/**
+ * The bound in docs/internals/storage.md: 1.5 times the needed bytes, a quarter of a pack, and 1/16 until the next
+ * round.
+ */
 const packsBytesMax = (neededBytes: number): number => ((1.5 * neededBytes + geometry.segmentBytes / 16) * 17) / 16;
 /** A segment's frame and index entry, and the trailer of a pack that holds nothing else. */
 const overheadBytes = 60;
-/** The last round of reclaiming has seen the checkpoints of one of this many superblocks. None runs right after a boot. */
+/**
+ * The last round of reclaiming has seen the checkpoints of one of this many superblocks. None runs right after a boot.
+ */
 const recentMax = 4;
 
 /**
- * Every segment of a checkpoint that the superblock names is durable, unless a fault took it. In the end, the packs are within
- * their bound.
+ * Every segment of a checkpoint that the superblock names is durable, unless a fault took it. In the end, the packs are
+ * within their bound.
  */
 export function segments(world: World, fail: Fail): Checker {
   /** By replica and newest checkpoint in this boot: the roots of the checkpoint files at that time. */
@@ -53,7 +58,8 @@ export function segments(world: World, fail: Fail): Checker {
       const root = rootIn(world, replica, checkpointFileOf(op));
       for (const name of root === null ? [] : world.archive.namesUnder(root)) {
         if (durable.has(name) || packs.mayLack(name)) continue;
-        // State sync replaces a diverged checkpoint's file with another of that op, which the superblock names only later.
+        // State sync replaces a diverged checkpoint's file with another of that op, which the superblock names only
+        // later.
         if (!isCheckpointDurable(world.storage(replica), checkpoint, world.hasher)) break;
         const when = removed === undefined ? '' : ` once it removes ${removed}`;
         return fail(

@@ -208,7 +208,10 @@ class Serializability {
     this.update(tenantId, { timers: new Map(timers).set(timer, failed) });
   }
 
-  /** Checks that each timer that waits for a retry is still pending with its due time. A check at the end of the run would be too late, because most timers are replaced by then. */
+  /**
+   * Checks that each timer that waits for a retry is still pending with its due time. A check at the end of the run
+   * would be too late, because most timers are replaced by then.
+   */
   onState(state: KernelState): void {
     if (state.position !== this.states.end) return;
     for (const [tenantId, { timers }] of this.tenants) {
@@ -263,11 +266,12 @@ class Serializability {
 /**
  * Mutations, timers that call one, and transactions that read are strictly serializable in position order.
  *
- * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes and messages.
+ * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes and
+ *   messages.
  * - A rejected call, a query function and a read-only transaction match the model at the position that they report.
  * - No call takes effect before a position that was acknowledged when it began.
- * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`, and one
- *   that is not retried after its mutation was missing or terminated as `timers`.
+ * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`, and
+ *   one that is not retried after its mutation was missing or terminated as `timers`.
  */
 export function serializability(
   { flips }: Pick<World, 'flips'>,

@@ -17,7 +17,9 @@ function revokedBy(command: ClientCommand): { subject?: string; at?: number; ses
   return command.type === 'Transaction' && command.result !== undefined ? JSON.parse(command.result) : {};
 }
 
-/** From the position of a sign-out on, exactly the tokens that it covers are revoked. A rejected mutation revokes none. */
+/**
+ * From the position of a sign-out on, exactly the tokens that it covers are revoked. A rejected mutation revokes none.
+ */
 export function signOuts(world: Pick<World, 'flips'>, ledger: LedgerView, fail: Fail, readable: Readable): Checker {
   // These last for the whole run, as a connection's token does, so the kernel remembers when it has found them valid.
   const sessionTokens = sessions.map((session) => ({ ...anyToken, session }));

@@ -1,6 +1,7 @@
 import { stockColumns } from '../workloads/stock-commands.ts';
 
-// The stock table as a plain list without indexes, written from the reference documentation. It shares no code with the kernel.
+// The stock table as a plain list without indexes, written from the reference documentation. It shares no code with the
+// kernel.
 
 type Cell = number | string | null;
 export type Fields = Readonly<Record<string, unknown>>;

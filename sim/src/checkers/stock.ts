@@ -39,8 +39,8 @@ function changesAt({ effects }: LedgerEntry, position: number): readonly Change[
 /**
  * Compares the stock table with a model that has no indexes and prepares nothing.
  *
- * - `writes`: each command in the log has the model's outcome and changes. The command as its client gave it has the same
- *   ones, so a wrong encoding cannot hide behind the matching decoding.
+ * - `writes`: each command in the log has the model's outcome and changes. The command as its client gave it has the
+ *   same ones, so a wrong encoding cannot hide behind the matching decoding.
  * - `queries`: an answer of any level has the model's rows at the position that it reports.
  * - `at-least`: that position is not before the requested one.
  */

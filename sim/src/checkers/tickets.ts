@@ -156,8 +156,8 @@ class TicketModel implements LiveModel<Board> {
 /**
  * Compares the tickets with a model that follows the log.
  *
- * - `tickets`: a generated id is one more than the highest that its table has held, so a failed or repeated run uses none. Generated
- *   uuids rise. The replicas store the values that a mutation has returned.
+ * - `tickets`: a generated id is one more than the highest that its table has held, so a failed or repeated run uses
+ *   none. Generated uuids rise. The replicas store the values that a mutation has returned.
  * - `live-queries`: results follow each schema change at its position, and each new module by the next position.
  */
 export function tickets(

@@ -1,4 +1,7 @@
-/** A value for each position up to `end`. Positions jump when a tenant arrives, and the value before a jump holds across it. */
+/**
+ * A value for each position up to `end`. Positions jump when a tenant arrives, and the value before a jump holds across
+ * it.
+ */
 export class Timeline<Value> {
   /** The highest position that has a value. */
   end = 0;

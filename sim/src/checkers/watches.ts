@@ -17,7 +17,8 @@ const isInFilter = (row: Row | null): boolean => String(row?.['value']).startsWi
 
 /**
  * A watcher receives every committed change once, in log order, and nothing else, whichever replicas serve it. It has
- * every change up to each position that is reported as complete. A filter selects the changes of rows that match before or after.
+ * every change up to each position that is reported as complete. A filter selects the changes of rows that match before
+ * or after.
  */
 export function watches(ledger: LedgerView, tenantId: number, fail: Fail): Checker {
   const due = { changes: [] as Due[], filtered: [] as Due[] };

@@ -155,7 +155,9 @@ export class ClientLinks {
     this.toClient(connection, () => this.endAtClient(connection));
   }
 
-  /** Ends the connections of a node that went down. If `silent`, clients notice only by timeout, as after power loss. */
+  /**
+   * Ends the connections of a node that went down. If `silent`, clients notice only by timeout, as after power loss.
+   */
   nodeDown(node: number, silent: boolean): void {
     for (const connection of this.connections.values()) {
       if (connection.node !== node || connection.state !== 'open') continue;

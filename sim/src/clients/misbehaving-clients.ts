@@ -23,7 +23,10 @@ export interface RudeSetup {
   readonly struck: () => void;
 }
 
-/** The client number of misbehaving clients. It differs from those of the workload's clients, whose connections faults cut or stall. */
+/**
+ * The client number of misbehaving clients. It differs from those of the workload's clients, whose connections faults
+ * cut or stall.
+ */
 export const rudeClientNumber = 1000;
 const noRow = 1_000_000_000;
 /** A session number that no op of a run has. */
@@ -40,7 +43,9 @@ interface Request {
 const harmless = (row: number): Uint8Array =>
   encodeCommands([{ type: 'Delete', tenantId: simTenant, table: 'rows', key: { id: noRow + row } }]);
 
-/** A single connection that sends hello, registers, and then sends arbitrary messages in the oldest protocol version. */
+/**
+ * A single connection that sends hello, registers, and then sends arbitrary messages in the oldest protocol version.
+ */
 class RawClient {
   session = 0;
   private readonly cluster: Cluster;

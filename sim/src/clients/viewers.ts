@@ -7,7 +7,10 @@ export const viewerClient = 4_000;
 /** The id that handlers see for a client. */
 export const callerIdOf = (client: number): string => (client === viewerClient ? 'viewer' : 'anonymous');
 
-/** The viewer has the rights of a client without a token, so only its identity keeps their live queries from sharing a run. */
+/**
+ * The viewer has the rights of a client without a token, so only its identity keeps their live queries from sharing a
+ * run.
+ */
 export function credentialsOf(client: number): Credentials | undefined {
   if (client !== viewerClient) return undefined;
   const grant = { role: 'admin', tenantId: 'all', tables: null } as const;

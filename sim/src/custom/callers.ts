@@ -9,7 +9,10 @@ const giveUpUs = 3_000_000;
 /** Makes one call. `done` takes its position if the application's code ran for it, and null otherwise. */
 export type MakeCall = (client: SdkClient, index: number, done: (position: number | null) => void) => void;
 
-/** Clients that make an application's calls through the SDK's session. Each makes one at a time, so a request holds one command. */
+/**
+ * Clients that make an application's calls through the SDK's session. Each makes one at a time, so a request holds one
+ * command.
+ */
 export class Callers {
   readonly history = { acknowledged: 0, lastPosition: 0 };
   isRunning = true;

@@ -8,7 +8,9 @@ import type { Scheduler } from './scheduler.ts';
 export const attemptBegan = 'an attempt began';
 export const attemptEnded = 'an attempt ended';
 export const attemptWaits = 'an attempt waits';
-/** The interval of `attemptWaits`. A paused machine logs none, so their number measures the time in which it could act. */
+/**
+ * The interval of `attemptWaits`. A paused machine logs none, so their number measures the time in which it could act.
+ */
 export const waitUs = 100_000;
 
 const ends: readonly ActionEnd[] = [
@@ -55,7 +57,8 @@ export function simulatedActions(
       const isRunning = (): boolean => machine.incarnation === incarnation && running.has(attempt);
       const finish = (): void => {
         if (!isRunning()) return;
-        // The `charge` action ends only when the log's head has committed, like a handler that calls a mutation. On an isolated primary it therefore outlives its lease.
+        // The `charge` action ends only when the log's head has committed, like a handler that calls a mutation. On an
+        // isolated primary it therefore outlives its lease.
         const { head = 0, commit = 0 } = machine.host?.inspect() ?? {};
         if (attempt.name === 'charge' && commit < (awaitedOp ??= head)) {
           logger.write('debug', attemptWaits, { ...attempt });

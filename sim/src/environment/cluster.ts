@@ -102,7 +102,9 @@ export interface ClusterSetup {
   readonly attemptCalls?: AttemptCalls | undefined;
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
-  /** Makes this the second cluster of a run. It shares the first one's time and trace, and reports its failures there. */
+  /**
+   * Makes this the second cluster of a run. It shares the first one's time and trace, and reports its failures there.
+   */
   readonly beside?: Cluster;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
 }
@@ -175,7 +177,8 @@ export class Cluster {
     this.archive = new SegmentArchive(this.hasher);
     const { startVersion, upgradesVia = [] } = setup.options;
     const drawn = setup.upgrades === true ? drawUpgradePath(this.scheduler.random('releases')) : [];
-    // A run with small caches gets at most one upgrade. Caches matter only in the newest version, which few runs would reach through several.
+    // A run with small caches gets at most one upgrade. Caches matter only in the newest version, which few runs would
+    // reach through several.
     const path = setup.cachesBytes === undefined ? drawn : drawn.slice(0, 1);
     this.releases = new Releases(startVersion === undefined ? path : [startVersion, ...upgradesVia]);
     this.codec = createCodec({ hasher: this.hasher });
@@ -380,7 +383,9 @@ export class Cluster {
     machine.crash();
   }
 
-  /** Takes a snapshot of a machine's disk. The result crashes the machine, and puts the snapshot in place of its disk. */
+  /**
+   * Takes a snapshot of a machine's disk. The result crashes the machine, and puts the snapshot in place of its disk.
+   */
   copyDisk(index: number): () => void {
     const machine = this.machineFor(index);
     const { storage, logHistory } = machine;

@@ -13,7 +13,10 @@ import { randomLatencyUs } from './network.ts';
 /** A link that is cut or clogged retransmits at this interval, and closes after this long. */
 const retransmitUs = 50_000;
 const silenceUs = 5_000_000;
-/** While there are faults, a delivery may wait in the serving node's queue, or its link may close. It can still arrive after that. */
+/**
+ * While there are faults, a delivery may wait in the serving node's queue, or its link may close. It can still arrive
+ * after that.
+ */
 const mishaps = { lateRate: 0.1, closeRate: 0.05, usMax: 100_000 } as const;
 
 /** One boot of a machine. */

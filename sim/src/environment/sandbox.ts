@@ -32,7 +32,10 @@ export class SimSandbox implements Sandbox {
     return this.elapsedMs;
   };
 
-  /** The runner catches what a handler throws. It reads the clock next, which throws again, so the termination gets through. */
+  /**
+   * The runner catches what a handler throws. It reads the clock next, which throws again, so the termination gets
+   * through.
+   */
   mayTerminate(): void {
     const { terminationRate, isCalm } = this.faults;
     if (this.phase === 'running' && isCalm?.() !== true && randomChance(this.random, terminationRate))

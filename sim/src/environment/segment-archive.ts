@@ -70,7 +70,9 @@ export class SegmentArchive implements SegmentSource {
     return opened.value;
   }
 
-  /** Records what a replica's machine stores. Unless `isRunning`, the reader is the simulator, and the archive answers. */
+  /**
+   * Records what a replica's machine stores. Unless `isRunning`, the reader is the simulator, and the archive answers.
+   */
   watch(machine: StateMachine<KernelState>, isRunning: () => boolean): StateMachine<KernelState> {
     const { segmented } = machine;
     if (segmented === undefined) return machine;

@@ -100,7 +100,10 @@ function renumberFlush(r: Subject): void {
     r.superblock.flushing = { ...r.superblock.flushing, sequence: r.superblock.flushSequence };
 }
 
-/** Every field of a replica, and why it is in the encoding or need not be. A new field does not compile until it is here. */
+/**
+ * Every field of a replica, and why it is in the encoding or need not be. A new field does not compile until it is
+ * here.
+ */
 const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   cluster: same('one cluster'),
   self: state,

@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Spill } from '../index.ts';
 
-/** Stores blocks in a temporary directory, which `close` removes. It is created on the first write: most explorations fit in memory. */
+/**
+ * Stores blocks in a temporary directory, which `close` removes. It is created on the first write: most explorations
+ * fit in memory.
+ */
 export function blockFiles(): Spill & { readonly close: () => void } {
   let directory: string | null = null;
   const path = (name: string, block: number): string => {

@@ -5,8 +5,9 @@ import type * as FastCheck from 'fast-check';
 import type { InputSources } from '../custom/run-functions.ts';
 import { randomUuid } from '../random.ts';
 
-// Random text would never name an existing row, so most values come from the tables: from a column with the field's name, or else
-// from a key. The rest come from small sets, so that calls collide. The caller checks each input against the schema.
+// Random text would never name an existing row, so most values come from the tables: from a column with the field's
+// name, or else from a key. The rest come from small sets, so that calls collide. The caller checks each input against
+// the schema.
 
 type Schema = z.core.$ZodType;
 

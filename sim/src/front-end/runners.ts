@@ -7,8 +7,8 @@ import { type CampaignOptions, lostRun, type Runner, type RunReport } from '../i
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
 
 /**
- * Simulated disks are arrays outside the heap, and V8 runs a full collection after every 64 MB of those. Counting them as heap
- * makes a run a seventh cheaper. This was measured only on Node 24's V8; older versions lack the flag.
+ * Simulated disks are arrays outside the heap, and V8 runs a full collection after every 64 MB of those. Counting them
+ * as heap makes a run a seventh cheaper. This was measured only on Node 24's V8; older versions lack the flag.
  */
 function countArraysAsHeap(): void {
   if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');

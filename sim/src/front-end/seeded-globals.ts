@@ -42,7 +42,9 @@ function clocks(): Replacement[] {
   ];
 }
 
-/** Runs `work` with the platform's randomness and clocks replaced by `seeded`, so that handlers depend only on the seed. */
+/**
+ * Runs `work` with the platform's randomness and clocks replaced by `seeded`, so that handlers depend only on the seed.
+ */
 export async function withSeededGlobals<T>(work: () => Promise<T>): Promise<T> {
   const restores = [...randomness(), ...clocks()].map(([owner, name, value]) => {
     const original = Object.getOwnPropertyDescriptor(owner, name);

@@ -52,7 +52,10 @@ function modelsOf(ledger: TenantLedger, world: World, fail: Fail): readonly Chec
   ];
 }
 
-/** Passes to a model only what concerns its tenant. Clients report to the first cluster, where every tenant ends the run. */
+/**
+ * Passes to a model only what concerns its tenant. Clients report to the first cluster, where every tenant ends the
+ * run.
+ */
 function atSite(site: number, ledger: TenantLedger, model: Checker): Checker {
   const { tenantId } = ledger;
   return {

@@ -41,7 +41,10 @@ export class MoverLinks {
     });
   }
 
-  /** Sends commands one at a time. The simulated movers share a session, which would otherwise batch their steps into one request. */
+  /**
+   * Sends commands one at a time. The simulated movers share a session, which would otherwise batch their steps into
+   * one request.
+   */
   command(command: CommandInput, answered: Answered): void {
     if (this.commands.push([command, answered]) === 1) this.submit(command, answered);
   }

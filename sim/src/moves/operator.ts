@@ -35,14 +35,20 @@ const moversMax = 3;
 /** A fence that ends too soon lets writes pass between the last part and the release. */
 const shortFence = { rate: 0.3, ms: [1, 10, 100] } as const;
 const abortRate = 0.25;
-/** Makes mishaps rarer while copying. That stage takes most of a move's steps, and would otherwise get most of its mishaps. */
+/**
+ * Makes mishaps rarer while copying. That stage takes most of a move's steps, and would otherwise get most of its
+ * mishaps.
+ */
 const copyingMishapFactor = 0.05;
 const unfinishedPhases: ReadonlySet<unknown> = new Set(['leaving', 'released', 'arriving']);
 
 const isCopying = (request: MoveRequest): boolean =>
   request.type === 'command' ? ['store', 'confirm'].includes(request.command.step) : request.type !== 'record';
 
-/** Moves one tenant there and back with the shipped mover, which it kills, resumes, duplicates and aborts. It also freezes it. */
+/**
+ * Moves one tenant there and back with the shipped mover, which it kills, resumes, duplicates and aborts. It also
+ * freezes it.
+ */
 export class Operator {
   lastNote = '';
   private readonly options: OperatorOptions;

@@ -34,8 +34,8 @@ function contentsOf(state: KernelState | undefined, tenantId: number): ReadonlyM
 }
 
 /**
- * One tenant's history: the entries of the cluster that owned it at the time, with the commands of other tenants hidden. The
- * models of the workloads read it as if the tenant had never moved. It is also the `moves` checker:
+ * One tenant's history: the entries of the cluster that owned it at the time, with the commands of other tenants
+ * hidden. The models of the workloads read it as if the tenant had never moved. It is also the `moves` checker:
  *
  * - Only the owner accepts the tenant's commands or runs its timers. Between release and activation there is no owner.
  * - A copy is activated only while the tenant is released for it, and holds what the source held.

@@ -182,7 +182,9 @@ export type FaultAction =
       readonly call: 'write' | 'remove';
       readonly keeps: 'some' | 'nothing' | 'everything';
     } & Outage)
-  /** A backup loses the acknowledged end of its log and gets an old start_view; then its primary is down for `forUs`. */
+  /**
+   * A backup loses the acknowledged end of its log and gets an old start_view; then its primary is down for `forUs`.
+   */
   | { readonly atUs: number; readonly kind: 'lose-head'; readonly replica: number; readonly forUs: number }
   /** The machine and its disk are lost permanently. An operator replaces it with an empty one. */
   | { readonly atUs: number; readonly kind: 'lose-machine'; readonly replica: number }

@@ -43,7 +43,10 @@ const stopWithinUs = 8_000_000;
 /** How far apart a primary's notice to its clients, its transfer and its stop can be. */
 const handoverStepUsMax = 50_000;
 
-/** Stops a node gracefully. A primary first announces its successor, and half of the time also transfers its role. These choices are derived from `forUs`, so the action needs no further fields. */
+/**
+ * Stops a node gracefully. A primary first announces its successor, and half of the time also transfers its role. These
+ * choices are derived from `forUs`, so the action needs no further fields.
+ */
 function handOverAndStop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
   const machine = world.cluster.machines[replica];
   const stepUs = forUs % handoverStepUsMax;

@@ -70,7 +70,9 @@ export class FaultDraws {
     return this.plan.faults.filter(isAmbient).flatMap((kind) => this.strike(kind, 0));
   }
 
-  /** Draws one fault of this kind and its accompanying actions, which may be due later. Empty if none is possible now. */
+  /**
+   * Draws one fault of this kind and its accompanying actions, which may be due later. Empty if none is possible now.
+   */
   strike(kind: FaultKind, atUs: number): readonly FaultAction[] {
     const { random } = this;
     const forUs = this.durationUs();
@@ -164,7 +166,8 @@ export class FaultDraws {
         return [{ kind, atUs, replica, readUs: randomPick(random, [200, 1_000, 5_000]), forUs: 500_000 + 2 * forUs }];
       case 'rot-segment':
       case 'lose-pack':
-        // If members can change, damage only weak replicas. The replica that has the other copy of a segment may be about to leave.
+        // If members can change, damage only weak replicas. The replica that has the other copy of a segment may be
+        // about to leave.
         return this.plan.faults.includes('change-members')
           ? this.onWeak((weak) => this.damagePacks(kind, atUs, weak, forUs))
           : this.damagePacks(kind, atUs, replica, forUs);

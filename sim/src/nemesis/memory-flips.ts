@@ -90,7 +90,9 @@ export class Flips {
     this.open.set(replica, { ...flip, ...inCheckpoint, isRestored: false });
   }
 
-  /** A pause restarts the detection deadline. A crash cancels it, because the corruption may return from a checkpoint. */
+  /**
+   * A pause restarts the detection deadline. A crash cancels it, because the corruption may return from a checkpoint.
+   */
   powered(replica: number, power: 'off' | 'on' | 'paused', nowUs: number): void {
     const flip = this.open.get(replica);
     if (flip === undefined || flip.sinceUs === null) return;

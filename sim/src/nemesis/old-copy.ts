@@ -2,8 +2,9 @@ import { isInForce } from '@kimberlite/base';
 import type { RunOptions } from '../options.ts';
 import type { Scenario, Stage } from './scenario.ts';
 
-// A replica starts from an old copy of its disk. Random faults cannot do this, because only a copy that a reachable peer can
-// recognise is tolerated. The seed chooses the replica, a failover after the copy, and whether the cluster keeps running.
+// A replica starts from an old copy of its disk. Random faults cannot do this, because only a copy that a reachable
+// peer can recognise is tolerated. The seed chooses the replica, a failover after the copy, and whether the cluster
+// keeps running.
 
 /** The guarantee: within this time, a replica's peers have saved how far it had acknowledged. */
 const markUs = 2_000_000;
@@ -17,7 +18,10 @@ function applies(stage: Stage, replica: number, ops: number): () => boolean {
   return () => (stage.state(replica)?.applied ?? 0) >= op;
 }
 
-/** A minority misses some writes. It then forms a majority with the old copy, while the replicas that have the writes are down. */
+/**
+ * A minority misses some writes. It then forms a majority with the old copy, while the replicas that have the writes
+ * are down.
+ */
 function* outage(stage: Stage, copied: number, rollBack: () => void): Steps {
   const intact = [...stage.othersBehind(copied)];
   const lagging = intact.splice(stage.chance(intact.length / 2), intact.length / 2);

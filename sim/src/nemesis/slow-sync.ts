@@ -2,8 +2,9 @@ import type { Message } from '@kimberlite/vsr';
 import type { RunOptions } from '../options.ts';
 import type { Judge, Scenario, Stage } from './scenario.ts';
 
-// A backup returns after its peers have trimmed their logs, and everything that it fetches is slow while writes continue. It must
-// catch up with one state sync, and the primary must then trim what it held. The checks read only messages.
+// A backup returns after its peers have trimmed their logs, and everything that it fetches is slow while writes
+// continue. It must catch up with one state sync, and the primary must then trim what it held. The checks read only
+// messages.
 
 const checkpointInterval = 8;
 /** How many ops the backup misses. That is more than a peer keeps in memory, so the backup cannot repair its log. */
@@ -85,7 +86,9 @@ const scenario: Scenario = function* (stage) {
   );
 };
 
-/** The options of a run with a slow state sync under writes. It has no other faults, which could require a second sync. */
+/**
+ * The options of a run with a slow state sync under writes. It has no other faults, which could require a second sync.
+ */
 export const slowSyncRun: Required<Pick<RunOptions, 'nodes' | 'faults' | 'seconds' | 'plan' | 'ploy'>> = {
   nodes: 3,
   faults: [],

@@ -10,7 +10,9 @@ import type { RunPlan } from '../plan.ts';
 /** The share of freely planned runs that have an archiver. */
 const runsRate = 0.2;
 const pollUs = 20_000;
-/** The chance that the archiver stops after a poll, and for how long at most. Replicas trim several times in that span. */
+/**
+ * The chance that the archiver stops after a poll, and for how long at most. Replicas trim several times in that span.
+ */
 const outage = { rate: 0.15, usMax: 3_000_000 } as const;
 const batch = { opsMax: 32, bytesMax: 1_048_576 } as const;
 /** The archiver accepts a gap in the log after this many refusals in a row. */
@@ -33,8 +35,8 @@ export function withArchiver(random: RandomState, plan: RunPlan, options: RunOpt
 }
 
 /**
- * Fetches the log from one replica after another, and is stopped now and then. It stands in for `backup --follow` and the
- * admin port, so it calls the hosts directly.
+ * Fetches the log from one replica after another, and is stopped now and then. It stands in for `backup --follow` and
+ * the admin port, so it calls the hosts directly.
  */
 export class Archiver {
   readonly checker: Checker;

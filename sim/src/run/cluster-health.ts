@@ -58,7 +58,9 @@ export class ClusterHealth {
     return isAgreed && (this.cluster.primary?.members.queue.length ?? 0) === 0;
   }
 
-  /** A replica that can only send, such as a fresh replacement, may be in a later view. Its peers will follow it there. */
+  /**
+   * A replica that can only send, such as a fresh replacement, may be in a later view. Its peers will follow it there.
+   */
   private isDeafReplicaAhead(view: number): boolean {
     return this.cluster.states.some((state) => this.isDeaf(state.self) && state.view > view);
   }
@@ -68,8 +70,8 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether every member has reported a newer protocol version, so that an upgrade op is coming. A deaf replica may have
-   * reported just before it broke. That report expires, because the replica answers no heartbeat.
+   * Whether every member has reported a newer protocol version, so that an upgrade op is coming. A deaf replica may
+   * have reported just before it broke. That report expires, because the replica answers no heartbeat.
    */
   private get willUpgrade(): boolean {
     const { group, states, scheduler } = this.cluster;

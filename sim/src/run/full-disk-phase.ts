@@ -6,17 +6,24 @@ import { noFaults } from '../environment/disk.ts';
 import type { Harness } from './harness.ts';
 import { reportStall } from './stall.ts';
 
-// Fills small disks with rows until inserts are refused. Scattered deletes and updates must then all succeed, and make space again.
+// Fills small disks with rows until inserts are refused. Scattered deletes and updates must then all succeed, and make
+// space again.
 
 const target = { tenantId: 100_009, table: 'events' } as const;
 const kinds = 4;
 const text = '.'.repeat(2_000);
 const rowsPerInsert = 100;
-/** The disks count as full after this many refusals in a row. A single refusal can end by itself, when a checkpoint has freed the log. */
+/**
+ * The disks count as full after this many refusals in a row. A single refusal can end by itself, when a checkpoint has
+ * freed the log.
+ */
 const refusalsInARow = 4;
 /** The time allowed for one command: several times what freeing space and a failover take together. */
 const commandSecondsMax = 30;
-/** Hosts read their free space four times a second. At the simulator's speed, a small disk would fill between two readings. */
+/**
+ * Hosts read their free space four times a second. At the simulator's speed, a small disk would fill between two
+ * readings.
+ */
 const insertSeconds = 0.1;
 const crashRate = 0.15;
 /** The index of this phase's client, above those of all other clients. */

@@ -30,7 +30,9 @@ import { Archiver, withArchiver } from './archiver.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
 const busyScrubSeconds = 2;
-/** The most clients with live queries. Two are enough for one client's calls to be run early, together with the other's. */
+/**
+ * The most clients with live queries. Two are enough for one client's calls to be run early, together with the other's.
+ */
 const liveClientsMax = 2;
 
 /** What each watcher and subscriber of a run follows. */
@@ -166,7 +168,10 @@ export class Harness {
     this.fleet = second && checkers ? new Fleet(this, second, checkers) : null;
   }
 
-  /** In runs with the related tables, the first SDK clients have live queries. The tickets have two clients of their own. */
+  /**
+   * In runs with the related tables, the first SDK clients have live queries. The tickets have two clients of their
+   * own.
+   */
   private createLiveClients(connected: Omit<WatchDriverOptions, 'index'>): LiveClient[] {
     const { clients, workload } = this.plan;
     const isRunning = (): boolean => this.workload.running;
@@ -182,7 +187,8 @@ export class Harness {
       .slice(0, liveClientsMax)
       .map((index) => create(index, liveProjects, () => this.workload.projects?.acknowledged ?? null));
     if (workload.ticketRate === undefined) return related;
-    // The index of the first live client. It follows those of the clients, the watchers and the client that reads from any replica.
+    // The index of the first live client. It follows those of the clients, the watchers and the client that reads from
+    // any replica.
     const index = clients.length + feedsOf(this.plan).length + 1;
     const acknowledged = (): number | null => this.workload.tickets.acknowledged;
     return [...related, ...[index, viewerClient].map((each) => create(each, liveTickets, acknowledged))];

@@ -18,8 +18,8 @@ const recoveredCallsMin = 20;
 /** The load continues this long after recovery, and all of it must be answered. */
 const settledSeconds = 0.5;
 /**
- * The time a client may need to reach the recovered cluster. Its connection may have died silently as the faults ended: the
- * SDK detects that after `deadLinkMs`, and reconnects within half a second.
+ * The time a client may need to reach the recovered cluster. Its connection may have died silently as the faults ended:
+ * the SDK detects that after `deadLinkMs`, and reconnects within half a second.
  */
 const reconnectUs = (defaultTiming.deadLinkMs + 500) * 1000;
 /** The longest that a plain client stays with a broken replica that believes it is the primary. */

@@ -7,13 +7,16 @@ import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
 import { submitMutation } from './function-calls.ts';
 import { Setup } from './setup.ts';
 
-// What an application with sign-in sends beside its rows: releases, sign-outs, and payments whose keys remember only a commit.
+// What an application with sign-in sends beside its rows: releases, sign-outs, and payments whose keys remember only a
+// commit.
 
 export const accountTenant = 100_008;
 export const releaseRowNames: readonly string[] = ['head', ...[...'abc'].map((digit) => digit.repeat(32))];
 export const subjects: readonly string[] = ['ada', 'bob', 'eve'];
 export const sessions: readonly string[] = Array.from({ length: 32 }, (_, index) => `session-${index}`);
-/** Starts each idempotency key that is sent with `retryRejected`, so that a checker notices if the log lacks that flag. */
+/**
+ * Starts each idempotency key that is sent with `retryRejected`, so that a checker notices if the log lacks that flag.
+ */
 export const retriedKeyPrefix = 'retried-';
 
 /** How often a payment's key is sent, by any clients. */

@@ -3,7 +3,8 @@ import { Fork, type KernelState, type Parsed, type Recording, runOf } from '@kim
 import type { OpInFlight, ProposedOp, ProposedRequest } from '@kimberlite/vsr';
 import type { KernelStateMachine } from '@kimberlite/wire';
 
-// A stale fork costs only conflicts, which clients retry, so no other checker would notice a primary that keeps one too long.
+// A stale fork costs only conflicts, which clients retry, so no other checker would notice a primary that keeps one too
+// long.
 
 /** Null unless the log will apply the request, and it has nothing but calls. */
 function callsOf(machine: KernelStateMachine, request: ProposedRequest, version: number): Parsed[] | null {

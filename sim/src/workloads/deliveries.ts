@@ -17,7 +17,10 @@ const delayMsMax = 300;
 /** The table exists, so a timer with this write is accepted, and rejected only when it runs. */
 const rejectedWrite = { type: 'Delete', table: 'rows', key: { id: 0 } } as const;
 
-/** Whether a row has yet to expire or a timer or an action to run. Finished timers, failed actions, sign-outs and rows that a reference keeps stay for longer than a run lasts. */
+/**
+ * Whether a row has yet to expire or a timer or an action to run. Finished timers, failed actions, sign-outs and rows
+ * that a reference keeps stay for longer than a run lasts.
+ */
 export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
   const tables = tenantIds.flatMap((tenantId) => {
     const answer = query(state, { tenantId, table: '$timers' });
@@ -34,8 +37,8 @@ export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): b
 }
 
 /**
- * Publishes messages and sets timers, for the `topics` and `timers` checkers. Each scheduled transaction sends its own serial
- * number to the inbox that is named after its timer, which makes every run visible.
+ * Publishes messages and sets timers, for the `topics` and `timers` checkers. Each scheduled transaction sends its own
+ * serial number to the inbox that is named after its timer, which makes every run visible.
  */
 export class Deliveries {
   private readonly tenantId: number;

@@ -2,10 +2,16 @@ import type { CommandInput, KernelError } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
 import { type ClusterClient, type CommandEnd, mustRepeat } from '../clients/cluster-client.ts';
 
-/** A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it starves. */
+/**
+ * A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it
+ * starves.
+ */
 const mutationAttemptsMax = 30;
 
-/** Whether the simulated sandbox or a bad release, and not the call, has caused the error. The call has then changed nothing. */
+/**
+ * Whether the simulated sandbox or a bad release, and not the call, has caused the error. The call has then changed
+ * nothing.
+ */
 export const isPassing = ({ code, message }: Pick<KernelError, 'code' | 'message'>): boolean =>
   code === 'FunctionNotFound' || (code === 'FunctionFailed' && message.includes('terminated'));
 

@@ -18,8 +18,8 @@ const columns = {
 } as const;
 
 /**
- * A job queue that uses the writes of protocol version 2. The `jobs` checker judges the outcomes. The table is created on
- * demand, because a run may begin under version 1, which rejects all of these commands.
+ * A job queue that uses the writes of protocol version 2. The `jobs` checker judges the outcomes. The table is created
+ * on demand, because a run may begin under version 1, which rejects all of these commands.
  */
 export class Jobs {
   private readonly tenantId: number;

@@ -40,7 +40,9 @@ export function onlyPostponed(state: KernelState, tenantId: number, table: strin
   return expiries.length > 0 && expiries.every((expiresAt) => expiresAt > state.timestamp + ttlMsMax * 1000);
 }
 
-/** Writes, expiries and schema changes on related tables, for the `references` and `checks` checkers. Many are rejected. */
+/**
+ * Writes, expiries and schema changes on related tables, for the `references` and `checks` checkers. Many are rejected.
+ */
 export class Orders {
   private readonly tenantId: number;
   private readonly random: RandomState;
@@ -71,7 +73,8 @@ export class Orders {
       }
       done();
     });
-    // Write to the first row of `lines` right after the AlterTable. In a large table, the alteration has then already copied that row, and must update its copy.
+    // Write to the first row of `lines` right after the AlterTable. In a large table, the alteration has then already
+    // copied that row, and must update its copy.
     if (command.type === 'AlterTable' && command.table === 'lines') client.submit(this.writeToFirstLine(), () => {});
   }
 

@@ -46,7 +46,10 @@ import { type KernelState, namedKey } from '@kimberlite/kernel';
 const wrongGroupRate = 0.3;
 /** The share of expansions in those boots that get the rows of the previous one. */
 const laggingRate = 0.3;
-/** The `inlineWorkMax` of half of the boots. A query function is then suspended after each query, as if its tables were large. */
+/**
+ * The `inlineWorkMax` of half of the boots. A query function is then suspended after each query, as if its tables were
+ * large.
+ */
 const oneQueryWork = 1;
 /** The chance of one more bad release in a boot, and when and for how long it is loaded. */
 const badRelease = { rate: 0.6, afterUsMax: 2_000_000, forUsMax: 400_000 } as const;
@@ -165,7 +168,10 @@ const checkingForks = (machine: KernelStateMachine, { fail }: ProgramMachineOpti
   },
 });
 
-/** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
+/**
+ * The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are
+ * terminated.
+ */
 export function machineWithPrograms(options: ProgramMachineOptions): SimulatedStateMachine {
   const { random, hasher, reads, isCalm, deployments } = options;
   const sandbox = new SimSandbox(random, {
@@ -197,7 +203,8 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
   if (weigh === undefined || expand === undefined) return { isPublic, ...machine };
-  // The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost only a retry.
+  // The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost only a
+  // retry.
   let previous: KernelState | undefined;
   const mayLag = (state: KernelState, { requests }: ProposedOp): KernelState => {
     const older = previous ?? state;

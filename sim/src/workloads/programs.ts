@@ -2,8 +2,8 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { Query } from '@kimberlite/kernel';
 import { digestText } from '../trace.ts';
 
-// A program is a list of reads and writes on a few contended rows. It runs as a mutation, a query function, a timer's mutation or
-// a client's transaction, and the `serializability` checker runs it again on a model.
+// A program is a list of reads and writes on a few contended rows. It runs as a mutation, a query function, a timer's
+// mutation or a client's transaction, and the `serializability` checker runs it again on a model.
 
 /** Two tenants, so that the calls of one meet ops of the other. Their ids are above those of erased tenants. */
 export const programTenants: readonly number[] = [100_001, 100_002];

@@ -16,7 +16,9 @@ import {
   type ProjectWrite,
 } from './project-steps.ts';
 
-/** What a read has found: a row, null or a page. For a write to many rows it is their number, and for other writes null. */
+/**
+ * What a read has found: a row, null or a page. For a write to many rows it is their number, and for other writes null.
+ */
 export type Seen = unknown;
 
 /** The result of a mutation, which is in the log. */
@@ -25,7 +27,9 @@ export interface Edit {
   readonly seen: readonly Seen[];
 }
 
-/** A full page of a filtered query may have a cursor although no further row matches, so that cursor is not compared. */
+/**
+ * A full page of a filtered query may have a cursor although no further row matches, so that cursor is not compared.
+ */
 export function pageOf({ where, limit }: ProjectQuery, rows: readonly object[], more: boolean): Seen {
   return where !== undefined && rows.length === limit ? { rows } : { rows, more };
 }

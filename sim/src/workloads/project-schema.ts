@@ -1,7 +1,8 @@
 import { type RandomState, randomPick } from '@kimberlite/base';
 import type { CommandInput, OnDelete } from '@kimberlite/kernel';
 
-// Four levels of related tables. Teams also form a tree, and a task refers to both a project and a team, so cascades meet.
+// Four levels of related tables. Teams also form a tree, and a task refers to both a project and a team, so cascades
+// meet.
 
 export const projectTenant = 100_003;
 

@@ -3,7 +3,10 @@ import type { SimSandbox } from '../environment/sandbox.ts';
 import { read } from './project-functions.ts';
 import type { ProjectRead } from './project-steps.ts';
 
-/** Whether this read makes the `board` query include its caller's id. Results without an id can be shared by all viewers. */
+/**
+ * Whether this read makes the `board` query include its caller's id. Results without an id can be shared by all
+ * viewers.
+ */
 export const showsCaller = (step: ProjectRead): boolean => step.type !== 'get' && step.query.where === undefined;
 
 export const ticketTable = 'tickets';

@@ -9,7 +9,8 @@ import type { ProjectQuery } from './project-steps.ts';
 import { Setup } from './setup.ts';
 import { type TicketStep, ticketTable as table } from './ticket-functions.ts';
 
-// One table with generated ids and uuids. Unlike those of the related tables, its schema changes alter what queries show.
+// One table with generated ids and uuids. Unlike those of the related tables, its schema changes alter what queries
+// show.
 
 export const ticketTenant = 100_007;
 /** Counts the tickets of each owner, or of one. */
@@ -84,7 +85,8 @@ export class Tickets {
       case 'schema':
         return this.send(client, this.drawSchemaChange(), done);
       case 'burst': {
-        // Send an insert between two mutations. The uuids of one op share a counter, which must carry over from a mutation to the next command.
+        // Send an insert between two mutations. The uuids of one op share a counter, which must carry over from a
+        // mutation to the next command.
         let waiting = 3;
         const ended = (): void => (--waiting === 0 ? done() : undefined);
         this.mutate(client, ended);
@@ -140,7 +142,10 @@ export class Tickets {
     return { type: 'issue', owner, count };
   }
 
-  /** Draws commands that change the schema. Some replace a column, a projection or the table by another of the same name, and live queries may never see the state in between. */
+  /**
+   * Draws commands that change the schema. Some replace a column, a projection or the table by another of the same
+   * name, and live queries may never see the state in between.
+   */
   private drawSchemaChange(): readonly CommandInput[] {
     const { random } = this.options;
     const label = { type: 'int', default: randomInt(random, 1, 9) } as const;

@@ -29,7 +29,10 @@ export interface WorkloadOptions {
   /** After this many acknowledged commands the clients slow down, because calls dominate the cost of a run. */
   readonly plenty: number;
   readonly readRate: number;
-  /** The share of acknowledged writes whose row is then read at random replicas. If set, SDK clients read at backups too. */
+  /**
+   * The share of acknowledged writes whose row is then read at random replicas. If set, SDK clients read at backups
+   * too.
+   */
   readonly readBackRate?: number;
   /** The share of writes with an idempotency key that a later call, by any client, reuses for the same command. */
   readonly sharedRate: number;
@@ -41,7 +44,9 @@ export interface WorkloadOptions {
   readonly transferRate?: number;
   /** The share of a writing client's steps that work on a job queue. @default 0 */
   readonly jobRate?: number;
-  /** The share of a writing client's steps that publish messages or set timers. If set, the run also has subscribers. */
+  /**
+   * The share of a writing client's steps that publish messages or set timers. If set, the run also has subscribers.
+   */
   readonly deliveryRate?: number;
   /** The share of steps that write or query the indexed stock table. If set, the run also has a subscriber. */
   readonly stockRate?: number;
@@ -57,9 +62,15 @@ export interface WorkloadOptions {
   readonly actionRate?: number;
   /** With `actionRate`: the HTTP requests in a second, to random nodes. If set, attempts call functions too. */
   readonly requestsPerSecond?: number;
-  /** The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have functions. */
+  /**
+   * The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have
+   * functions.
+   */
   readonly ticketRate?: number;
-  /** The share of a writing client's steps that store a release, sign out or retry a payment. If set, the nodes have functions. */
+  /**
+   * The share of a writing client's steps that store a release, sign out or retry a payment. If set, the nodes have
+   * functions.
+   */
   readonly accountRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
   readonly documents?: number;

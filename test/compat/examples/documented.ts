@@ -3,7 +3,9 @@ import { repository } from '../../support/files.ts';
 import { Fixtures, sectionsOf } from '../release/fixtures.ts';
 import type { Release } from '../release/releases.ts';
 
-/** By name. `guides/sdk.md#code2` is the third block of JavaScript or TypeScript in that page, and a file has its path. */
+/**
+ * By name. `guides/sdk.md#code2` is the third block of JavaScript or TypeScript in that page, and a file has its path.
+ */
 export type Examples = ReadonlyMap<string, string>;
 
 const userPage = /^(README|packages\/client\/\w+|docs\/(?!internals\/|reference\/sdk\/).*)\.md$/;
@@ -40,7 +42,9 @@ function blocksOf(path: string, page: string): (readonly [string, string])[] {
   });
 }
 
-/** The text of a release's `examples.txt`, from its commit. From 0.5.0, the blocks of code are in `manual.txt` instead. */
+/**
+ * The text of a release's `examples.txt`, from its commit. From 0.5.0, the blocks of code are in `manual.txt` instead.
+ */
 export function recordExamples({ commit, protocol }: Release): string {
   const git = (...args: string[]): string => execFileSync('git', args, { cwd: repository, encoding: 'utf8' });
   const paths = git('ls-tree', '-r', '--name-only', commit).split('\n');

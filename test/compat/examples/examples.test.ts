@@ -11,7 +11,9 @@ import { expectProgramsCompile, runProgram } from './page-programs.ts';
 import { createProject, expectCompiles, plainNode, runScenario } from './run-scenario.ts';
 import { tableScenarios } from './table-scenarios.ts';
 
-/** By protocol version, the examples that show compiler errors, leave parts out, or need a browser or another library. */
+/**
+ * By protocol version, the examples that show compiler errors, leave parts out, or need a browser or another library.
+ */
 const incomplete: Readonly<Record<number, readonly string[]>> = {
   1: ['client/README.md#code0'],
   2: ['guides/schema.md#code1', 'guides/state-machines.md#code3'],

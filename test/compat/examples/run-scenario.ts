@@ -33,7 +33,10 @@ export function createProject(files: Files): string {
   return directory;
 }
 
-/** Expects the project of these files, which include a `tsconfig.json`, to compile. Errors that match `allowed` do not count. */
+/**
+ * Expects the project of these files, which include a `tsconfig.json`, to compile. Errors that match `allowed` do not
+ * count.
+ */
 export async function expectCompiles(files: Files, allowed?: RegExp): Promise<void> {
   // The starter's own project gets this from Vite.
   const vite = 'interface ImportMeta { readonly env: Record<string, string | undefined> }';

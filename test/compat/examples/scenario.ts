@@ -1,6 +1,6 @@
 /**
- * A program around some documented examples, which supplies what their page takes for granted. `<<guides/sdk.md#code2>>` in its
- * text stands for that example. The names of `prelude.ts` need no import.
+ * A program around some documented examples, which supplies what their page takes for granted.
+ * `<<guides/sdk.md#code2>>` in its text stands for that example. The names of `prelude.ts` need no import.
  */
 export interface Scenario {
   readonly name: string;
@@ -12,6 +12,9 @@ export interface Scenario {
   readonly module?: readonly ['functions' | 'machine', string];
   /** @default one node without TLS */
   readonly cluster?: 'secure' | 'processes' | 'none';
-  /** The arguments of each call of `console.log`, as JSON. The program is ended after the last, because many examples are endless. */
+  /**
+   * The arguments of each call of `console.log`, as JSON. The program is ended after the last, because many examples
+   * are endless.
+   */
   readonly prints: readonly (readonly unknown[])[];
 }

@@ -3,8 +3,8 @@ import type { CommandInput, Database } from '@kimberlite/client';
 import { waitFor } from '@kimberlite/drill';
 import { expect } from 'vitest';
 
-// The application's functions in the fixtures and the upgrade test, on tables with the types and constraints of protocol
-// version 3. Their behaviour is part of the fixtures: do not change it.
+// The application's functions in the fixtures and the upgrade test, on tables with the types and constraints of
+// protocol version 3. Their behaviour is part of the fixtures: do not change it.
 
 const bankFunctions = `{
   open: mutation(z.object({ id: z.int(), email: z.string() }), ({ tx }, { id, email }) => {
@@ -140,7 +140,10 @@ async function callFunctions(db: Database, tenantId: number): Promise<void> {
   }
 }
 
-/** Leaves the runs of a single and a cron timer in the log, a timer that failed for a missing function, and two pending ones. */
+/**
+ * Leaves the runs of a single and a cron timer in the log, a timer that failed for a missing function, and two pending
+ * ones.
+ */
 async function runTimers(db: Database, tenantId: number): Promise<void> {
   const tenant = db.tenant(tenantId);
   await db.exec({ type: 'Schedule', tenantId, timer: 'lost', afterMs: 1, call: { name: 'missing', input: '' } });

@@ -42,7 +42,8 @@ function buildAt(root: string): Build {
 export const currentBuild: Build = buildAt(repository);
 
 /**
- * Builds a release in the directory of `builds-directory.ts`, unless its subdirectory there already holds a finished build.
+ * Builds a release in the directory of `builds-directory.ts`, unless its subdirectory there already holds a finished
+ * build.
  */
 export function buildRelease({ id, commit }: Release): Build {
   return buildAt(buildCommit(commit, resolve(inject('releaseBuilds'), id)));

@@ -9,7 +9,9 @@ declare module 'vitest' {
   }
 }
 
-/** Gives all files of a run one directory for the builds of releases: RELEASE_BUILDS, which is kept, or a temporary one. */
+/**
+ * Gives all files of a run one directory for the builds of releases: RELEASE_BUILDS, which is kept, or a temporary one.
+ */
 export function setup(project: TestProject): () => void {
   const kept = process.env['RELEASE_BUILDS'];
   const directory = kept ?? mkdtempSync(join(tmpdir(), 'kimberlite-releases-'));

@@ -7,8 +7,8 @@ import { cli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 import type { Build } from './build.ts';
 
-// An application with what protocol version 5 added: it is deployed with its site, has accounts, and revokes their tokens. Its
-// behaviour is part of the fixtures: do not change it.
+// An application with what protocol version 5 added: it is deployed with its site, has accounts, and revokes their
+// tokens. Its behaviour is part of the fixtures: do not change it.
 
 const filesOf = (revision: number): Record<string, string> => ({
   'package.json': '{"type":"module"}',
@@ -41,7 +41,10 @@ export interface Login {
 /** A user who is signed in, one who has signed out, and one whose tokens a mutation has revoked. */
 export type Members = Readonly<Record<'active' | 'signedOut' | 'revoked', Login>>;
 
-/** Installs `build` as a package, writes a signing key, and returns the nodes' settings. They also accept tokens of the key `trusted`. */
+/**
+ * Installs `build` as a package, writes a signing key, and returns the nodes' settings. They also accept tokens of the
+ * key `trusted`.
+ */
 export function clubSettings(build: Build, directory: string, trusted = '') {
   const { privateKey, publicKey } = generateSigningKey();
   const [authSigningKey, authKeys] = [join(directory, 'signing-key.pem'), join(directory, 'auth-keys.pem')];
@@ -71,7 +74,10 @@ export class Club {
     return out;
   }
 
-  /** Gives the cluster's `flags` and `access` a token. A `secure` cluster has one already, but its certificates would need the real clock. */
+  /**
+   * Gives the cluster's `flags` and `access` a token. A `secure` cluster has one already, but its certificates would
+   * need the real clock.
+   */
   async createOperator(build: Build): Promise<void> {
     const grant = ['--role', 'admin', '--deploy', '--subject', 'operator', '--ttl', '30d'];
     const token = (await this.cli(build, ['token', 'create', '--key', 'signing-key.pem', ...grant])).trim();

@@ -5,7 +5,9 @@ import { API, type Checker, ModifierFlags, type Symbol as Declared, SymbolFlags 
 import { temporaryDirectory } from '../../support/files.ts';
 import type { Build } from './build.ts';
 
-/** Packages whose interfaces are options, results and JSON documents. Elsewhere only classes have their members listed. */
+/**
+ * Packages whose interfaces are options, results and JSON documents. Elsewhere only classes have their members listed.
+ */
 const packagesWithPublicFields = [
   'client',
   'client/machine',

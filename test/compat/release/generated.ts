@@ -8,7 +8,8 @@ import { indexBuild, indexed, indexProgress } from './index-build.ts';
 import { rootOf } from './segments.ts';
 
 // Cases whose input is too large to store, needs exact timestamps, or never passes the SDK's validation. They run
-// directly on the state machine, and the fixture holds only the last reply and the state hash. Do not change the inputs.
+// directly on the state machine, and the fixture holds only the last reply and the state hash. Do not change the
+// inputs.
 
 const at = { tenantId: 1, table: 't' };
 const many = (length: number, make: (i: number) => object): object[] => Array.from({ length }, (_, i) => make(i));

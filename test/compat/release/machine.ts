@@ -5,7 +5,8 @@ import type { MachineClient, MachineSubscription } from '@kimberlite/client/mach
 import type { AnyMachine } from '@kimberlite/machine';
 import type { Build } from './build.ts';
 
-// The application's machine in the fixtures and the upgrade test. Its behaviour is part of the fixtures: do not change it.
+// The application's machine in the fixtures and the upgrade test. Its behaviour is part of the fixtures: do not change
+// it.
 
 export interface Shop extends AnyMachine {
   readonly queries: { readonly sold: () => Readonly<Record<string, number>> };

@@ -9,7 +9,9 @@ import { packDirectory } from './fixtures.ts';
 import type { Recorder } from './recorder.ts';
 import { clockFrom } from './released-node.ts';
 
-/** Records a node and its archive. The checkpoint, and the log after it, each hold a release, accounts and sign-outs. */
+/**
+ * Records a node and its archive. The checkpoint, and the log after it, each hold a release, accounts and sign-outs.
+ */
 export async function recordClub(recorder: Recorder, directory: string): Promise<void> {
   const { build, fixtures } = recorder;
   const env = clockFrom(clubRecordedAtMs);

@@ -73,7 +73,10 @@ async function change({ db }: Cluster, round: number): Promise<void> {
   }
 }
 
-/** Records two clusters that are killed during several moves. Their checkpoints and the logs after them both hold parts of those. */
+/**
+ * Records two clusters that are killed during several moves. Their checkpoints and the logs after them both hold parts
+ * of those.
+ */
 export async function recordMoves(recorder: Recorder, directory: string): Promise<void> {
   const [source, target] = [await open(recorder, directory, 'source'), await open(recorder, directory, 'target')];
   const tenants = Object.values(moving);

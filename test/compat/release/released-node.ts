@@ -4,13 +4,18 @@ import { type ClusterOptions, createCluster, type TestCluster } from '../../supp
 import { until } from '../../support/wait.ts';
 import { type Fixtures, unpackDirectory } from './fixtures.ts';
 
-/** An hour after the recording, in microseconds since 1970. Idempotency keys last a day, so a later clock would lose them. */
+/**
+ * An hour after the recording, in microseconds since 1970. Idempotency keys last a day, so a later clock would lose
+ * them.
+ */
 export function openedAtUs(fixtures: Fixtures): number {
   const timestamps = fixtures.text('changes.txt').match(/(?<="timestamp":)\d+/g) ?? [];
   return Math.max(...timestamps.map(Number)) + 3_600_000_000;
 }
 
-/** An environment whose clock shows `nowMs` at this moment. Libraries check tokens and sessions against `new Date()`. */
+/**
+ * An environment whose clock shows `nowMs` at this moment. Libraries check tokens and sessions against `new Date()`.
+ */
 export function clockFrom(nowMs: number): Record<string, string> {
   const clock = `const { now } = Date;
     const shifted = (Date.now = () => now() + ${nowMs - Date.now()});

@@ -155,7 +155,10 @@ export const overdueCalls = (atUs: number): CommandInput[] => [
 /** More rows than one command alters. */
 export const altered = { tenantId: 5, table: 'prices', rows: 1100 } as const;
 
-/** Two requests. The second starts an alteration and takes a checkpoint in the same op, so the checkpoint holds it unfinished. */
+/**
+ * Two requests. The second starts an alteration and takes a checkpoint in the same op, so the checkpoint holds it
+ * unfinished.
+ */
 export function alteration(): readonly [CommandInput[], CommandInput[]] {
   const { rows, ...table } = altered;
   const change = { change: { price: { type: 'decimal' } }, addChecks: { known: { price: { gte: 0 } } } } as const;
@@ -195,8 +198,8 @@ export async function runWorkload(db: Database, version: number): Promise<void> 
   if (version >= 3) await runBankWorkload(db, bankTenantId);
   if (version >= 4) await runLibraryWorkload(db, libraryTenantId);
   if (version === 1) for (const command of [...accepted, { type: 'Compact' } as const]) await db.exec(command);
-  // From version 2 a Compact would erase the start of the log, which the backup needs. The checkpoint comes last, so that
-  // it holds every kind of state.
+  // From version 2 a Compact would erase the start of the log, which the backup needs. The checkpoint comes last, so
+  // that it holds every kind of state.
   else {
     for (const command of [...accepted.filter((each) => !isCheckpoint(each)), ...acceptedFromVersion2])
       await db.exec(command);

@@ -8,7 +8,9 @@ const timeoutMs = 120_000;
 const writers = 4;
 const schema = { columns: { id: 'int' }, primaryKey: ['id'] } as const;
 
-/** A client that stays connected, uses each feature in a loop and checks every answer. Any unexpected error fails it. */
+/**
+ * A client that stays connected, uses each feature in a loop and checks every answer. Any unexpected error fails it.
+ */
 export class Application {
   /** The position of each acknowledged insert, by row id. */
   readonly acknowledged = new Map<number, number>();

@@ -7,7 +7,10 @@ import { timeoutMs } from './steps.ts';
 const total = '201';
 const transfersPerRound = 5;
 
-/** Uses the functions of `release/bank.ts`: mutations, queries, timers, actions, a live function and a live query of a table. */
+/**
+ * Uses the functions of `release/bank.ts`: mutations, queries, timers, actions, a live function and a live query of a
+ * table.
+ */
 export class BankUser {
   private readonly db: Database;
   private readonly tenant: Tenant;
@@ -22,7 +25,8 @@ export class BankUser {
     for (const command of bankTables(tenantId)) await db.exec(command);
     const tenant = db.tenant(tenantId);
     for (const id of [1, 2]) await tenant.functions().open({ id, email: `${id}@example.com` });
-    // `tenant.schedule` would run a handler, and on a busy machine the first use of cron exceeds the time limit of 0.3.0.
+    // `tenant.schedule` would run a handler, and on a busy machine the first use of cron exceeds the time limit of
+    // 0.3.0.
     const call = { name: 'tick', input: '{"timer":"seconds"}', cron: '* * * * * *' };
     await db.exec({ type: 'Schedule', tenantId, timer: 'seconds', at: Date.now() * 1000, call });
     return new BankUser(db, tenant, version);

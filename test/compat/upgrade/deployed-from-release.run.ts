@@ -7,7 +7,8 @@ import { Club, clubSettings, type Members } from '../release/club.ts';
 import { releases } from '../release/releases.ts';
 import { install, makePrimary, operate, replicas, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
-// Upgrades three nodes that serve a deployed application with accounts, takes them back under a held version, and upgrades them for good.
+// Upgrades three nodes that serve a deployed application with accounts, takes them back under a held version, and
+// upgrades them for good.
 
 describe.each(releases.filter(({ protocol }) => protocol >= 5))('an application deployed on $name', (released) => {
   const scratch = temporaryDirectory();

@@ -13,8 +13,8 @@ import { unwrap } from '../release/frames.ts';
 import { releases } from '../release/releases.ts';
 import { Side } from './side.ts';
 
-// A released primary runs random calls and timers on tables with constraints, and its state machine and this one apply its log
-// under the release's protocol version. DIFFERENTIAL_HISTORIES sets how many histories are drawn.
+// A released primary runs random calls and timers on tables with constraints, and its state machine and this one apply
+// its log under the release's protocol version. DIFFERENTIAL_HISTORIES sets how many histories are drawn.
 
 const histories = Math.ceil(Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400) / 16);
 const opsPerHistory = 200;

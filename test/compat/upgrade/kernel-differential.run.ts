@@ -8,8 +8,8 @@ import { plainEffect } from '../../../packages/kernel/test/plain-effects.ts';
 import { buildRelease } from '../release/build.ts';
 import { releases } from '../release/releases.ts';
 
-// Applies random histories to a released kernel and to this one, under the release's protocol version. Everything that replicas store,
-// compare or send must be equal. DIFFERENTIAL_HISTORIES sets how many are drawn.
+// Applies random histories to a released kernel and to this one, under the release's protocol version. Everything that
+// replicas store, compare or send must be equal. DIFFERENTIAL_HISTORIES sets how many are drawn.
 
 const histories = Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400);
 type Kernel = typeof current;

@@ -10,8 +10,8 @@ import { connectShop } from '../release/machine.ts';
 import { releases } from '../release/releases.ts';
 import { install, makePrimary, replicas, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
-// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one that mixes 0.1.0, 0.2.0 and this build,
-// which then passes through each release.
+// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one that mixes 0.1.0, 0.2.0 and this
+// build, which then passes through each release.
 
 const at = { tenantId: 1, table: 't' } as const;
 const needs = expect.stringContaining('needs protocol version 2 (release 0.2.0 or later)');

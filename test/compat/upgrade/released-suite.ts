@@ -10,7 +10,9 @@ import type { Outcome } from './released-outcomes.ts';
 
 // Runs the tests of a release, as git has them, in a copy of this build.
 
-/** The packages that users import or run, and the subjects in which end-to-end tests act as applications and operators. */
+/**
+ * The packages that users import or run, and the subjects in which end-to-end tests act as applications and operators.
+ */
 const publicFolders =
   /^(packages\/(cli|client|functions|machine|testing)\/test|test\/e2e\/(backup|cli|functions|http|machine|move|security|time|watch))\//;
 /** Not `.slow`, `.long`, `.alone` or `.mock`. */
@@ -45,7 +47,10 @@ const git = (...args: string[]): string[] =>
     .trimEnd()
     .split('\n');
 
-/** The files of a release that test public behaviour: ordinary tests in the public folders, which import nothing internal. */
+/**
+ * The files of a release that test public behaviour: ordinary tests in the public folders, which import nothing
+ * internal.
+ */
 export function publicTestsOf({ commit }: Release): string[] {
   const isInternal = (path: string): boolean =>
     git('show', `${commit}:${path}`).some((line) => internalImport.test(line));
@@ -54,7 +59,9 @@ export function publicTestsOf({ commit }: Release): string[] {
   );
 }
 
-/** Copies this built checkout to `root`, and replaces its tests, their kit and their configuration with the release's. */
+/**
+ * Copies this built checkout to `root`, and replaces its tests, their kit and their configuration with the release's.
+ */
 export function copyWithTestsOf({ commit }: Release, root: string): void {
   // The packages link to each other by relative paths, so in the copy they find the copies.
   const copy = (path: string): void =>
@@ -79,7 +86,9 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   }
 }
 
-/** Runs one file of the copy. A failure outside its tests, such as a failed import, is an outcome with an empty name. */
+/**
+ * Runs one file of the copy. A failure outside its tests, such as a failed import, is an outcome with an empty name.
+ */
 export async function runTestFile(root: string, path: string): Promise<Outcome[]> {
   const report = join(root, `${path}.json`);
   const vitest = startProcess(

@@ -6,7 +6,8 @@ import { exceptions } from './released-exceptions.ts';
 import { problemsOf } from './released-outcomes.ts';
 import { copyWithTestsOf, publicTestsOf, runTestFile } from './released-suite.ts';
 
-// A change that edits a test's expectation passes the current tests, but not the release's. Each file is one test here, so `-t` selects files.
+// A change that edits a test's expectation passes the current tests, but not the release's. Each file is one test here,
+// so `-t` selects files.
 
 trackConcurrentTests();
 

@@ -6,7 +6,8 @@ import { encodeCommands, encodeShapedCommand, joinCommands, validate } from '../
 import { buildRelease } from '../release/build.ts';
 import { releases } from '../release/releases.ts';
 
-// Applies request bodies of every form, intact and damaged, to a release and to this build under the release's protocol version.
+// Applies request bodies of every form, intact and damaged, to a release and to this build under the release's protocol
+// version.
 
 const seed = 48_001;
 const rows = [0, 1, 2].map((id) => ({ type: 'Upsert', tenantId: 1, table: 't', row: { id, n: id, s: 'a' } }) as const);

@@ -10,8 +10,8 @@ import { releases } from '../release/releases.ts';
 import { Side } from './side.ts';
 
 // Applies random histories of several tenants to a released state machine and to this one, under the release's protocol
-// version: timers, expiries, rate quotas, bulk writes, messages and history trimming; from version 4 also text indexes, started actions,
-// freezes and the source's side of moves. DIFFERENTIAL_HISTORIES sets how many.
+// version: timers, expiries, rate quotas, bulk writes, messages and history trimming; from version 4 also text indexes,
+// started actions, freezes and the source's side of moves. DIFFERENTIAL_HISTORIES sets how many.
 
 const histories = Math.ceil(Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400) / 8);
 const opsPerHistory = 150;

@@ -53,7 +53,10 @@ export class Journey {
     return result;
   }
 
-  /** Uses every feature: first with the open tabs and their sessions, and then with new ones. `name` labels the screenshot. */
+  /**
+   * Uses every feature: first with the open tabs and their sessions, and then with new ones. `name` labels the
+   * screenshot.
+   */
   async check(name: string, version: number): Promise<void> {
     const { ada, grace } = this;
     for (const user of [ada, grace]) await this.addInvoice(user);

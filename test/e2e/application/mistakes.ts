@@ -1,4 +1,6 @@
-/** Replacements in `invoices/server/app.ts`. With each, the application still works for one user on a healthy cluster. */
+/**
+ * Replacements in `invoices/server/app.ts`. With each, the application still works for one user on a healthy cluster.
+ */
 export const mistakes = {
   separateCheck: [
     ["if (!isUnpaid(invoice.state)) return reject('AlreadyPaid');", ''],

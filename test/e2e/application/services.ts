@@ -45,7 +45,9 @@ export interface Services {
   readonly linkFor: (email: string) => Promise<string>;
 }
 
-/** Runs an OAuth provider and a mail sink until the calling test ends. The nodes and the browser must reach `hostname`. */
+/**
+ * Runs an OAuth provider and a mail sink until the calling test ends. The nodes and the browser must reach `hostname`.
+ */
 export async function startServices(hostname = '127.0.0.1'): Promise<Services> {
   const secret = randomUUID();
   const mails: { to: string; text: string }[] = [];

@@ -13,7 +13,9 @@ import { namesIn, storeAt, storeWorkspace } from './store-fixture.ts';
 const url = 's3://bucket/prefix';
 const expiration = '2999-01-01T00:00:00Z';
 
-/** One mock for S3, STS and the metadata services. Its bucket is empty, and it records who signed each request for it. */
+/**
+ * One mock for S3, STS and the metadata services. Its bucket is empty, and it records who signed each request for it.
+ */
 async function mockAws() {
   const [signers, others]: [string[], string[]] = [[], []];
   const endpoint = await serveHttp(async (request, response) => {

@@ -12,8 +12,8 @@ import { freeBasePort, freePort, portIsFree, portsOf } from '../../support/ports
 import { isAlive, TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 
-// However a dev cluster stops, it leaves no process and no busy port. The tests share one data directory, and the cluster
-// that one test restarts serves the next.
+// However a dev cluster stops, it leaves no process and no busy port. The tests share one data directory, and the
+// cluster that one test restarts serves the next.
 
 vi.setConfig({ testTimeout: 180_000 });
 

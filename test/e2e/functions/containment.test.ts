@@ -9,8 +9,8 @@ import { temporaryDirectory } from '../../support/files.ts';
 import { freePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
-// Application code in real nodes. `late-code.test.ts` covers each kind of callback. The clusters have one node, because a primary
-// that dies here would pass the call on.
+// Application code in real nodes. `late-code.test.ts` covers each kind of callback. The clusters have one node, because
+// a primary that dies here would pass the call on.
 
 const directory = temporaryDirectory();
 const pathOf = (name: string): string => join(directory.path, name);

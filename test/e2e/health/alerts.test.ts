@@ -6,8 +6,8 @@ import { temporaryDirectory } from '../../support/files.ts';
 import { alertRules, panelQueries, promtool, rulesFile } from './deployment.ts';
 
 /**
- * A node's series without the `kimberlite_` prefix, with any labels after a space. A number is a constant, and a text is
- * a value for each minute in promtool's notation. Null: the node is down.
+ * A node's series without the `kimberlite_` prefix, with any labels after a space. A number is a constant, and a text
+ * is a value for each minute in promtool's notation. Null: the node is down.
  */
 type Node = Readonly<Record<string, number | string>> | null;
 

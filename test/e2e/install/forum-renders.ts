@@ -1,6 +1,9 @@
 // Records what the forum shows after each commit of React, and checks that it is one state of the database.
 
-/** Runs in the page before its script. React reports every commit to its developer tools, even one that is never painted. */
+/**
+ * Runs in the page before its script. React reports every commit to its developer tools, even one that is never
+ * painted.
+ */
 export function recordRenders(): void {
   const userOf = (element) => {
     const [name, star] = element.querySelector('.user').textContent.split(' ');

@@ -10,7 +10,9 @@ import { TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 import type { Project } from './project.ts';
 
-/** Stands in for `npm install`, which needs the registry: unpacks the project's tarball, and links what else it lists. */
+/**
+ * Stands in for `npm install`, which needs the registry: unpacks the project's tarball, and links what else it lists.
+ */
 export async function install(project: Project, app: string): Promise<void> {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8'));
   const modules = join(app, 'node_modules');

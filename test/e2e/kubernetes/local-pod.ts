@@ -24,7 +24,9 @@ export interface PodHost {
 const restartPauseMs = 1500;
 const probePauseMs = 250;
 
-/** Runs a pod's containers as local processes, in the order and with the variables and files that a kubelet gives them. */
+/**
+ * Runs a pod's containers as local processes, in the order and with the variables and files that a kubelet gives them.
+ */
 export class LocalPod {
   readonly resource: Resource<PodSpec>;
   isReady = false;

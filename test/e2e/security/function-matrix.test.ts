@@ -7,8 +7,8 @@ import { WebSocket } from 'ws';
 import { until } from '../../support/wait.ts';
 import { startPublicCluster } from './callers-fixture.ts';
 
-// Every kind of function, with every kind of access, against every kind of caller, by every way of calling. The expectations are
-// written out here, independently of the rules. Tenant 1 is public, and tenant 2 is not.
+// Every kind of function, with every kind of access, against every kind of caller, by every way of calling. The
+// expectations are written out here, independently of the rules. Tenant 1 is public, and tenant 2 is not.
 
 const accesses = {
   public: { public: true },

@@ -16,7 +16,10 @@ export interface Copy {
   readonly path: string;
 }
 
-/** A cluster from `kimberlite init`. Each node has its own directory, as on separate hosts, and gets files only by `copy`. */
+/**
+ * A cluster from `kimberlite init`. Each node has its own directory, as on separate hosts, and gets files only by
+ * `copy`.
+ */
 export class HostedCluster {
   readonly nodes: (RunningNode | undefined)[] = [];
   readonly basePort: number;

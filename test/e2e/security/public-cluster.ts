@@ -31,8 +31,8 @@ export interface User {
 }
 
 /**
- * A cluster from `init --deploys` with a public certificate, and an application with sign-in. Each node is a process in a directory
- * of its own. Processes trust the public CA by default, and the test's requests trust nothing else.
+ * A cluster from `init --deploys` with a public certificate, and an application with sign-in. Each node is a process in
+ * a directory of its own. Processes trust the public CA by default, and the test's requests trust nothing else.
  */
 export class PublicCluster {
   /** The operator's directory from `init` or `restore`. */

@@ -10,8 +10,8 @@ import { tokenCheckMs } from '../../../packages/node/src/actions/protocol/limits
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 
-// The runs of actions and routes against tokens that end, at a lagging node and at a current one, and against each other's
-// idempotency keys. The nodes run in this process, so each test supplies the handler.
+// The runs of actions and routes against tokens that end, at a lagging node and at a current one, and against each
+// other's idempotency keys. The nodes run in this process, so each test supplies the handler.
 
 let handler;
 const open = { public: true };
@@ -110,7 +110,10 @@ async function expectEnd(run) {
   expect(await run.answer).toMatchObject({ code: 'FunctionFailed', outcome: 'unknown' });
 }
 
-/** Drops the messages to a replica until the test ends. Its connections stay open, so it still passes calls to the primary. */
+/**
+ * Drops the messages to a replica until the test ends. Its connections stay open, so it still passes calls to the
+ * primary.
+ */
 function stopReplication(replica) {
   const { receivePeer } = Host.prototype;
   const spy = vi.spyOn(Host.prototype, 'receivePeer').mockImplementation(function (from, frame) {

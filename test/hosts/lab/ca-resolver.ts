@@ -7,8 +7,9 @@ const headerBytes = 12;
 const queriesPerValidation = 3;
 
 /**
- * The DNS server that pebble asks. Pebble validates a challenge three times, each at the first address of a new answer, so
- * with dnsmasq's rotation it would always meet a dead host. This server gives each challenge the name's next address.
+ * The DNS server that pebble asks. Pebble validates a challenge three times, each at the first address of a new answer,
+ * so with dnsmasq's rotation it would always meet a dead host. This server gives each challenge the name's next
+ * address.
  */
 export async function startCaResolver(addressesOf: AddressesOf): Promise<Socket> {
   const queries = new Map<string, number>();

@@ -124,7 +124,10 @@ export class TestHost {
     await run(['ip', 'link', 'set', this.link, state]);
   }
 
-  /** Limits what the host sends in all, or with null lifts the limit. Packets that would queue for over 50 ms are dropped. */
+  /**
+   * Limits what the host sends in all, or with null lifts the limit. Packets that would queue for over 50 ms are
+   * dropped.
+   */
   async limitRate(megabitsPerSecond: number | null): Promise<void> {
     const limit = `replace dev eth0 root tbf rate ${megabitsPerSecond}mbit burst 16kb latency 50ms`;
     const change = megabitsPerSecond === null ? 'delete dev eth0 root' : limit;

@@ -157,7 +157,9 @@ export interface StoredSegment extends Segment {
   readonly offset: number;
 }
 
-/** The intact segments of a pack. It continues after damage as far as it can, and then throws the first `ArchiveDamage`. */
+/**
+ * The intact segments of a pack. It continues after damage as far as it can, and then throws the first `ArchiveDamage`.
+ */
 export async function* readPack(files: ArchiveFiles, pack: Pack): AsyncGenerator<StoredSegment> {
   const pieces = openPieces(files, packFileName(pack), 0);
   let damage: ArchiveDamage | undefined;

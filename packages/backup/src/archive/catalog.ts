@@ -5,7 +5,8 @@ import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
 import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
 
-// The catalog lists an archive's files, and its checksums cover every other byte. docs/internals/archive.md gives the design.
+// The catalog lists an archive's files, and its checksums cover every other byte. docs/internals/archive.md gives the
+// design.
 //   archive.json, archive.copy.json   two copies of the catalog
 //   base-OP.bin                       the checkpoint of that op: its manifest, and then its parts
 //   pack-ID.bin                       the segments of one or more bases
@@ -190,7 +191,8 @@ export function writeCatalog(path: string, content: Catalog): void {
     replace(first);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOSPC' || !readCopy(join(path, first)).ok) throw error;
-    // The disk is full, so delete the second copy to make space. Pruning cannot free any until the catalog has been written.
+    // The disk is full, so delete the second copy to make space. Pruning cannot free any until the catalog has been
+    // written.
     rmSync(join(path, second), { force: true });
     replace(first);
     replace(second);

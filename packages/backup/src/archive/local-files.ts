@@ -49,8 +49,8 @@ export const hasEncryptedFiles = (path: string): boolean =>
   readdirSync(path).some((name) => isDataFile(name) && hasCipherHeader(startOf(join(path, name))));
 
 /**
- * The bases, packs and log files in a directory. With keys, all that is written is encrypted, and plain files can still be read.
- * Offsets and sizes are those of the content. Every write is durable when it returns.
+ * The bases, packs and log files in a directory. With keys, all that is written is encrypted, and plain files can still
+ * be read. Offsets and sizes are those of the content. Every write is durable when it returns.
  */
 export class LocalFiles implements ArchiveFiles {
   private readonly path: string;
@@ -108,7 +108,10 @@ export class LocalFiles implements ArchiveFiles {
     return packOnDisk(openSync(path, 'a+'), cipher);
   }
 
-  /** Creates a log file or cuts it to this length, and syncs it: after `kill -9`, data can be readable without being durable. */
+  /**
+   * Creates a log file or cuts it to this length, and syncs it: after `kill -9`, data can be readable without being
+   * durable.
+   */
   cut(file: string, bytes: number): void {
     const path = join(this.path, file);
     writeFileSync(path, '', { flag: 'a', mode: 0o600 });
@@ -152,7 +155,10 @@ export class LocalFiles implements ArchiveFiles {
     });
   }
 
-  /** Encrypts a new log file, or a plain one of release 0.3.0. Its temporary name is not that of `create`, which may be running. */
+  /**
+   * Encrypts a new log file, or a plain one of release 0.3.0. Its temporary name is not that of `create`, which may be
+   * running.
+   */
   private encrypt(path: string, bytes: number): FileCipher {
     const cipher = newCipher(this.keys);
     const temporary = join(this.path, 'unfinished-cipher');

@@ -1,9 +1,12 @@
 import { packBytesMax } from '../segments/pack-file.ts';
 import type { ArchivedBase, Pack } from './catalog.ts';
 
-// Most segments are the same in successive bases, so storing each base in full would waste space. But a shared pack also keeps the segments that only older bases need. A new base therefore shares a pack while it needs two thirds of it, and otherwise copies its segments out. Pruning then only has to delete whole files.
+// Most segments are the same in successive bases, so storing each base in full would waste space. But a shared pack
+// also keeps the segments that only older bases need. A new base therefore shares a pack while it needs two thirds of
+// it, and otherwise copies its segments out. Pruning then only has to delete whole files.
 //
-// For example, a base that needs 200 MiB of a pack of 256 MiB shares it. One that needs 100 MiB copies those to a new pack.
+// For example, a base that needs 200 MiB of a pack of 256 MiB shares it. One that needs 100 MiB copies those to a new
+// pack.
 
 /**
  * A base keeps using a pack only if it needs this share of it. Its packs then take at most one and a half times its
@@ -13,7 +16,10 @@ const usedShareMin = 2 / 3;
 /** Small packs are merged above this count. Otherwise each base would add one that stays until its data is replaced. */
 const smallPacksMax = 16;
 const smallPackBytes = packBytesMax / 32;
-/** Every thirty days, a base shares only the packs that it uses in full. Deleted rows could otherwise stay forever in a pack that rarely changes. */
+/**
+ * Every thirty days, a base shares only the packs that it uses in full. Deleted rows could otherwise stay forever in a
+ * pack that rarely changes.
+ */
 const purgeEveryMicros = 30 * 86_400_000_000;
 
 /** The bytes that a base uses in each pack. */

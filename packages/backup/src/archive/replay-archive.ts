@@ -31,7 +31,8 @@ export function basesFor({ bases }: Range, until: Until | undefined): readonly A
   const newestFirst = bases.toReversed();
   if (until === undefined) return newestFirst;
   if (until.type === 'timestamp') return newestFirst.filter(({ timestamp }) => timestamp <= until.timestamp);
-  // Several ops can have the same position. Prefer an earlier base, from which the replay always ends at the first of them, whichever bases are added later.
+  // Several ops can have the same position. Prefer an earlier base, from which the replay always ends at the first of
+  // them, whichever bases are added later.
   return [
     ...newestFirst.filter(({ position }) => position < until.position),
     ...bases.filter(({ position }) => position === until.position),
@@ -90,7 +91,10 @@ async function warnOfEnd(
   }
 }
 
-/** A custom machine's replay that ends at `op` is checked against the next recorded state, which a second replay must reach. */
+/**
+ * A custom machine's replay that ends at `op` is checked against the next recorded state, which a second replay must
+ * reach.
+ */
 async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp: number, op: number): Promise<void> {
   const base = bases.find((each) => each.op === baseOp);
   const later = [...bases, ...logs.flatMap(({ state }) => state ?? [])].filter((state) => state.op >= op);

@@ -67,7 +67,9 @@ export async function sizeProblems({ files, catalog }: Pick<Archive, 'files' | '
   });
 }
 
-/** Loads each base and replays to the next, so that damage hides nothing after that. Returns the last replay's state. */
+/**
+ * Loads each base and replays to the next, so that damage hides nothing after that. Returns the last replay's state.
+ */
 async function replayBases(
   shared: Omit<Replaying, 'workspace'> & Pick<VerifyOptions, 'spoolDir'>,
   { bases, logs }: Range,

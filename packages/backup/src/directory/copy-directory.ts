@@ -15,8 +15,8 @@ const attemptsMax = 5;
 
 /**
  * A file is copied before the files that it refers to, so that the copy holds everything that it refers to: the
- * superblock, then checkpoints, then header records, then prepares. Packs never change and take long, so they come last,
- * when the node's trimming no longer matters.
+ * superblock, then checkpoints, then header records, then prepares. Packs never change and take long, so they come
+ * last, when the node's trimming no longer matters.
  */
 const order = [/^checkpoint-/, /^headers-/, /^segment-/, /^pack-/] as const;
 
@@ -35,7 +35,10 @@ export interface DirectoryCopy {
   readonly repaired: number;
 }
 
-/** Copies a node's data directory, then verifies and repairs the copy. The node may be running. A failure leaves no copy. */
+/**
+ * Copies a node's data directory, then verifies and repairs the copy. The node may be running. A failure leaves no
+ * copy.
+ */
 export async function copyDirectory({ from, to, machine, reporter }: CopyOptions): Promise<DirectoryCopy> {
   requireDirectory(from);
   if (!existsSync(join(from, 'superblock'))) {
@@ -129,7 +132,8 @@ async function trimmedIn(path: string): Promise<(file: string) => boolean> {
 
 /** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
 function copyAll(from: string, to: string, isSkipped: (file: string) => boolean): boolean {
-  // Copy the superblock before opening any other file. A later one might record an erasure as complete, while the copy still held the erased packs.
+  // Copy the superblock before opening any other file. A later one might record an erasure as complete, while the copy
+  // still held the erased packs.
   copyFileSync(join(from, 'superblock'), join(to, unfinishedSuperblock));
   const files = new HeldFiles(from);
   try {

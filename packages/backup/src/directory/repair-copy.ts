@@ -6,7 +6,10 @@ import { nodeCrc32, nodeHasher, openDataDirectory } from '@kimberlite/node';
 import { completed } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
 
-/** The number of repair passes. The second pass clears what the first one's repairs have made unused. The log is closed in between, because only that waits for every repair to be written. */
+/**
+ * The number of repair passes. The second pass clears what the first one's repairs have made unused. The log is closed
+ * in between, because only that waits for every repair to be written.
+ */
 const passes = 2;
 
 /**
@@ -41,7 +44,8 @@ async function removeUnnamedCheckpoints(path: string, inspect: InspectOptions): 
 
 async function repair(inspect: InspectOptions, onFatal: (error: Error) => void): Promise<void> {
   const { superblock, cutOff } = (await openWholeLog(inspect)).reader;
-  // Zero the prepares that follow a torn write. Opening the log would give them header records, and `restore` would mistake the gap before them for lost ops.
+  // Zero the prepares that follow a torn write. Opening the log would give them header records, and `restore` would
+  // mistake the gap before them for lost ops.
   for (const { file, offset, lengthBytes } of cutOff) {
     await new Promise<void>((done) =>
       inspect.disk.writeDurable(file, offset, new Uint8Array(lengthBytes), (written) =>
@@ -52,7 +56,8 @@ async function repair(inspect: InspectOptions, onFatal: (error: Error) => void):
   const owner = { cluster: superblock.cluster, replica: replicaId(superblock.replica) };
   const { log } = await completed<OpenedLog>((done) => openLog({ onFatal, ...owner, ...inspect }, done));
   const { reader, durable, head } = await openWholeLog(inspect);
-  // Treat the slots above the head as unused, unless the next one is damaged and so may have held an acknowledged op. Nothing after an empty slot can be restored.
+  // Treat the slots above the head as unused, unless the next one is damaged and so may have held an acknowledged op.
+  // Nothing after an empty slot can be restored.
   const unusedAbove = reader.headers.get(head + 1)?.state === 'bad' ? Infinity : head;
   for (let hasEnded = false; !hasEnded; ) {
     const step = await new Promise<ScrubStep>((done) => log.scrub(durable.checkpoints, done, () => unusedAbove));

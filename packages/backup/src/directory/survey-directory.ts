@@ -41,7 +41,8 @@ export const surveyDirectory = (path: string): Promise<Survey> =>
     }
     const last = await readPrepare(reader, head);
     const size = foundingSizeOf(path);
-    // A copy made as a backup has no peer history, and gets no group. It must not count towards a quorum, because its node may have acknowledged more ops since.
+    // A copy made as a backup has no peer history, and gets no group. It must not count towards a quorum, because its
+    // node may have acknowledged more ops since.
     const group = size === null ? null : (durable.membership?.group ?? foundingGroup(size));
     const system = last === null ? null : systemOpIn(last);
     const endsEpoch = system?.type === 'reconfigure' && system.group.epoch > (group?.epoch ?? 0);

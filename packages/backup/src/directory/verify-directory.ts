@@ -19,7 +19,10 @@ export interface VerifyDocument {
   readonly stateHash: string;
   /** The op after which the state has that hash. */
   readonly stateHashOp: number;
-  /** The end of the log: the highest op this replica holds. On a node that was stopped, or is idle, all of it is committed. */
+  /**
+   * The end of the log: the highest op this replica holds. On a node that was stopped, or is idle, all of it is
+   * committed.
+   */
   readonly commit: number;
   /** The highest op that this directory alone proves committed. At most a pipeline below `commit`. */
   readonly committedAtLeast: number;

@@ -34,7 +34,10 @@ const flags = {
   target: { reach: '--to and --to-ca', token: '--to-token-file' },
 } as const;
 
-/** Whether the cluster's only problem is that its disks or memory are nearly full. It then still commits every step of a move but `receive` and `store`. */
+/**
+ * Whether the cluster's only problem is that its disks or memory are nearly full. It then still commits every step of a
+ * move but `receive` and `store`.
+ */
 const onlyGrowthIsStopped = ({ problem }: StatusDocument): boolean => problem?.endsWith('so data cannot grow') === true;
 
 /** Waits through a failover. */

@@ -17,9 +17,15 @@ import { type Client, moveRecord } from './move-cluster.ts';
 import type { TenantParts } from './tenant-parts.ts';
 import type { Throttle } from './throttle.ts';
 
-/** The timeout of one call to a cluster, which covers a failover. After it, the mover repeats the step or reads the records again. */
+/**
+ * The timeout of one call to a cluster, which covers a failover. After it, the mover repeats the step or reads the
+ * records again.
+ */
 const callTimeoutMs = 10_000;
-/** How long to wait for an unresponsive cluster. The `switching` stage has no limit, because neither cluster may be serving the tenant. */
+/**
+ * How long to wait for an unresponsive cluster. The `switching` stage has no limit, because neither cluster may be
+ * serving the tenant.
+ */
 const silenceMsMax = 300_000;
 const noteEveryMs = 5000;
 

@@ -182,7 +182,10 @@ async function requireDueWork({ tenantId, source, target }: Preflight): Promise<
   );
 }
 
-/** Warns that users may be signed out if the clusters have different signing keys, from which sign-in derives its default secret. It is no error, because the mover cannot see whether the default is in use. */
+/**
+ * Warns that users may be signed out if the clusters have different signing keys, from which sign-in derives its
+ * default secret. It is no error, because the mover cannot see whether the default is in use.
+ */
 export async function warnOfSignOut(
   { tenantId, source, reporter }: Preflight,
   nodes: readonly NodeFacts[],

@@ -74,7 +74,8 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
         `The move began with --advertise ${advertised.join(',')}.`,
         'Keep that, and afterwards run `kimberlite tenant redirect`.',
       );
-    // Run the checks only if there is still data to copy. Once the source has released the tenant, nothing may delay its activation at the target.
+    // Run the checks only if there is still data to copy. Once the source has released the tenant, nothing may delay
+    // its activation at the target.
     const willCopy = record === null || (record.phase === 'leaving' && record.cluster === target?.id);
     if (action !== 'abort' && target !== null && willCopy)
       await checkMove({

@@ -5,7 +5,10 @@ import { type Endpoints, fail } from '@kimberlite/tooling';
 import { jsonOf, requestFrames, SourceError, type SourceNode } from '../network/node-requests.ts';
 import { Sources } from '../network/sources.ts';
 
-/** Reads a leaving tenant's parts from the source's nodes. Consecutive parts share a stream, in which the node reads ahead. */
+/**
+ * Reads a leaving tenant's parts from the source's nodes. Consecutive parts share a stream, in which the node reads
+ * ahead.
+ */
 export class TenantParts {
   private readonly tenantId: number;
   private readonly version: number;
@@ -31,7 +34,8 @@ export class TenantParts {
     if (!this.knowsNodes) await this.sources.refresh();
     this.knowsNodes = true;
     return this.sources.use(signal, async (node) => {
-      // Skip backups without asking them. One that hangs would use up the time for which the tenant's writes are fenced.
+      // Skip backups without asking them. One that hangs would use up the time for which the tenant's writes are
+      // fenced.
       if (needsPrimary && node.replica !== this.sources.primary)
         throw new SourceError('Unavailable', 'it is not the primary');
       if (this.open?.cursor === cursor && this.open.node.replica === node.replica) {

@@ -6,7 +6,10 @@
 
 import type { MoveSide } from '@kimberlite/kernel';
 
-/** A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as load. */
+/**
+ * A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as
+ * load.
+ */
 const comparedSteps = 64;
 /**
  * For this many steps, a step's whole time counts as delay. The nodes are still compiling their code, so there is no

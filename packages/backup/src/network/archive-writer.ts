@@ -24,7 +24,10 @@ import {
 import { removeDataFiles } from '../archive/claim-directory.ts';
 import { LocalFiles } from '../archive/local-files.ts';
 
-/** The size at which a new log file is started. It bounds what pruning copies, and what a replay reads before it reaches its base. */
+/**
+ * The size at which a new log file is started. It bounds what pruning copies, and what a replay reads before it reaches
+ * its base.
+ */
 const logFileBytesMax = 67_108_864;
 /**
  * How often the catalog is saved. It may lag behind the last log file, because a reader finds that file's later ops by
@@ -36,8 +39,8 @@ const emptyLog = (end: backupProtocol.OpMark): LogFile => ({ after: end, end, by
 const emptyRange = (start: backupProtocol.OpMark): Range => ({ bases: [], logs: [emptyLog(start)], completeTo: 0 });
 
 /**
- * Appends to an archive in a claimed directory. Its methods are synchronous, so the tasks that share it never see a partial
- * change. `catalog` names only durable bytes, and is stored once it has a base.
+ * Appends to an archive in a claimed directory. Its methods are synchronous, so the tasks that share it never see a
+ * partial change. `catalog` names only durable bytes, and is stored once it has a base.
  */
 export class ArchiveWriter {
   readonly path: string;
@@ -209,8 +212,8 @@ export class ArchiveWriter {
   }
 
   /**
-   * Moves the end of the last range back to the last intact op of one of its files. Each base after that op starts a new
-   * range. No other task may use the writer meanwhile.
+   * Moves the end of the last range back to the last intact op of one of its files. Each base after that op starts a
+   * new range. No other task may use the writer meanwhile.
    */
   async rewind(log: LogFile, signal: AbortSignal): Promise<void> {
     const { range } = this;

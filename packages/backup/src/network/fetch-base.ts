@@ -26,13 +26,19 @@ import { fetchSegments } from './fetch-segments.ts';
 import { requestFrames, SourceError, type SourceNode } from './node-requests.ts';
 import { Trimmed } from './sources.ts';
 
-/** The most checkpoints that one download tries. If the nodes drop a checkpoint, its download moves on to the next one, and keeps the segments that it has. */
+/**
+ * The most checkpoints that one download tries. If the nodes drop a checkpoint, its download moves on to the next one,
+ * and keeps the segments that it has.
+ */
 const attemptsMax = 5;
 const pollMs = 20;
 
 type CheckpointName = NonNullable<backupProtocol.Offer['checkpoint']>;
 
-/** Writes a checkpoint's manifest and parts, and returns its root. They are the same on every node, so another can continue. */
+/**
+ * Writes a checkpoint's manifest and parts, and returns its root. They are the same on every node, so another can
+ * continue.
+ */
 async function receive(
   { sources, signal }: Fetching,
   { checksum, contentBytes }: CheckpointName,
@@ -85,7 +91,10 @@ async function download(
   return root === null || (await fetchSegments(fetching, packs, root)) === 0 ? { root } : null;
 }
 
-/** Opens the newest base's packs, so that the next base can share them. None are shared after a change of keys, so that the old key is no longer needed once the retention has passed. */
+/**
+ * Opens the newest base's packs, so that the next base can share them. None are shared after a change of keys, so that
+ * the old key is no longer needed once the retention has passed.
+ */
 async function openReusable({ writer, signal }: Fetching, workspace: Workspace): Promise<ArchivePacks> {
   const { catalog, local, spool } = writer;
   const packs = new ArchivePacks(workspace);
@@ -111,7 +120,9 @@ export interface FetchedBase {
   readonly workspace: Workspace;
 }
 
-/** Downloads the cluster's checkpoint, and waits until the log, which is fetched meanwhile, has reached it and `toOp`. */
+/**
+ * Downloads the cluster's checkpoint, and waits until the log, which is fetched meanwhile, has reached it and `toOp`.
+ */
 export async function fetchBase(fetching: Fetching, workspace: Workspace, toOp = 0): Promise<FetchedBase> {
   const { writer, signal } = fetching;
   const lowest = (): number => writer.range.bases.at(-1)?.op ?? firstLog(writer.range).after.op;

@@ -57,7 +57,8 @@ export function doubtAbout(
   { firstOp }: backupProtocol.Offer,
   oldestId: string | null = null,
 ): string | null {
-  // Nodes before release 0.6.0 could learn the id late, so an archive may have the op although its catalog lacks the id.
+  // Nodes before release 0.6.0 could learn the id late, so an archive may have the op although its catalog lacks the
+  // id.
   const own = catalog.firstOp ?? (firstOp === oldestId ? oldestId : null);
   if (firstOp === null || own === null) return "its or the archive's first op is unknown";
   if (firstOp !== own) return 'it began with another first op';
@@ -78,7 +79,9 @@ export const offerFrom = (
     return offer;
   });
 
-/** Appends the committed log until the signal aborts. Where the cluster has trimmed it, continues after a checkpoint. */
+/**
+ * Appends the committed log until the signal aborts. Where the cluster has trimmed it, continues after a checkpoint.
+ */
 export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<never> {
   const { writer, sources, signal } = fetching;
   for (;;) {
@@ -94,7 +97,8 @@ export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<n
       const { catalog } = writer;
       const oldestId = catalog.firstOp === null ? await writer.oldestId(signal) : null;
       const doubt = (offer: backupProtocol.Offer): string | null => {
-        // If neither the archive nor the node knows the cluster's first op, assume that it is the same cluster. One that had been formatted again would know its first op before trimming it.
+        // If neither the archive nor the node knows the cluster's first op, assume that it is the same cluster. One
+        // that had been formatted again would know its first op before trimming it.
         if (offer.firstOp === null && catalog.firstOp === null && !catalog.hasMetOtherLog) return null;
         const reason = writer.isRestorable && last.op > 0 ? doubtAbout(catalog, offer, oldestId) : null;
         return reason && `it has trimmed op ${last.op + 1}, and ${reason}`;

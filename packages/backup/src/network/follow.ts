@@ -139,7 +139,8 @@ async function tryVerifying(following: Following): Promise<number> {
   const { writer, spool, metrics, signal, onEvent } = following;
   const state = writer.catalog.verification;
   if (state === undefined || !hasBase(writer.range) || !isVerificationDue(writer.catalog, Date.now())) return 0;
-  // Interrupt the verification if a gap appears. A new base is more urgent, because nothing after the gap can be restored without one.
+  // Interrupt the verification if a gap appears. A new base is more urgent, because nothing after the gap can be
+  // restored without one.
   const untilGap = async (stop: AbortSignal): Promise<null> => {
     while (hasBase(writer.range)) await sleep(pollMs, undefined, { signal: stop });
     return null;
@@ -159,7 +160,10 @@ async function tryVerifying(following: Following): Promise<number> {
   }
 }
 
-/** Prunes the archive to its retention. It first needs the time from a healthy node with the same history, so that no outage, wrong clock or new cluster deletes what a restore needs. */
+/**
+ * Prunes the archive to its retention. It first needs the time from a healthy node with the same history, so that no
+ * outage, wrong clock or new cluster deletes what a restore needs.
+ */
 async function applyRetention(following: Following): Promise<void> {
   const { writer, retainMs, signal, onEvent } = following;
   const offer = await offerFrom(following, 0);
@@ -176,8 +180,8 @@ async function applyRetention(following: Following): Promise<void> {
 }
 
 /**
- * Takes a base when one is due, prunes and verifies. One task does all three, so that no file is pruned while it is verified.
- * Ends with a damaged log file.
+ * Takes a base when one is due, prunes and verifies. One task does all three, so that no file is pruned while it is
+ * verified. Ends with a damaged log file.
  */
 async function maintain(following: Following, waitMs: number): Promise<LogFile> {
   const { writer, signal, baseEveryMs } = following;

@@ -6,7 +6,10 @@ import type { ArchiveWriter } from './archive-writer.ts';
 
 const beatsPerTimeout = 4;
 const pollMs = 100;
-/** How long to try to give up the lease. If the store has not answered by then, the standbys wait until the lease expires. */
+/**
+ * How long to try to give up the lease. If the store has not answered by then, the standbys wait until the lease
+ * expires.
+ */
 const resignMsMax = 2000;
 
 /** Renews the lease beside the uploads, which can take minutes, but only while a node sends its log. */

@@ -28,7 +28,9 @@ interface Success {
 type Identity = backupProtocol.ArchiveName &
   Pick<backupProtocol.Report, 'archiver' | 'store' | 'generation' | 'uploadEveryMs'>;
 
-/** Reports an archive's successes and gaps to every reachable node: for its metrics, and so that it holds the later log. */
+/**
+ * Reports an archive's successes and gaps to every reachable node: for its metrics, and so that it holds the later log.
+ */
 export class MetricsReporter {
   /** Why the last attempt at each task failed. */
   readonly problems: { base?: string | undefined; verification?: string | undefined } = {};
@@ -50,7 +52,10 @@ export class MetricsReporter {
     this.sources = sources;
   }
 
-  /** Records that the archive has caught up, unless its newest ops cannot be restored: they have no base, or a verification has failed. */
+  /**
+   * Records that the archive has caught up, unless its newest ops cannot be restored: they have no base, or a
+   * verification has failed.
+   */
   noteCurrent(): void {
     if (hasBase(this.writer.range) && !this.writer.catalog.isUnverified) this.currentAtMs = performance.now();
   }

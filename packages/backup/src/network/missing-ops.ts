@@ -43,7 +43,10 @@ async function fetchFrom(
   throw new SourceError('Unavailable', 'its stream ended early');
 }
 
-/** Rejects unless the cluster has a quorum and continues the archive after `end`. The nodes keep no record of the request. */
+/**
+ * Rejects unless the cluster has a quorum and continues the archive after `end`. The nodes keep no record of the
+ * request.
+ */
 export async function fetchMissingOps(
   endpoints: Endpoints,
   { origin, firstOp }: Catalog,

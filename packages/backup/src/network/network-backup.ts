@@ -82,7 +82,8 @@ async function claimStore(
         { isFollowing, turn, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
         signal,
       );
-      // Save the unsent ops of earlier spools in the background. That can need a long download, during which the cluster might trim the log that must be fetched.
+      // Save the unsent ops of earlier spools in the background. That can need a long download, during which the
+      // cluster might trim the log that must be fetched.
       if (turn !== undefined) keeping = keepUnsentOncePassed(destination, released.signal).catch(() => {});
       else if (isFollowing) keeping = keepUnsentOnceStored(spool, released.signal, signal);
       return { path, spool, signal };

@@ -11,7 +11,8 @@ export async function reportRestoreDrill(
   const sources = new Sources({ endpoints, archived: () => null, onStuck: () => {} });
   await sources.connect();
   await Promise.allSettled(sources.nodes.map((node) => sendReport(node, { recoveryMs, lossMs })));
-  // Check the status to see which nodes have recorded the report, because a node of an earlier release accepts it and ignores it.
+  // Check the status to see which nodes have recorded the report, because a node of an earlier release accepts it and
+  // ignores it.
   const { replicas } = await statusOf(endpoints);
   return replicas.flatMap((row) => (row.reachable && row.restoreDrill?.recoveryMs === recoveryMs ? row.replica : []));
 }

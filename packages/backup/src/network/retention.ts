@@ -43,8 +43,9 @@ async function copyTail(
 }
 
 /**
- * Checks the packs that a base does not share with the oldest one, since keeping older bases is no remedy for damage to the others.
- * The signal ends only requests to a store, because an archiver that starts on a full disk must finish this before it can delete.
+ * Checks the packs that a base does not share with the oldest one, since keeping older bases is no remedy for damage to
+ * the others. The signal ends only requests to a store, because an archiver that starts on a full disk must finish this
+ * before it can delete.
  */
 async function checkNewerPacks(
   { catalog, spool, local }: ArchiveWriter,

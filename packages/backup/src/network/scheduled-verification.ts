@@ -15,8 +15,8 @@ import { readStored } from '../store/stored-catalog.ts';
 import { storedFiles } from '../store/stored-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 
-// A *pass* verifies one base after another with its log, the newest first. The catalog records each step, so the schedule and an
-// unfinished pass outlast the archiver.
+// A *pass* verifies one base after another with its log, the newest first. The catalog records each step, so the
+// schedule and an unfinished pass outlast the archiver.
 
 /** The most problems that the catalog records. `kimberlite verify` lists them all. */
 const problemsMax = 20;
@@ -96,8 +96,8 @@ async function checkNext({ writer, machine, signal }: Verifying, { beforeOp }: P
 }
 
 /**
- * Takes one step of a verification pass; nothing may be pruned meanwhile. Returns the pass's problems after its last step, else null.
- * New damage schedules a new base backup, and then one more pass to find the damage that remains.
+ * Takes one step of a verification pass; nothing may be pruned meanwhile. Returns the pass's problems after its last
+ * step, else null. New damage schedules a new base backup, and then one more pass to find the damage that remains.
  */
 export async function verifyNext(verifying: Verifying, state: Verification): Promise<readonly Problem[] | null> {
   const { writer } = verifying;

@@ -79,7 +79,9 @@ export class Standby {
       last = { pulse, atMs, silentMs };
       const isOwn = this.noteWriter(head);
       if (silentMs < limitMs / 2) continue;
-      // While the cluster cannot be reached, stay at half of the timeout, so that the holder has the other half to resume afterwards. If the last writer's spool is on this host, take over anyway: it can be uploaded without the cluster.
+      // While the cluster cannot be reached, stay at half of the timeout, so that the holder has the other half to
+      // resume afterwards. If the last writer's spool is on this host, take over anyway: it can be uploaded without the
+      // cluster.
       if (!isOwn && !(await this.canFetch(signal))) last.silentMs = limitMs / 2;
       else if (silentMs >= limitMs) return { holder, timeoutMs, pulse };
     }
@@ -100,7 +102,10 @@ export class Standby {
     }
   }
 
-  /** Returns whether the catalog came from this host's spool. A spool that was displaced is set aside, to free its space. */
+  /**
+   * Returns whether the catalog came from this host's spool. A spool that was displaced is set aside, to free its
+   * space.
+   */
   private noteWriter(head: Head | null): boolean {
     if (head === null) return false;
     const { spoolPath } = this.destination;
@@ -143,7 +148,8 @@ export class Standby {
 
   /** The reports also show this archiver's token to the nodes, which warn before it expires. */
   private async keepReporting(signal: AbortSignal): Promise<never> {
-    // Wait for the first read of the store, because a report without a problem claims that this standby could take over.
+    // Wait for the first read of the store, because a report without a problem claims that this standby could take
+    // over.
     while (!this.hasRead && this.problem === undefined) await sleep(firstReadPollMs, undefined, { signal });
     for (;;) {
       await this.findNodes();

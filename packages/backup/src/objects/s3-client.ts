@@ -11,7 +11,10 @@ type Profile = Readonly<Record<string, string | undefined>>;
 type Credentials = NonNullable<S3ClientConfig['credentials']>;
 
 const connectMsMax = 5000;
-/** The AWS SDK's defaults are fixed here, because its `auto` mode and its search for a region would both ask the instance metadata service. */
+/**
+ * The AWS SDK's defaults are fixed here, because its `auto` mode and its search for a region would both ask the
+ * instance metadata service.
+ */
 const defaultsMode = 'standard';
 const regionDefault = 'us-east-1';
 
@@ -80,7 +83,8 @@ export async function connectToS3(env: Env, usesMetadata: boolean): Promise<Conn
   const files = sharedFiles(env);
   const profile = (await parseKnownFiles(files))[files.profile];
   const endpoint = endpointOf(env, profile);
-  // Silence the SDK's warning about old versions of Node. It concerns later releases of the SDK, and the lockfile pins this one.
+  // Silence the SDK's warning about old versions of Node. It concerns later releases of the SDK, and the lockfile pins
+  // this one.
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
   const client = new S3Client({
     credentials: credentialsOf(env, profile, usesMetadata),

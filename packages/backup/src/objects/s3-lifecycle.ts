@@ -2,8 +2,8 @@ import { GetBucketLifecycleConfigurationCommand, type LifecycleRule, type S3Clie
 import type { BucketPath } from './location.ts';
 import { nameOf, statusOf } from './s3-requests.ts';
 
-// In a bucket with versioning, each deletion leaves the object and adds a delete marker. A backup does not delete versions
-// itself, because that would undo the protection for which versioning is turned on.
+// In a bucket with versioning, each deletion leaves the object and adds a delete marker. A backup does not delete
+// versions itself, because that would undo the protection for which versioning is turned on.
 
 /** The timeout of the check. It only produces advice, so it is not retried. */
 const answerMsMax = 5000;

@@ -29,8 +29,8 @@ const partsPlanned = 9000;
 const abortMsMax = 2000;
 
 /**
- * Cloudflare R2 allows one write a second to a key, and answers more with 429. Half that rate leaves time in which another
- * archiver can replace the catalog and take over.
+ * Cloudflare R2 allows one write a second to a key, and answers more with 429. Half that rate leaves time in which
+ * another archiver can replace the catalog and take over.
  */
 const limitedCatalogEveryMs = 2000;
 export const isR2 = (endpoint: string | undefined): boolean =>

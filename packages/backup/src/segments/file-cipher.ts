@@ -2,9 +2,9 @@ import { createCipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { fail } from '@kimberlite/tooling';
 import type { BackupKeys } from '../objects/key-file.ts';
 
-// An age file cannot be appended to or cut, so a spool's files use AES-256 in counter mode. It only hides their content: the
-// archive's checksums detect damage. A file that is cut and extended gets the same committed ops again, so no part of a key
-// stream covers two different texts.
+// An age file cannot be appended to or cut, so a spool's files use AES-256 in counter mode. It only hides their
+// content: the archive's checksums detect damage. A file that is cut and extended gets the same committed ops again, so
+// no part of a key stream covers two different texts.
 
 const magic = Buffer.from('KMBSPL1\n');
 const saltBytes = 16;

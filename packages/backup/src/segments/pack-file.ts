@@ -3,7 +3,8 @@ import { promisify } from 'node:util';
 import { FixedWriter, type Segment } from '@kimberlite/base';
 import type { FileCipher } from './file-cipher.ts';
 
-// A backup's pack is a sequence of records: name 16 · length u32, little-endian · segment. Unlike a node's, it has no index, because
+// A backup's pack is a sequence of records: name 16 · length u32, little-endian ·
+//   segment. Unlike a node's, it has no index, because
 // a store can only be read from start to end.
 
 export const recordHeadBytes = 20;

@@ -37,7 +37,8 @@ export class ScratchSegments implements ReplaySegments {
     const { packs } = this;
     if (bytesOf(packs) <= 2 * this.keptBytes + this.options.slackBytes) return;
     const kept = new PackSet();
-    // Skip the segments of the starting checkpoint, which are not in these packs. They cannot refer to any segment that is.
+    // Skip the segments of the starting checkpoint, which are not in these packs. They cannot refer to any segment that
+    // is.
     for (const { name } of walkSegments(packs, root, (each) => kept.index.has(each) || !packs.index.has(each))) {
       this.append(kept, { name, bytes: packs.read(name) });
       yield;

@@ -16,7 +16,9 @@ const nowhere: Place = { file: 0, offset: 0, lengthBytes: 0 };
 const sought = new Uint32Array(nameWords);
 const soughtBytes = Buffer.from(sought.buffer);
 
-/** Maps the names of segments to places, in 35 to 53 bytes each. A `Map` takes several times that, and holds too few. */
+/**
+ * Maps the names of segments to places, in 35 to 53 bytes each. A `Map` takes several times that, and holds too few.
+ */
 export class SegmentIndex {
   private words = new Uint32Array(64 * slotWords);
   private size = 0;

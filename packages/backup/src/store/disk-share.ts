@@ -45,7 +45,10 @@ export function withinDiskShare<T>(
   return firstOf(signal, [work, watch]);
 }
 
-/** Runs `fetch`, but not while the log that awaits its upload crowds a shared disk. The nodes hold the later log meanwhile. */
+/**
+ * Runs `fetch`, but not while the log that awaits its upload crowds a shared disk. The nodes hold the later log
+ * meanwhile.
+ */
 export async function whileDiskAllows(
   disk: Disk | undefined,
   unsentBytes: () => number,

@@ -159,8 +159,8 @@ async function hasPassed({ store, access }: Destination, path: string, signal: A
 }
 
 /**
- * Runs `keepUnsent` whenever the store has got beyond the spools that were set aside. A successor nearly always fetches the
- * same ops, and a copy that is made sooner would leave a whole backup on a node's disk.
+ * Runs `keepUnsent` whenever the store has got beyond the spools that were set aside. A successor nearly always fetches
+ * the same ops, and a copy that is made sooner would leave a whole backup on a node's disk.
  */
 export async function keepUnsentOncePassed(destination: Destination, signal: AbortSignal): Promise<never> {
   for (let waitMs = retryMsMin; ; await sleep(waitMs, undefined, { signal })) {

@@ -1,9 +1,13 @@
 import { activeMsMax, type Head } from './stored-catalog.ts';
 
-// Archivers with `--standby` take turns by a lease in the store's catalog. Its holder counts `beat` up while it reaches both the
-// cluster and the store. The lease only decides when to claim the store: the claim's conditional write keeps two writers apart.
+// Archivers with `--standby` take turns by a lease in the store's catalog. Its holder counts `beat` up while it reaches
+// both the cluster and the store. The lease only decides when to claim the store: the claim's conditional write keeps
+// two writers apart.
 
-/** The lease's timeout is multiplied by this until its first renewal, because a new holder must first download a log file and find a node. */
+/**
+ * The lease's timeout is multiplied by this until its first renewal, because a new holder must first download a log
+ * file and find a node.
+ */
 const firstBeatFactor = 3;
 
 /** What a standby needs to claim the store. */

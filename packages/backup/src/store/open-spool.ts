@@ -21,8 +21,8 @@ export interface SpoolOptions {
   /** Set for a standby, which must not displace a writer that works. */
   readonly turn?: Turn | undefined;
   /**
-   * Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. `isInUse` means that an
-   * archiver with another spool has written to it recently.
+   * Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. `isInUse` means that
+   * an archiver with another spool has written to it recently.
    */
   readonly expect: (catalog: Catalog | null, isInUse: boolean) => Promise<void>;
 }

@@ -25,7 +25,10 @@ export const readStoreState = (location: string, access: StoreAccess): Promise<S
     return { cluster: stored?.catalog?.origin.cluster ?? null, hasWriter: stored !== null && isActive(stored.head) };
   });
 
-/** Throws unless the store lets an archiver list, write conditionally and delete. It works below `location`, and fences no writer. */
+/**
+ * Throws unless the store lets an archiver list, write conditionally and delete. It works below `location`, and fences
+ * no writer.
+ */
 export const probeStore = (location: string, access: StoreAccess): Promise<void> =>
   withStore(`${location}/probe-${randomName()}`, access, async (store) => {
     const remove = (): Promise<void> => store.remove(catalogObject, neverAborted);

@@ -21,10 +21,13 @@ import {
   type Stored,
 } from './stored-catalog.ts';
 
-// The catalog only says which index is current and which pieces the last log file has. The objects' names and the log's hash
-// chain give both again.
+// The catalog only says which index is current and which pieces the last log file has. The objects' names and the log's
+// hash chain give both again.
 
-/** A rebuilt catalog skips this many generations. It must exceed that of every earlier writer, and one that uploaded nothing has left no trace of its own. */
+/**
+ * A rebuilt catalog skips this many generations. It must exceed that of every earlier writer, and one that uploaded
+ * nothing has left no trace of its own.
+ */
 const generationsSkipped = 1000;
 
 export interface FoundStored extends Stored {
@@ -94,7 +97,8 @@ async function findTail(store: ObjectStore, empty: LogFile, objects: readonly Ob
     const before = runsByEnd.get(offset);
     const bytes = before && (await joined(store.read(name, signal)).catch(unlessUnreadable));
     const log = before && bytes && (await extended(before.log, bytes).catch(unlessUnreadable));
-    // Keep the first sequence of pieces that reaches an offset. It has the merged piece, which a writer that is still running would keep too.
+    // Keep the first sequence of pieces that reaches an offset. It has the merged piece, which a writer that is still
+    // running would keep too.
     if (!before || !log || runsByEnd.has(log.bytes)) continue;
     const run = { log, pieces: [...before.pieces, { object: name, bytes: log.bytes - offset, level: 0 }] };
     runsByEnd.set(log.bytes, run);

@@ -25,7 +25,9 @@ export interface ShippedLog {
   readonly isOpen: boolean;
 }
 
-/** Uploads what the store lacks of a log file, and returns its pieces. Throws `ArchiveDamage` instead of storing damage. */
+/**
+ * Uploads what the store lacks of a log file, and returns its pieces. Throws `ArchiveDamage` instead of storing damage.
+ */
 export async function shipLog(
   writer: StoreWriter,
   local: ArchiveFiles,

@@ -104,7 +104,10 @@ export function setAside(spoolPath: string): void {
 export const keptPathOf = (spoolPath: string, setAsidePath: string): string =>
   join(dirname(spoolPath), keptPrefix + basename(setAsidePath));
 
-/** The path of such a backup, if there is any. Only the operator removes them, because each may be the only copy of its ops. */
+/**
+ * The path of such a backup, if there is any. Only the operator removes them, because each may be the only copy of its
+ * ops.
+ */
 export function findKept(spoolPath: string): string | undefined {
   try {
     const name = readdirSync(dirname(spoolPath)).find((each) => each.startsWith(keptPrefix + setAsidePrefix));

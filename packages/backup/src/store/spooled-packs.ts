@@ -8,9 +8,15 @@ import type { Spool } from './spool.ts';
 
 // A spool keeps a copy of the newest base's packs, because the next base reads the shared ones to verify its state.
 
-/** How often a stored pack is read back and checked, because all later bases may depend on it. The modification time of its local copy records the last check. */
+/**
+ * How often a stored pack is read back and checked, because all later bases may depend on it. The modification time of
+ * its local copy records the last check.
+ */
 const checkEveryMs = 7 * 86_400_000;
-/** The spool needs space for a new base of this many times the last one's size, since it may have grown and may share no pack. */
+/**
+ * The spool needs space for a new base of this many times the last one's size, since it may have grown and may share no
+ * pack.
+ */
 const growthMax = 1.25;
 
 async function isIntact(files: ArchiveFiles, pack: Pack): Promise<boolean> {
@@ -49,7 +55,10 @@ async function reconcile(
   await spool.storeAhead([file], signal);
 }
 
-/** Downloads the packs that the spool lacks, and uploads those that the store has lost. `isSuspect` reads all of them back. */
+/**
+ * Downloads the packs that the spool lacks, and uploads those that the store has lost. `isSuspect` reads all of them
+ * back.
+ */
 export async function reconcilePacks(
   spool: Spool,
   packs: readonly Pack[],

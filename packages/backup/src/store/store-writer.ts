@@ -5,7 +5,10 @@ import { catalogObject, type Chunks, type ObjectStore, parseObjectName } from '.
 import { rebuildStored } from './rebuild-catalog.ts';
 import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
 
-/** How often to try replacing the catalog. A writer that is still running can win the race, but it writes at most a few times a second. */
+/**
+ * How often to try replacing the catalog. A writer that is still running can win the race, but it writes at most a few
+ * times a second.
+ */
 const replaceAttemptsMax = 20;
 const removedAtOnceMax = 8;
 
@@ -59,9 +62,9 @@ async function replaceHead(store: ObjectStore, { writer, accept, lease }: Claim,
 }
 
 /**
- * The one process that may change a stored backup. A later writer fences it by replacing the catalog. After that it can do
- * no harm: it writes only new names, and deletes only what a catalog of its own has dropped or never named, and nothing of
- * a later generation.
+ * The one process that may change a stored backup. A later writer fences it by replacing the catalog. After that it can
+ * do no harm: it writes only new names, and deletes only what a catalog of its own has dropped or never named, and
+ * nothing of a later generation.
  */
 export class StoreWriter {
   readonly store: ObjectStore;

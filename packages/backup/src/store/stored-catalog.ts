@@ -13,8 +13,8 @@ import {
 } from '../archive/catalog.ts';
 import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } from '../objects/object-store.ts';
 
-// How a backup's files map to objects. Only `catalog` is ever replaced, because an ID has the backup's id, the writer's generation
-// and a random part. The first two objects have the envelope of `archive.json`.
+// How a backup's files map to objects. Only `catalog` is ever replaced, because an ID has the backup's id, the writer's
+// generation and a random part. The first two objects have the envelope of `archive.json`.
 //   catalog                the `head`
 //   index.ID               the rest of the archive's catalog, and the objects of each other file
 //   FILE.ID                a base or a pack; FILE.gz.ID for a file of a copied data directory
@@ -62,7 +62,10 @@ export type Piece = z.infer<typeof piece>;
 export type Files = z.infer<typeof files>;
 export type Head = z.infer<typeof head>;
 
-/** A writer counts as running for this long after its last write. An archiver writes the catalog at least twice a minute. */
+/**
+ * A writer counts as running for this long after its last write. An archiver writes the catalog at least twice a
+ * minute.
+ */
 export const activeMsMax = 75_000;
 
 /** Whether the catalog's last writer may still be running. */

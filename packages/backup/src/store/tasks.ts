@@ -1,6 +1,6 @@
 /**
- * Runs tasks until the first one ends or `signal` aborts, then stops the others and waits for them. Settles as the first
- * one did.
+ * Runs tasks until the first one ends or `signal` aborts, then stops the others and waits for them. Settles as the
+ * first one did.
  */
 export async function firstOf<T>(
   signal: AbortSignal,

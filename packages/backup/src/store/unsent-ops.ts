@@ -60,7 +60,10 @@ function localRanges({ path, catalog }: Archive, stored: Contents | null): Range
   });
 }
 
-/** Whether a restore from the store reaches every op after `firstOp` up to `end`, except those that retention has pruned. */
+/**
+ * Whether a restore from the store reaches every op after `firstOp` up to `end`, except those that retention has
+ * pruned.
+ */
 async function isStored({ catalog, files }: Contents, firstOp: number, end: backupProtocol.OpMark): Promise<boolean> {
   const cutoff = (Date.now() - (catalog.retainMs ?? Number.POSITIVE_INFINITY)) * 1000;
   for (const range of catalog.ranges) {
@@ -89,7 +92,10 @@ export interface Lead {
   readonly logs: readonly LogFile[];
 }
 
-/** Finds the newest stored base before a range of the spool, or else the oldest within it. Null if none adds to its reach. */
+/**
+ * Finds the newest stored base before a range of the spool, or else the oldest within it. Null if none adds to its
+ * reach.
+ */
 export async function findLead(spool: Contents, range: Range, { ranges }: Catalog): Promise<Lead | null> {
   const { after } = firstLog(range);
   const ownOp = range.bases[0]?.op ?? Number.POSITIVE_INFINITY;

@@ -1,6 +1,9 @@
 import type { Caller } from '../caller.ts';
 
-/** Whose turn or share some work takes. The keys are compared by identity, and a caller's key counts only within its tenant. */
+/**
+ * Whose turn or share some work takes. The keys are compared by identity, and a caller's key counts only within its
+ * tenant.
+ */
 export interface Account<Tenant = unknown, Key = unknown> {
   readonly tenant: Tenant;
   readonly caller: Key;
@@ -9,13 +12,18 @@ export interface Account<Tenant = unknown, Key = unknown> {
 const subjectOf = (caller: Caller | undefined): string | undefined =>
   caller?.subject == null ? undefined : `${caller.issuer ?? ''}\n${caller.subject}`;
 
-/** A caller is a token's subject, across its connections. One without a subject is identified by `otherwise`, such as its client. */
+/**
+ * A caller is a token's subject, across its connections. One without a subject is identified by `otherwise`, such as
+ * its client.
+ */
 export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
   caller?.account ?? subjectOf(caller) ?? otherwise;
 
 const keys = new WeakMap<Caller, string>();
 
-/** The subject with its tenant, for limits that are kept in one map. An issuer's tokens without a subject share theirs. */
+/**
+ * The subject with its tenant, for limits that are kept in one map. An issuer's tokens without a subject share theirs.
+ */
 export function subjectKey(caller: Caller): string {
   let key = keys.get(caller);
   if (key === undefined) keys.set(caller, (key = `${caller.tenantId} ${subjectOf(caller) ?? caller.issuer}`));

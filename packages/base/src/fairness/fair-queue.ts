@@ -21,7 +21,10 @@ interface Tenant<Work, A extends Account> extends Place<Tenant<Work, A>> {
   readonly turns: Turns<Lane<Work, A>>;
 }
 
-/** Decides whose turn is next: round-robin between tenants, and between the callers of each. See docs/internals/requests.md#fairness. */
+/**
+ * Decides whose turn is next: round-robin between tenants, and between the callers of each. See
+ * docs/internals/requests.md#fairness.
+ */
 export class FairQueue<Work, A extends Account = Account> {
   readyCount = 0;
   private readonly tenants = new YoungMap<unknown, Tenant<Work, A>>();
@@ -85,7 +88,9 @@ export class FairQueue<Work, A extends Account = Account> {
     return this.turns.next()?.turns.next();
   }
 
-  /** The first ready lane that is accepted, tenant by tenant. The others keep their places, and newcomers do not lead. */
+  /**
+   * The first ready lane that is accepted, tenant by tenant. The others keep their places, and newcomers do not lead.
+   */
   find(accepts: (lane: Lane<Work, A>) => boolean, skips?: (tenant: unknown) => boolean): Lane<Work, A> | undefined {
     for (let tenant = this.turns.first; tenant !== undefined; tenant = tenant.after) {
       if (skips?.(tenant.turns.first?.account.tenant) === true) continue;

@@ -7,10 +7,15 @@
 import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
 
-/** Whether a holder may come to hold `amount`: at most a multiple of what is free, so that a newcomer finds some left. */
+/**
+ * Whether a holder may come to hold `amount`: at most a multiple of what is free, so that a newcomer finds some left.
+ */
 export const fitsShare = (amount: number, free: number, multiple = 1): boolean => amount <= multiple * free;
 
-/** While unfinished queries together hold more than `sharedBytes`, only the largest and those below `smallBytes` advance. */
+/**
+ * While unfinished queries together hold more than `sharedBytes`, only the largest and those below `smallBytes`
+ * advance.
+ */
 export const queryMemory = { sharedBytes: 134_217_728, smallBytes: 1_048_576 } as const;
 
 /** What each tenant and caller holds of a capacity. An account that holds nothing takes no memory. */

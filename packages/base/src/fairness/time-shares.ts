@@ -21,7 +21,9 @@ const rankStepMs = 25;
 const ranksPerTenant = 1_024;
 /** A handler that takes this long counts as slow. It cannot be interrupted, so its caller must rest afterwards. */
 export const slowHandlerMs = 15;
-/** After a slow handler, no handler starts for this part of its time, so that heartbeats and replies go out between two. */
+/**
+ * After a slow handler, no handler starts for this part of its time, so that heartbeats and replies go out between two.
+ */
 const pauseShare = 1 / 4;
 const pauseMsMax = 30;
 /** The longest rest, however many callers are slow. */
@@ -50,7 +52,10 @@ interface Use {
 interface TenantUse {
   usedMs: number;
   readonly callers: Map<string, Use>;
-  /** Whose turn it is within the tenant. Its bulk writes and slow handlers alternate, so that another tenant's call does not wait for both. */
+  /**
+   * Whose turn it is within the tenant. Its bulk writes and slow handlers alternate, so that another tenant's call does
+   * not wait for both.
+   */
   turn: 'slow' | 'bulk' | 'bulk-awaited' | 'after-bulk';
   /** When the current turn ends. Slow callers wait until then if it is a bulk turn, and bulk writes wait otherwise. */
   turnEndsMs: number;
@@ -90,8 +95,8 @@ export class TimeShares {
   }
 
   /**
-   * Records one run of a handler that ended at `endMs`, without charging it. The rest after a slow one is so long that slow
-   * handlers together take half of the time, in equal parts for each tenant and for each of its callers.
+   * Records one run of a handler that ended at `endMs`, without charging it. The rest after a slow one is so long that
+   * slow handlers together take half of the time, in equal parts for each tenant and for each of its callers.
    */
   noteHandler(tenantId: number, caller: string, tookMs: number, endMs: number): void {
     if (tookMs < slowHandlerMs) return this.noteQuick(tenantId, caller, endMs);
@@ -110,7 +115,9 @@ export class TimeShares {
     tenant.turnEndsMs = endMs + Math.min(tookMs * (1 - pauseShare), slowTurnMsMax);
   }
 
-  /** Holds slow handlers for twice the time of a long op, so that the backups can apply it and the next op can commit. */
+  /**
+   * Holds slow handlers for twice the time of a long op, so that the backups can apply it and the next op can commit.
+   */
   noteApplied(tookMs: number, endMs: number): void {
     if (tookMs < longOp.msMin) return;
     const untilMs = Math.min(endMs + 2 * tookMs, this.pausedUntilMs + longOp.sinceHandlerMsMax);

@@ -16,7 +16,10 @@ export interface Place<T> {
   after: T | undefined;
 }
 
-/** One level of a `FairQueue`. It is a linked list, because finding the first member of a `Set` passes over all recently deleted ones. */
+/**
+ * One level of a `FairQueue`. It is a linked list, because finding the first member of a `Set` passes over all recently
+ * deleted ones.
+ */
 export class Turns<T extends Place<T>> {
   first: T | undefined;
   private last: T | undefined;

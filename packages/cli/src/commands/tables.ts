@@ -136,7 +136,9 @@ function columnsOf(row: Row): readonly ColumnShape[] {
 /** The references or checks of a row of `$tables`. Nodes before protocol version 3 list none. */
 const named = <T>(constraints: unknown): [string, T][] => Object.entries(constraints ?? {});
 
-/** A table on one line, with its columns in the REPL's syntax. Constraints and an alteration appear only if it has them. */
+/**
+ * A table on one line, with its columns in the REPL's syntax. Constraints and an alteration appear only if it has them.
+ */
 export function shortTable({ references, checks, alteringSince, lastFailure: _lastFailure, ...row }: Row): Row {
   const parents = named<Reference>(references).map(([name, { table }]) => `${name}:${table}`);
   const checkNames = named(checks).map(([name]) => name);

@@ -32,8 +32,8 @@ async function askNode(endpoints: Endpoints, row: AnsweredRow, route: string): P
 }
 
 /**
- * Waits until every node that is up has loaded a release. It asks one at a time and the primary last, so that a release that ends its
- * process costs one backup.
+ * Waits until every node that is up has loaded a release. It asks one at a time and the primary last, so that a release
+ * that ends its process costs one backup.
  */
 export async function awaitLoaded(endpoints: Endpoints, id: string, position: number): Promise<Loaded> {
   const { replicas, primary } = await statusOf(endpoints);

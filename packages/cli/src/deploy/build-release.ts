@@ -38,7 +38,9 @@ const bytesOf = (paths: ReadonlyMap<string, string>): number =>
   [...paths.values()].reduce((sum, path) => sum + statSync(path).size, 0);
 const refuse = (problem: string, fix: string): Error => fail('ReleaseInvalid', `${problem}.`, `${fix}.`);
 
-/** Leaves out hidden files such as `.env`. `parents` are the real paths of the directories above, from the outermost. */
+/**
+ * Leaves out hidden files such as `.env`. `parents` are the real paths of the directories above, from the outermost.
+ */
 function* filesIn(path: string, parents: readonly string[] = []): Generator<string> {
   const real = realpathSync(path);
   if (!isInside(parents[0] ?? real, real) || parents.includes(real))

@@ -27,7 +27,8 @@ function withCopies(code: Uint8Array, readers: readonly Reader[], options: CopyO
   const locations = new Map([['__importMeta', bundleName]]);
   for (const reader of readers)
     if (reader.variable !== undefined) locations.set(reader.variable, copies.pathOf(reader) ?? bundleName);
-  // Put a hash of the copied files into the bundle. A node reuses an identical bundle of an earlier release, so the bundle must change whenever they do.
+  // Put a hash of the copied files into the bundle. A node reuses an identical bundle of an earlier release, so the
+  // bundle must change whenever they do.
   const hash = createHash('sha256');
   for (const [path, data] of copies.files) hash.update(`${path}\0${data.length}\0`).update(data);
   const end = hasCopies ? `module.exports.copiesHash = '${hash.digest('hex')}';\n` : '';
@@ -36,8 +37,8 @@ function withCopies(code: Uint8Array, readers: readonly Reader[], options: CopyO
 }
 
 /**
- * Bundles packages into one file, which exports a function to load each under its key in `members`. It is CommonJS, which a node
- * runs without compiling it first, and can forget after the next deploy.
+ * Bundles packages into one file, which exports a function to load each under its key in `members`. It is CommonJS,
+ * which a node runs without compiling it first, and can forget after the next deploy.
  */
 export async function bundlePackages(
   bundle: Bundler,

@@ -32,7 +32,10 @@ const tenantsShownMax = 5;
 const moduleSchema = (exports: Exports): ModuleSchema =>
   schemaOf({ exports: { ...exports, tables: exports['tables'] ?? [] } });
 
-/** A module that was never migrated may export anything under these names, and that must not block its replacement or its return. */
+/**
+ * A module that was never migrated may export anything under these names, and that must not block its replacement or
+ * its return.
+ */
 function tryDefined(exports: Exports): Defined | undefined {
   try {
     return definedBy(schemaOf({ exports }));

@@ -6,8 +6,8 @@ import type { PluginBuild } from 'esbuild';
 import { manifestOf, nameOf, packageNameOf, rootOf } from './installed-packages.ts';
 import { nameIn } from './release-paths.ts';
 
-// All files of a bundle share one `__dirname` and one `import.meta`. A file that uses them is therefore rewritten to use a variable of
-// its own, which points into the copy of its package.
+// All files of a bundle share one `__dirname` and one `import.meta`. A file that uses them is therefore rewritten to
+// use a variable of its own, which points into the copy of its package.
 
 /** A bundled file that looks for other files while it runs. */
 export interface Reader {
@@ -56,7 +56,8 @@ async function withLocation({ esbuild }: PluginBuild, source: string, variable: 
     require: `${variable}_require`,
   };
   const { code } = await esbuild.transform(source, { define, platform: 'node', logLevel: 'silent' });
-  // Restore `require` for literal arguments, which esbuild must see to bundle them, and redirect only computed ones. An array argument is an AMD call, which does not run on Node.
+  // Restore `require` for literal arguments, which esbuild must see to bundle them, and redirect only computed ones. An
+  // array argument is an AMD call, which does not run on Node.
   const literal = String.raw`\s*(/\*.*\*/\s*|//.*\n\s*)*([^?\n]*\? )?["\x60[]`;
   const computed = new RegExp(String.raw`${define.require}\((?!${literal})`, 'g');
   return code.replace(computed, `${variable}.require(`).replaceAll(define.require, 'require');

@@ -72,7 +72,10 @@ class Rehearsal {
   readonly tables: PlannedTables;
   private readonly releases: Releases;
   private readonly log: Catalogue['log'];
-  /** The work that has been applied. A step also lists the work that was started early for it, which must not be applied twice. */
+  /**
+   * The work that has been applied. A step also lists the work that was started early for it, which must not be applied
+   * twice.
+   */
   private readonly applied = new Set<Work>();
   private readonly renames = new Map<string, readonly RecordedRename[]>();
 
@@ -177,7 +180,10 @@ const noRelease: Defined = { tables: [], steps: [], wanted: new Map() };
 const exportsOf = ({ outgoing }: Releases): Defined => (outgoing === 'unknown' ? noRelease : (outgoing ?? noRelease));
 const textsOf = (misfits: readonly Misfit[]): Set<string> => new Set(misfits.map(({ text }) => text));
 
-/** Applies the stages in order, and collects what each release could not do. A problem that exists already is not a conflict, so that it cannot block the deploy that fixes it. */
+/**
+ * Applies the stages in order, and collects what each release could not do. A problem that exists already is not a
+ * conflict, so that it cannot block the deploy that fixes it.
+ */
 function rehearse(releases: Releases, rehearsal: Rehearsal, ordered: readonly TimedStage[]): Record<Role, Misfit[]> {
   const running = releases.outgoing === 'unknown' ? definedAs(rehearsal.tables) : (releases.outgoing ?? noRelease);
   const present = textsOf(rehearsal.misfits(running, 'incoming'));

@@ -3,7 +3,8 @@ import { columnsMax, constraintsPerTableMax, indexesPerTableMax } from '@kimberl
 import { commandOf, PlannedTables } from './planned-tables.ts';
 import { aspects, commandTiming, fillTiming, phases, stepTiming, type Timing } from './stage-timing.ts';
 
-// Spreads a migration's plan over the phases of a deploy, without any I/O. The result equals that of the plan's own order.
+// Spreads a migration's plan over the phases of a deploy, without any I/O. The result equals that of the plan's own
+// order.
 
 export interface TimedStage {
   readonly stage: Stage;
@@ -28,8 +29,8 @@ function passOf(work: Backfill, texts: string[], onceAs: string, conditions: rea
 }
 
 /**
- * A backfill adds and fills its columns early, so that its failure, or that of a unique index on them, costs nothing. The step itself
- * runs late, fills the rows that were written meanwhile, and only then makes the columns required.
+ * A backfill adds and fills its columns early, so that its failure, or that of a unique index on them, costs nothing.
+ * The step itself runs late, fills the rows that were written meanwhile, and only then makes the columns required.
  */
 function headStart(
   step: Step,
@@ -70,7 +71,10 @@ function crowdedTables({ catalogue, plan }: Survey): string[] {
   );
 }
 
-/** Orders stages by their dependencies. A stage moves to an earlier phase, as far as it may, if one that depends on it runs there. Otherwise the dependent stage waits. */
+/**
+ * Orders stages by their dependencies. A stage moves to an earlier phase, as far as it may, if one that depends on it
+ * runs there. Otherwise the dependent stage waits.
+ */
 function settle(list: readonly Ordering[], alwaysNeeded: readonly string[]): void {
   const changers = new Map<string, Ordering[]>();
   const links = list.flatMap((later) => {
@@ -83,7 +87,10 @@ function settle(list: readonly Ordering[], alwaysNeeded: readonly string[]): voi
   for (const { earlier, later } of links) later.phase = Math.max(later.phase, earlier.phase);
 }
 
-/** Makes the required columns that a step drops nullable. They are dropped only after the switch, when the new release already inserts rows without them. */
+/**
+ * Makes the required columns that a step drops nullable. They are dropped only after the switch, when the new release
+ * already inserts rows without them.
+ */
 function loosenings({ table, drop = [] }: Step, tenantId: number, { shapes }: PlannedTables): Stage[] {
   return drop.flatMap((name) => {
     const column = shapes.get(table)?.columns.get(name);
@@ -112,7 +119,8 @@ export function orderStages(survey: Survey): TimedStage[] {
     }
     list.push({ stage, step, ...timing });
   }
-  // Find the backfills that read a column which is later dropped. They run late, because a value that is computed early misses later writes to that column.
+  // Find the backfills that read a column which is later dropped. They run late, because a value that is computed early
+  // misses later writes to that column.
   const replacing = new Set(
     list.flatMap((each, i) => (droppedSources(each, list.slice(i)).length > 0 ? each.step : [])),
   );
@@ -139,7 +147,10 @@ export function droppedSources({ stage, step }: TimedStage, later: readonly Time
   return dropped.filter((name) => work.table.columns.has(name));
 }
 
-/** The previous release inserts rows until the switch. These passes fill them while the columns that they read still exist. */
+/**
+ * The previous release inserts rows until the switch. These passes fill them while the columns that they read still
+ * exist.
+ */
 export function lastPasses(ordered: readonly TimedStage[]): Stage[] {
   return ordered.flatMap((timed, i) => {
     const { stage, step, isHeadStart } = timed;
@@ -150,7 +161,8 @@ export function lastPasses(ordered: readonly TimedStage[]): Stage[] {
     );
     if (isHeadStart || sources.length === 0 || step?.overwrite === true || isReshaped) return [];
     const work = stage.works.find((each) => each.kind === 'backfill') as Backfill;
-    // Fill only the previous release's rows. The new release omits the source columns, so its rows have null in those without a default.
+    // Fill only the previous release's rows. The new release omits the source columns, so its rows have null in those
+    // without a default.
     const telling = sources.filter((name) => work.table.columns.get(name)?.default === null);
     return passOf(work, [], `last ${work.fill.name}`, [
       { or: (telling.length > 0 ? telling : sources).map(isPresent) },

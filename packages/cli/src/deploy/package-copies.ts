@@ -16,7 +16,10 @@ import { isInside, nameIn } from './release-paths.ts';
 // @vercel/nft, for example, misses some that pdfkit and jimp read.
 // No path in a package's code selects a file, so a package that reads `../../.env` cannot bring it into the release.
 
-/** Holds the copies. They may lack dependencies, so they must not hide the hosts' packages from the application's own files. */
+/**
+ * Holds the copies. They may lack dependencies, so they must not hide the hosts' packages from the application's own
+ * files.
+ */
 export const copiesDirectory = 'bundled-packages';
 /** The deepest nesting of packages. Versions that depend on each other in a cycle would otherwise nest without end. */
 const nestingMax = 16;
@@ -60,7 +63,10 @@ function neededBy(readers: readonly Reader[], onHosts: HostPackages): ReadonlyMa
   return needs;
 }
 
-/** The root of the package at each place in the release. A release has no links, so this hoists and nests packages as npm does. */
+/**
+ * The root of the package at each place in the release. A release has no links, so this hoists and nests packages as
+ * npm does.
+ */
 function layOut(readers: readonly Reader[], onHosts: HostPackages): ReadonlyMap<string, string> {
   const [needs, places] = [neededBy(readers, onHosts), new Map<string, string>()];
   const below = (parent: string, name: string): string => `${parent}/node_modules/${name}`;

@@ -20,7 +20,10 @@ export interface Misfit {
   readonly isConflict: boolean;
 }
 
-/** `outgoing` code has written the rows, and is about to be replaced. `incoming` code finds rows that other code has written. */
+/**
+ * `outgoing` code has written the rows, and is about to be replaced. `incoming` code finds rows that other code has
+ * written.
+ */
 export type Role = 'outgoing' | 'incoming';
 
 /** Where a release finds its columns, by its own names. One that it cannot reach is missing. */
@@ -31,7 +34,10 @@ const warning = (text: string): Misfit => ({ text, isConflict: false });
 export const missingColumn = (table: string, column: string): Misfit =>
   conflict(`cannot find the column ${table}.${column}`);
 
-/** Pairs of a defined type and a stored type that are compatible: the stored type takes every value of the defined one, and compares them alike. */
+/**
+ * Pairs of a defined type and a stored type that are compatible: the stored type takes every value of the defined one,
+ * and compares them alike.
+ */
 const widenings = ['int float', 'int decimal', 'float decimal', 'uuid text'];
 /** Further pairs of a defined and a stored type. A migration accepts them, because `import` infers the stored type. */
 const tolerated = ['text uuid', 'float decimal'];

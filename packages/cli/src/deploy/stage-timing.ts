@@ -4,7 +4,10 @@ import type { PlannedTables } from './planned-tables.ts';
 
 // When each kind of change should run in a deploy, and which earlier changes it depends on.
 
-/** The more a change can disturb the release in force, the later it runs. All tenants finish a phase before the next begins. */
+/**
+ * The more a change can disturb the release in force, the later it runs. All tenants finish a phase before the next
+ * begins.
+ */
 export const phases = {
   /** New tables, columns and indexes, and the values of new columns. */
   add: 0,
@@ -20,7 +23,10 @@ export const phases = {
 
 export interface Timing {
   readonly phase: number;
-  /** The earliest phase to which this change may move for the sake of one that depends on it. By default it does not move, and the dependent change waits. */
+  /**
+   * The earliest phase to which this change may move for the sake of one that depends on it. By default it does not
+   * move, and the dependent change waits.
+   */
   readonly earliest?: number;
   /** A change depends on each earlier one that `changes` something that it `needs`. */
   readonly changes: readonly string[];
@@ -32,8 +38,9 @@ const named = (table: string, names: readonly string[]): string[] => names.map((
 const indexNamed = (index: string): string => `\0index ${index}`;
 
 /**
- * Parts of a table that have no name. `rows` is what a backfill reads, `steps` are backfills that have yet to read it, `rules` may
- * reject its writes, `indexes` may prevent a change of their columns, and `space` is what a drop frees under the table's limits.
+ * Parts of a table that have no name. `rows` is what a backfill reads, `steps` are backfills that have yet to read it,
+ * `rules` may reject its writes, `indexes` may prevent a change of their columns, and `space` is what a drop frees
+ * under the table's limits.
  */
 type Aspect = 'existence' | 'rows' | 'steps' | 'rules' | 'indexes' | 'space';
 export const aspects = (table: string, ...list: Aspect[]): string[] => list.map((aspect) => `${table}\0${aspect}`);
@@ -105,8 +112,8 @@ export function fillTiming({ table, backfill = {}, where }: Step, { shapes }: Pl
 }
 
 /**
- * Goes by the names in the step, not by its work. A `drop` of a missing column has no work, but would remove a column that a later
- * change adds under that name.
+ * Goes by the names in the step, not by its work. A `drop` of a missing column has no work, but would remove a column
+ * that a later change adds under that name.
  */
 export function stepTiming(step: Step, tables: PlannedTables): Timing {
   const { table, rename, convert, add, drop, dropIndexes, dropReferences = [], dropChecks = [] } = step;

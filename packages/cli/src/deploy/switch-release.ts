@@ -11,7 +11,10 @@ export interface SwitchOptions {
   readonly endpoints: Endpoints;
   /** Null rolls back. */
   readonly release: (PackedRelease & { readonly guessedEdition?: string | undefined }) | null;
-  /** Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. Its result runs after the switch. */
+  /**
+   * Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. Its result runs
+   * after the switch.
+   */
   readonly migrate: (trial: Loaded, confirm: () => Promise<void>) => Promise<() => Promise<void>>;
   readonly report: (text: string) => void;
 }
@@ -42,7 +45,10 @@ function targetOf(release: PackedRelease | null, head: Head): string {
   throw fail('NoEarlierRelease', 'The cluster has no earlier release.', 'Deploy the version that you want.');
 }
 
-/** Loads a release on trial, and ends the trial. The nodes try one release at a time, so it fails during another's deploy. */
+/**
+ * Loads a release on trial, and ends the trial. The nodes try one release at a time, so it fails during another's
+ * deploy.
+ */
 export async function tryRelease(
   { client, endpoints, release, report }: Omit<SwitchOptions, 'migrate'>,
   takesOver: boolean,
@@ -100,7 +106,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     await store.writeHead(headWith(id, before, release === null));
     const advice = release === null ? 'Another rollback would go further back.' : 'Deploy it again to finish.';
     outcome = `Release ${shortId(id)} is in force nevertheless. ${advice}`;
-    // Write once more, because backups learn of the switch's commit from the next write. Then remove unused chunks. If either fails, the next deploy removes them.
+    // Write once more, because backups learn of the switch's commit from the next write. Then remove unused chunks. If
+    // either fails, the next deploy removes them.
     await store
       .confirm()
       .then(() => store.collect())

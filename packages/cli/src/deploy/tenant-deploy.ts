@@ -50,7 +50,10 @@ const confirming =
     if (works.some(destroysData)) await confirm();
   };
 
-/** Whether a byte quota or the budget caused a problem. One from background work has no code, but its text is replicated state. */
+/**
+ * Whether a byte quota or the budget caused a problem. One from background work has no code, but its text is replicated
+ * state.
+ */
 export const lacksSpace = (problem: unknown): boolean =>
   /the (tenant|cluster) uses \d+ of \d+ bytes/.test(String(problem));
 
@@ -103,7 +106,8 @@ export async function planDeploy(
     tenantId,
     texts: { before: listed(false), after: listed(true), kept, refused },
     misfits: forecast(releases, survey.catalogue, ordered),
-    // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever remains.
+    // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever
+    // remains.
     phases: new Set([phases.add, ...ordered.flatMap(({ phase }) => [phase, phases.handOver])]),
     run: (now, confirm) =>
       migration.run((current) => {

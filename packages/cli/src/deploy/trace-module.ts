@@ -38,7 +38,10 @@ function follow(asked: Asked, directory: string): Import | 'missing' | null {
   }
 }
 
-/** Finds the module's own files and their imports, without running any. They are deployed as they are, so errors name their lines. */
+/**
+ * Finds the module's own files and their imports, without running any. They are deployed as they are, so errors name
+ * their lines.
+ */
 export async function traceModule(
   bundle: Bundler,
   entry: string,

@@ -32,7 +32,9 @@ async function pathsToWithdraw(store: ReleaseStore, head: Head, withdrawal: With
   return [...names].sort().map((name) => `/${name}`);
 }
 
-/** Warns of the files without a hash that the nodes will serve under the head `next`, although its release lacks them. */
+/**
+ * Warns of the files without a hash that the nodes will serve under the head `next`, although its release lacks them.
+ */
 export async function reportStillPublic(
   store: ReleaseStore,
   next: Head,
@@ -65,7 +67,10 @@ export async function headOfDryRun(endpoints: Endpoints, head: Head, id: string)
   return { ...head, pending: id, ...(hides && { withdrawn: { ...head.withdrawn, [id]: 'all' } }) };
 }
 
-/** Stops serving files of the releases that are not in force, and returns their paths. The releases stay intact for a rollback. */
+/**
+ * Stops serving files of the releases that are not in force, and returns their paths. The releases stay intact for a
+ * rollback.
+ */
 export async function withdrawFiles(
   client: Database,
   endpoints: Endpoints,

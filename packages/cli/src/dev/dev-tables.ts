@@ -8,7 +8,10 @@ import type { DevCredentials } from './credentials.ts';
 import { migrateCorrecting } from './empty-columns.ts';
 import type { DevModules, DevNode } from './layout.ts';
 
-/** Migrates the tenant of `dev` and prints the result. A failure leaves the cluster running, so that the next save can fix it. */
+/**
+ * Migrates the tenant of `dev` and prints the result. A failure leaves the cluster running, so that the next save can
+ * fix it.
+ */
 export async function updateTables(
   { err, colors }: Terminal,
   { functions: path, tenantId, basePort }: DevModules & { readonly basePort: number },

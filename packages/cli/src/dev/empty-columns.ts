@@ -4,8 +4,8 @@ import { conditionsIn, type CreateTable, type Value, type Where } from '@kimberl
 import { askWhole } from '@kimberlite/tooling';
 import { migrateModule, type ModuleSchema } from '../deploy/migrate-module.ts';
 
-// `dev` migrates on each save, so a column with a mistyped name or type exists at once, and a migration refuses to take it back. While
-// the column holds no data, `dev` removes it, and the migration then adds the corrected one.
+// `dev` migrates on each save, so a column with a mistyped name or type exists at once, and a migration refuses to take
+// it back. While the column holds no data, `dev` removes it, and the migration then adds the corrected one.
 
 type Listed = Readonly<Record<string, unknown>>;
 
@@ -97,7 +97,10 @@ async function correctionsOf(comparison: Comparison): Promise<Correction[] | nul
   return drop.length === 0 ? additions : [dropping(comparison, drop), ...additions];
 }
 
-/** The corrections that resolve all of a migration's refusals. The list is empty unless they can do so without losing data. */
+/**
+ * The corrections that resolve all of a migration's refusals. The list is empty unless they can do so without losing
+ * data.
+ */
 async function planCorrections(
   client: Database,
   tenantId: number,

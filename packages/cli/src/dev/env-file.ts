@@ -26,7 +26,10 @@ export function parseEnvFile(text: string, isWanted: (name: string) => boolean):
   return { used, skipped: Object.keys(variables).filter((name) => !isUsed(name)), warnings };
 }
 
-/** Adds a file's variables to an environment that lacks them. Returns a note for the user, or null if there is no such file. */
+/**
+ * Adds a file's variables to an environment that lacks them. Returns a note for the user, or null if there is no such
+ * file.
+ */
 export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): string | null {
   let text: string;
   try {

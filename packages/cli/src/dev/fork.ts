@@ -40,10 +40,11 @@ export async function runFork(context: Context, from: BackupLocation, flags: For
   if (hold) checkHold(flags.machine !== undefined);
   const machine = await machineFrom(context, flags.machine);
   const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
-  // Without the lock, two processes would each take the other's unfinished cluster for an interrupted one, and delete it.
+  // Without the lock, two processes would each take the other's unfinished cluster for an interrupted one, and delete
+  // it.
   const lock = kept === null ? null : takeLock(kept);
-  // `runDev` handles signals once it starts. Until then this handler removes the copy, so it is installed before the copy
-  // exists.
+  // `runDev` handles signals once it starts. Until then this handler removes the copy, so it is installed before the
+  // copy exists.
   const release = onInterrupt(() => {
     giveUp();
     process.exit(1);

@@ -2,7 +2,9 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { fail } from '@kimberlite/tooling';
 
-/** The process that runs a dev cluster. The nodes also lock their directories, but this lock gives a clearer message. */
+/**
+ * The process that runs a dev cluster. The nodes also lock their directories, but this lock gives a clearer message.
+ */
 interface Owner {
   readonly pid: number;
   /** The process's start time, because a pid can be reused. */

@@ -68,7 +68,10 @@ function showFailure({ msg, fields }: LogLine, colors: Colors): string {
   return `${colors.red(escapeControls(`${subject}: ${error}`))}${colors.dim(more + places.join(''))}`;
 }
 
-/** Formats a line of a node's stdout, where handlers log. Null for the node's announcement, which `dev` makes for all nodes. */
+/**
+ * Formats a line of a node's stdout, where handlers log. Null for the node's announcement, which `dev` makes for all
+ * nodes.
+ */
 export function showOutput(replica: number, text: string, colors: Colors): string | null {
   if (/^replica \d+ of \d+ is up: clients /.test(text)) return null;
   return `${colors.cyan(`node ${replica}`)} ${escapeControls(text)}`;

@@ -27,8 +27,8 @@ export function countSignals(options: StopSignals, nowMs: () => number): () => v
 const terminalCloseMs = 1000;
 
 /**
- * Ctrl-C, SIGTERM and a closed terminal stop. Any other SIGHUP calls `onReload`, or stops without one. Returns a function that removes the
- * handlers.
+ * Ctrl-C, SIGTERM and a closed terminal stop. Any other SIGHUP calls `onReload`, or stops without one. Returns a
+ * function that removes the handlers.
  */
 export function onSignals(options: StopSignals, onReload?: () => void): () => void {
   const handle = countSignals(options, () => performance.now());

@@ -78,7 +78,10 @@ export class Supervisor {
     for (const slot of this.slots) if (slot.isUp) slot.child?.kill('SIGHUP');
   }
 
-  /** Resolves when each running node has reloaded its functions or has exited. A node that starts later reads them anyway. */
+  /**
+   * Resolves when each running node has reloaded its functions or has exited. A node that starts later reads them
+   * anyway.
+   */
   async reloadFunctions(): Promise<readonly Reloaded[]> {
     const results = await Promise.all(this.slots.map(({ child }) => (child?.connected ? askToReload(child) : null)));
     return results.flatMap((result) => result ?? []);

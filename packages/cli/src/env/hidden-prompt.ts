@@ -2,7 +2,10 @@ import type { ReadStream } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
 import { fail } from '@kimberlite/tooling';
 
-/** Enter ends the value only if nothing follows within this time. The rest of a pasted key would otherwise reach the shell. */
+/**
+ * Enter ends the value only if nothing follows within this time. The rest of a pasted key would otherwise reach the
+ * shell.
+ */
 const pasteGapMs = 250;
 
 const keys = { interrupt: '\x03', end: '\x04', eraseAll: '\x15', erase: ['\x7f', '\b'] };

@@ -3,7 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type OutputCursor, type OutputEntry, readLogs } from '@kimberlite/node';
 import { type Endpoints, fail, type ReplicaRow, statusOf } from '@kimberlite/tooling';
 
-/** The pauses after a node had nothing more to send, and between two searches for nodes that have returned or joined. */
+/**
+ * The pauses after a node had nothing more to send, and between two searches for nodes that have returned or joined.
+ */
 const pauseMs = { read: 200, discover: 2000 } as const;
 
 export type NodeEntry = OutputEntry & { readonly replica: number };
@@ -52,7 +54,8 @@ export class LogFollower {
     while (follows && !signal.aborted) {
       for (const row of status.replicas) if (!this.reading.has(row.replica)) void this.read(status.cluster, row);
       await sleep(pauseMs.discover, undefined, { signal }).catch(() => {});
-      // Ask the discovered nodes too, because the given ones may be gone. A failure is ignored here: reading the known nodes' logs reports an outage or an expired token.
+      // Ask the discovered nodes too, because the given ones may be gone. A failure is ignored here: reading the known
+      // nodes' logs reports an outage or an expired token.
       const urls = [
         ...new Set([...endpoints.urls, ...status.replicas.flatMap((row) => (row.reachable && row.via) || [])]),
       ];
@@ -61,7 +64,9 @@ export class LogFollower {
     if (this.refusal !== undefined) throw this.refusal;
   }
 
-  /** Prints a node's entries until its connection ends, or only collects the recent ones in `earlier`. Never rejects. */
+  /**
+   * Prints a node's entries until its connection ends, or only collects the recent ones in `earlier`. Never rejects.
+   */
   private async read(cluster: string, row: ReplicaRow, earlier?: NodeEntry[]): Promise<void> {
     const { endpoints, recent, print, note } = this.options;
     const { signal } = this.stopped;

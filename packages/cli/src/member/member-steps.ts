@@ -57,7 +57,8 @@ export function memberSteps(member: PreparedMember): readonly string[] {
     start,
     '',
     'To make it a voter:',
-    // If clients see another certificate than peers, omit the CA flag. Without --config, the command would trust only the cluster's CA, and refuse a public certificate.
+    // If clients see another certificate than peers, omit the CA flag. Without --config, the command would trust only
+    // the cluster's CA, and refuse a public certificate.
     `  kimberlite member promote ${replica} ${config.tlsPeerCert === undefined ? login : login.replace(ca, '')}`,
     '',
   ];

@@ -24,8 +24,8 @@ function run(command: string, args: readonly string[], cwd: string): void {
 }
 
 /**
- * Makes the tarball of the package at `root`, which it only reads. A project needs its own copy: Kimberlite is not on the
- * registry, and a link would neither find the project's React nor work on another machine.
+ * Makes the tarball of the package at `root`, which it only reads. A project needs its own copy: Kimberlite is not on
+ * the registry, and a link would neither find the project's React nor work on another machine.
  */
 export function pack(root: string): { readonly name: string; readonly bytes: Uint8Array } {
   // npm would run the `prepare` script, which needs the sources.

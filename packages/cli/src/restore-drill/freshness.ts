@@ -1,6 +1,9 @@
 import type { ArchiveEnd, Loss } from '@kimberlite/backup';
 
-/** The age from which an archive counts as stale. It covers the default time between uploads, and a standby's takeover from a dead archiver. */
+/**
+ * The age from which an archive counts as stale. It covers the default time between uploads, and a standby's takeover
+ * from a dead archiver.
+ */
 export const staleMs = 60_000;
 /** A standby takes over from a stopped archiver within this time. */
 const handoverMs = 5000;

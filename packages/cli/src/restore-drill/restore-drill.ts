@@ -52,7 +52,9 @@ function describeRestored({ position, time, work }: Restored): string {
   return `position ${position}, of ${time}${held ?? ''}`;
 }
 
-/** Restores an archive into a scratch cluster, and checks the result. Its only change elsewhere is the record of a pass. */
+/**
+ * Restores an archive into a scratch cluster, and checks the result. Its only change elsewhere is the record of a pass.
+ */
 export class RestoreDrill {
   readonly findings = new Findings();
   private readonly options: RestoreDrillOptions;

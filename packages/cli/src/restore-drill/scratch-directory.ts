@@ -12,7 +12,9 @@ const removeWhenAlone = 'read -r _; rm -rf -- "$1"; sleep 10; rm -rf -- "$1"';
 const fix = 'Free space, or choose another directory with --spool-dir.';
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1_048_576)} MiB`;
 
-/** Runs `work` with a directory that only this user can enter. It is removed however the process ends, even by kill -9. */
+/**
+ * Runs `work` with a directory that only this user can enter. It is removed however the process ends, even by kill -9.
+ */
 export async function withScratchDirectory<T>(parent: string, work: (path: string) => Promise<T>): Promise<T> {
   let path: string;
   try {

@@ -45,8 +45,8 @@ export function restoreSummary(restored: Restored, hasTarget: boolean): readonly
 }
 
 /**
- * Adds a warning for nodes that would hold a deployed application without serving it. A backup has no configuration, and a restore
- * does not allow deploys on its own, because a copy for a rehearsal would then send real mail.
+ * Adds a warning for nodes that would hold a deployed application without serving it. A backup has no configuration,
+ * and a restore does not allow deploys on its own, because a copy for a rehearsal would then send real mail.
  */
 export const warningOfIdleRelease = (configs: readonly NodeConfig[], options: RestoreOptions): RestoreOptions => ({
   ...options,

@@ -13,8 +13,8 @@ import { lockDirectory } from '@kimberlite/node';
 import { dataDirDefault, type NewFile, refuseExisting, writeNewFiles } from '@kimberlite/operations';
 import { fail, reportOf, syncPath } from '@kimberlite/tooling';
 
-// The nodes' data is restored in a staging directory, and one rename completes the cluster. Until then no node can start on
-// the other files, so a later restore may remove them.
+// The nodes' data is restored in a staging directory, and one rename completes the cluster. Until then no node can
+// start on the other files, so a later restore may remove them.
 
 const stagingIn = (directory: string): string => join(directory, 'unfinished-restore');
 const dataIn = (directory: string): string => join(directory, dataDirDefault);

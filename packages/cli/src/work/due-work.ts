@@ -87,7 +87,10 @@ function skipOf({ timer, everyMs, transaction }: Row, dueAt: number, throughUs =
   return nextAt === null ? { type: 'Cancel', timer } : { nextAt, ...skip };
 }
 
-/** Retries the failed timer or action of this name, or else all. Actions go first, so that those which the timers start are left alone. */
+/**
+ * Retries the failed timer or action of this name, or else all. Actions go first, so that those which the timers start
+ * are left alone.
+ */
 export const retryFailed = async (tenant: WorkTenant, name: string | undefined): Promise<Changed> => ({
   actions: await retryActions(tenant, name),
   timers: await retryTimers(tenant, name),
@@ -101,7 +104,9 @@ export const discardFailed = async (tenant: WorkTenant, name: string | undefined
   ),
 });
 
-/** Drops the due work of a held tenant. What was added since the hold stays, because no other cluster can have run it. */
+/**
+ * Drops the due work of a held tenant. What was added since the hold stays, because no other cluster can have run it.
+ */
 export async function cancelHeld(tenant: WorkTenant, throughUs = tenant.nowUs): Promise<Changed> {
   const [dueAt, beforeHold] = [{ gte: 0, lte: throughUs }, { lte: tenant.heldAt }];
   return {

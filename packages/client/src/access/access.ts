@@ -46,7 +46,10 @@ const invalidFor =
 
 const hasTls = (endpoint: string): boolean => /^wss:/i.test(endpoint);
 
-/** Throws a `TypeError` if the token is invalid, or could travel unencrypted by mistake. Returns whether TLS is required. */
+/**
+ * Throws a `TypeError` if the token is invalid, or could travel unencrypted by mistake. Returns whether TLS is
+ * required.
+ */
 export function checkToken(caller: string, endpoints: readonly string[], { token, tls }: AccessOptions): boolean {
   const invalid = invalidFor(caller);
   if (!['undefined', 'string', 'function'].includes(typeof token)) {

@@ -102,7 +102,8 @@ export class TokenSource implements Credentials {
   refused(credential: Credential, reason: string): void {
     if (credential !== this.current()) return;
     const nowMs = performance.now();
-    // Count only a quick second refusal as a repeat. After a long outage, the replacement token may simply have expired before any node saw it.
+    // Count only a quick second refusal as a repeat. After a long outage, the replacement token may simply have expired
+    // before any node saw it.
     const isRepeat = this.#refusedMs !== null && nowMs - this.#refusedMs < 2 * fetchTimeoutMs;
     this.#refusedMs = nowMs;
     this.#isUsable = false;

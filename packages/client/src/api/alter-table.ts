@@ -17,7 +17,9 @@ interface Failure {
   readonly key: Row | null;
 }
 
-/** Waits until the alteration at this position has ended, and returns the table's row of `$tables`, if it still has one. */
+/**
+ * Waits until the alteration at this position has ended, and returns the table's row of `$tables`, if it still has one.
+ */
 export function untilAltered(
   database: Executor,
   { tenantId, table }: TableName,

@@ -16,7 +16,8 @@ import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
 import { after, type Key, keyFields, keyIn, keyWindows } from './key-windows.ts';
 
-// Writes a step's values in batches. A batch is one transaction, which fails if one of its rows has changed since it was read.
+// Writes a step's values in batches. A batch is one transaction, which fails if one of its rows has changed since it
+// was read.
 
 /** The tenant that a migration works on, and the options of each of its calls. */
 export interface Migrating {
@@ -168,8 +169,8 @@ export class Backfill {
   }
 
   /**
-   * The version of a busy row changes before every commit. This guard covers only the columns that decided the new values.
-   * Null if a guard cannot express that.
+   * The version of a busy row changes before every commit. This guard covers only the columns that decided the new
+   * values. Null if a guard cannot express that.
    */
   private guardOf(row: Row, used: ReadonlySet<string>): Where | null {
     const { columns } = this.table;

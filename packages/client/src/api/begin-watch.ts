@@ -67,7 +67,10 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 
-/** Validates and plans a query cheaply. An `or` with the empty condition makes the first row match, so the node need not search. */
+/**
+ * Validates and plans a query cheaply. An `or` with the empty condition makes the first row match, so the node need not
+ * search.
+ */
 async function explain(ask: Ask, query: Query): Promise<QueryResult> {
   try {
     return await ask({ ...query, where: { or: [{}, query.where ?? {}] }, explain: true });

@@ -193,7 +193,8 @@ export class Database implements Executor {
         withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion)),
         filter.where && mapping?.writeTypes(filter),
       );
-    // Do not convert rows for the watch of a live query. It ignores them, and the conversion could fail on a column that the query does not select.
+    // Do not convert rows for the watch of a live query. It ignores them, and the conversion could fail on a column
+    // that the query does not select.
     const typed = options[onAltered] === undefined ? mapping : undefined;
     let output: ConvertChange = (change) => {
       if (this.ints !== 'bigint') return change;

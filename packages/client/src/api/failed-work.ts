@@ -1,8 +1,8 @@
 import type { CommandInput, QueryInput } from '@kimberlite/language';
 import type { Database } from './database.ts';
 
-// Finds a tenant's failed work, and sends a command for each piece. An interrupted run can be repeated. `kimberlite work` and the
-// dashboard share this.
+// Finds a tenant's failed work, and sends a command for each piece. An interrupted run can be repeated.
+// `kimberlite work` and the dashboard share this.
 
 type Fields = Readonly<Record<string, unknown>>;
 type Client = Pick<Database, 'query' | 'exec'>;

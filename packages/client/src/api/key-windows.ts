@@ -32,8 +32,8 @@ export const after = (primaryKey: readonly string[], key: Key): Where => ({
 const isSame = (a: Value | undefined, b: Value | undefined): boolean => a === b || encodeValue(a) === encodeValue(b);
 
 /**
- * The planner narrows a scan by equal leading columns and one range. If more rows follow, those that share the last value of
- * that range may be many, so they are left to the next window.
+ * The planner narrows a scan by equal leading columns and one range. If more rows follow, those that share the last
+ * value of that range may be many, so they are left to the next window.
  */
 function windowOf(primaryKey: readonly string[], keys: readonly Key[], hasMore: boolean): KeyWindow {
   const [first, final] = [keys[0] as Key, keys.at(-1) as Key];
@@ -49,7 +49,10 @@ function windowOf(primaryKey: readonly string[], keys: readonly Key[], hasMore: 
 
 type Page = { readonly rows: readonly Row[]; readonly cursor?: string | undefined };
 
-/** Yields ranges in order that cover the rows after `start`. It ends when it has seen the last row, even if inserts continue. */
+/**
+ * Yields ranges in order that cover the rows after `start`. It ends when it has seen the last row, even if inserts
+ * continue.
+ */
 export async function* keyWindows(
   read: (query: Pick<QueryInput, 'where' | 'select' | 'limit'>) => Promise<Page>,
   primaryKey: readonly string[],

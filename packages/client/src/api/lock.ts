@@ -40,7 +40,10 @@ const ttlMsDefault = 10_000;
 /** A shorter TTL would not outlast a failover. */
 const ttlMsMin = 1_000;
 const timeoutMsDefault = 30_000;
-/** The options for releasing a lock in the background. The timeout outlasts a failover whatever the client's own is, because other clients are waiting for the lock. */
+/**
+ * The options for releasing a lock in the background. The timeout outlasts a failover whatever the client's own is,
+ * because other clients are waiting for the lock.
+ */
 const inBackgroundOptions: CallOptions = { timeoutMs: timeoutMsDefault };
 /** The interval between checks whether a lock is free. */
 const pollMs = 250;

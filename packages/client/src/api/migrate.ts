@@ -29,17 +29,20 @@ export interface MigrateOptions extends CallOptions {
    */
   readonly dryRun?: boolean;
   /**
-   * What to do if a table has a column that its definition lacks, or other signs of a newer version of the application: a
-   * step that `steps` lacks, or a setting with which a migration has replaced the definition's. `'keep'` leaves them, so that an older
-   * version can start after a newer one.
+   * What to do if a table has a column that its definition lacks, or other signs of a newer version of the application:
+   * a step that `steps` lacks, or a setting with which a migration has replaced the definition's. `'keep'` leaves them,
+   * so that an older version can start after a newer one.
    * @default 'refuse'
    */
   readonly extraColumns?: 'refuse' | 'keep';
-  /** The changes that a definition cannot express, oldest first. Each runs once, and none on a table that this call creates. */
+  /**
+   * The changes that a definition cannot express, oldest first. Each runs once, and none on a table that this call
+   * creates.
+   */
   readonly steps?: readonly MigrationStep[];
   /**
-   * A positive integer that you raise with each change of the schema. A table that a higher version has migrated is left
-   * as it is, and a higher version may change a setting back.
+   * A positive integer that you raise with each change of the schema. A table that a higher version has migrated is
+   * left as it is, and a higher version may change a setting back.
    */
   readonly version?: number;
 }
@@ -51,8 +54,8 @@ export interface Migration {
   /** The changes that `migrate` does not make, each with its remedy. Empty except in a dry run. */
   readonly refused: readonly string[];
   /**
-   * The changes that were left out: those that would undo `alterTable` or a newer version, those of a column that the definition
-   * can use as it is, and a dropped constraint that the rows no longer allow. Absent if there are none.
+   * The changes that were left out: those that would undo `alterTable` or a newer version, those of a column that the
+   * definition can use as it is, and a dropped constraint that the rows no longer allow. Absent if there are none.
    */
   readonly kept?: readonly string[];
 }
@@ -68,7 +71,10 @@ const overtaken: readonly ErrorCode[] = [
   'RowNotFound',
 ];
 
-/** The most attempts at one stage. Losing a race to another client usually removes the stage from the plan, so many are needed only if that client undoes changes. */
+/**
+ * The most attempts at one stage. Losing a race to another client usually removes the stage from the plan, so many are
+ * needed only if that client undoes changes.
+ */
 const attemptsPerStageMax = 16;
 
 async function readAll({ database, tenantId, call }: Migrating, table: string, select?: string[]): Promise<Row[]> {
@@ -87,7 +93,10 @@ async function readReplaced(migrating: Migrating): Promise<Row[]> {
   }
 }
 
-/** Reads the system tables and the migration log. The log is read before and after them, because a plan needs both from the same stage of a migration. */
+/**
+ * Reads the system tables and the migration log. The log is read before and after them, because a plan needs both from
+ * the same stage of a migration.
+ */
 export async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
   const read = (table: string): Promise<Row[]> => readAll(migrating, table);
   const stageOf = (log: readonly Entry[]): string =>
@@ -143,7 +152,8 @@ const needsConstraints = (work: Work): boolean =>
 async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
   const newer = plan.stages.filter(({ works }) => works.some(needsConstraints));
   const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
-  // A cluster that checks types is new enough for constraints. Do not ask it for its version, because the tenant may have moved away from it.
+  // A cluster that checks types is new enough for constraints. Do not ask it for its version, because the tenant may
+  // have moved away from it.
   const endpoint = driver?.acceptsTypes ? null : driver?.look().connectedTo;
   const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
   if (version === null || isInForce('constraints', version)) return plan;
@@ -214,7 +224,9 @@ class Migrator {
     return true;
   }
 
-  /** A client that works on a step which another has finished can fail in any way, because later steps change the table. */
+  /**
+   * A client that works on a step which another has finished can fail in any way, because later steps change the table.
+   */
   private async hasLostRace({ entry }: Stage, error: unknown): Promise<boolean> {
     if (error instanceof KimberliteError && (overtaken.includes(error.code) || this.runner.mayBeReplay)) return true;
     if (entry === undefined || (error instanceof KimberliteError && error.code === 'Timeout')) return false;
@@ -233,7 +245,11 @@ export interface Survey {
 const indexesCreatedBy = ({ works }: Stage): string[] =>
   works.flatMap((work) => (work.kind === 'command' && work.command.type === 'CreateIndex' ? work.command.index : []));
 
-/** Migrates one tenant. It needs no lock: a command that creates something fails if its target exists, and other work is claimed in the migration log. A client that loses a race plans again, and so compares the winner's change with its own definition. */
+/**
+ * Migrates one tenant. It needs no lock: a command that creates something fails if its target exists, and other work is
+ * claimed in the migration log. A client that loses a race plans again, and so compares the winner's change with its
+ * own definition.
+ */
 export class TenantMigration {
   private readonly goal: Goal;
   private readonly migrating: Migrating;

@@ -13,8 +13,9 @@ import { rejection } from '../session/rejection.ts';
 import { assertOpen, type Recording } from './transaction.ts';
 import { copyInput } from '../calls/copy-input.ts';
 
-// The kernel repeats every read before the first write, which finds other clients' changes. It also repeats a read at its
-// place among the writes if they could affect it. If only that check fails, the read has missed the transaction's own write.
+// The kernel repeats every read before the first write, which finds other clients' changes. It also repeats a read at
+// its place among the writes if they could affect it. If only that check fails, the read has missed the transaction's
+// own write.
 
 const refusal = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
 

@@ -43,7 +43,9 @@ export class ReadingTable<R extends object = Row> extends TransactionTable<R> {
     return page as Promise<QueryResult<Found<R, Query>>>;
   }
 
-  /** Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that. */
+  /**
+   * Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that.
+   */
   scan<const Query extends ScanQuery = Default>(
     query?: Query & Only<Query, ScanQuery>,
     options?: Pick<ScanOptions, 'pageSize'>,

@@ -7,21 +7,25 @@ import { alterTable, untilAltered } from './alter-table.ts';
 import { Backfill, type Migrating } from './backfill.ts';
 import { type Key, keyFields, keyIn } from './key-windows.ts';
 
-// Makes a backfilled column required while older instances of the application still write rows without it. The cluster rejects
-// new nulls from the start of the alteration, which fails if its scan finds one. A watch fills those written just before.
+// Makes a backfilled column required while older instances of the application still write rows without it. The cluster
+// rejects new nulls from the start of the alteration, which fails if its scan finds one. A watch fills those written
+// just before.
 
 type Requirement = Extract<Work, { kind: 'require' }>;
 type FillRow = (key: Key) => Promise<void>;
 
-/** For how long alterations may lose the race against such writes, unless the call has a timeout, and the pause after each. */
+/**
+ * For how long alterations may lose the race against such writes, unless the call has a timeout, and the pause after
+ * each.
+ */
 const racingMsDefault = 30_000;
 const pauseMs = 10;
 /** Rows from the watch that are filled at a time. */
 const inFlightMax = 256;
 
 /**
- * Changes arrive faster than one row is filled, so rows are filled concurrently. Errors are ignored: the alteration names each
- * row that remains, and filling it then reports the error.
+ * Changes arrive faster than one row is filled, so rows are filled concurrently. Errors are ignored: the alteration
+ * names each row that remains, and filling it then reports the error.
  */
 async function fillWatched(
   watch: Watch,

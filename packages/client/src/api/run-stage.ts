@@ -21,8 +21,9 @@ import { Backfill, isOvertaken, type Migrating, type Progress } from './backfill
 import type { Key } from './key-windows.ts';
 import { requireColumn } from './require-column.ts';
 
-// Runs one stage of a plan without a lock, so a client that dies or pauses blocks no other. All clients that work on an entry of
-// the log derive the same idempotency keys from its claim. A command that arrives late, after later steps, is therefore a replay.
+// Runs one stage of a plan without a lock, so a client that dies or pauses blocks no other. All clients that work on an
+// entry of the log derive the same idempotency keys from its claim. A command that arrives late, after later steps, is
+// therefore a replay.
 
 /** How often a client reads the progress of another client's backfill, and after how long without any it takes over. */
 const pollMs = 50;
@@ -53,7 +54,10 @@ async function untilStalled(migrating: Migrating, key: EntryKey): Promise<Entry 
   return entry;
 }
 
-/** Runs a backfill from its recorded progress. Of several clients, the one whose batch commits first continues. Returns false if another has finished the step. */
+/**
+ * Runs a backfill from its recorded progress. Of several clients, the one whose batch commits first continues. Returns
+ * false if another has finished the step.
+ */
 async function runBackfill(
   migrating: Migrating,
   key: EntryKey,
@@ -129,7 +133,8 @@ export class StageRunner {
   ): Promise<string> {
     const { database, tenantId, call } = this.migrating;
     const { claim = null, progress: recorded = null } = found?.state === 'started' ? found : {};
-    // Keep a backfill's progress, but not an old note about renamed or dropped columns: a step that has failed may have been edited since.
+    // Keep a backfill's progress, but not an old note about renamed or dropped columns: a step that has failed may have
+    // been edited since.
     const progress = note ?? ((parseRenameNote(recorded) ?? parseDropNote(recorded)) === undefined ? recorded : null);
     const isSpent = (work: Work): boolean => work.kind === 'command' && this.spent.has(keyFor(claim, work.command));
     const joins = claim !== null && !works.some(isSpent);

@@ -9,7 +9,10 @@ import { rejection } from '../session/rejection.ts';
 import type { Target } from './target.ts';
 import { mappedQuery } from '../calls/row-mapping.ts';
 
-/** How a node runs a table's live query. The function throws if the query is invalid. Undefined for an application's own executor. */
+/**
+ * How a node runs a table's live query. The function throws if the query is invalid. Undefined for an application's own
+ * executor.
+ */
 export function tableRounds<R>(
   { database, tenantId, name, mapping }: Target,
   input: LiveQueryInput,
@@ -17,7 +20,10 @@ export function tableRounds<R>(
   const own = internals.get(database);
   if (own === undefined) return undefined;
   const query = { ...input, tenantId, table: name } as QueryInput;
-  /** The ids of the loose values (see `loose-values.ts`) that have turned out to come from an altered table, and so are errors. */
+  /**
+   * The ids of the loose values (see `loose-values.ts`) that have turned out to come from an altered table, and so are
+   * errors.
+   */
   const refused = new Set<string | undefined>();
   const show = (found: readonly Row[]): readonly Row[] => {
     if (mapping === undefined) return found;

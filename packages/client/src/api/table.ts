@@ -112,8 +112,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> ext
   }
 
   /**
-   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
-   * ones stay, and the error's `details.loaded` is their number of rows.
+   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the
+   * earlier ones stay, and the error's `details.loaded` is their number of rows.
    * @example
    * const { count } = await patients.load(readPatients());
    */

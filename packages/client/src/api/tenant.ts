@@ -56,8 +56,9 @@ export class Tenant {
   }
 
   /**
-   * Brings the tenant's tables to their definitions. It runs the steps that have not run yet, makes the changes that lose no
-   * data, and waits for all of it. Several clients may call it at once. Other tables, indexes and constraints are left alone.
+   * Brings the tenant's tables to their definitions. It runs the steps that have not run yet, makes the changes that
+   * lose no data, and waits for all of it. Several clients may call it at once. Other tables, indexes and constraints
+   * are left alone.
    * @throws `InvalidCommand` with the plan, instead of applying it, if it refuses a change.
    * @throws `NotNullViolation`, `CheckViolation` or `ReferenceViolation` if an existing row does not fit a definition.
    * @example
@@ -98,10 +99,10 @@ export class Tenant {
 
   /**
    * Changes a table's schema atomically. `add`, `rename` and `drop` take effect at once. `change`, `addReferences` and
-   * `addChecks` cannot be combined with those three. They check the existing rows while the table stays in use, and the call
-   * waits for that as {@link createIndex} does.
-   * @throws `NotNullViolation`, `CheckViolation` or `ReferenceViolation` if a row does not fit. `details.key` is its primary
-   * key, and the schema is unchanged.
+   * `addChecks` cannot be combined with those three. They check the existing rows while the table stays in use, and the
+   * call waits for that as {@link createIndex} does.
+   * @throws `NotNullViolation`, `CheckViolation` or `ReferenceViolation` if a row does not fit. `details.key` is its
+   * primary key, and the schema is unchanged.
    * @throws `TableBusy` while an earlier alteration is checking rows.
    * @example
    * await clinic.alterTable('patients', { change: { ward: { nullable: false } } });
@@ -128,8 +129,8 @@ export class Tenant {
       /** The checks to remove. */
       readonly dropChecks?: readonly string[];
       /**
-       * Rewrites the rows without the values of columns that earlier calls have dropped. It needs space for a second copy of
-       * the table meanwhile. History and backups keep the values for their retention.
+       * Rewrites the rows without the values of columns that earlier calls have dropped. It needs space for a second
+       * copy of the table meanwhile. History and backups keep the values for their retention.
        */
       readonly purge?: boolean;
     },
@@ -242,9 +243,9 @@ export class Tenant {
   }
 
   /**
-   * Reads and writes as one strictly serializable transaction, and resolves with what the callback returns. Reads see one
-   * snapshot. If anything that was read changes before the commit, the callback runs again, so it should have no other
-   * effects. If it throws, nothing is written.
+   * Reads and writes as one strictly serializable transaction, and resolves with what the callback returns. Reads see
+   * one snapshot. If anything that was read changes before the commit, the callback runs again, so it should have no
+   * other effects. If it throws, nothing is written.
    * @param run If it returns writes that have results, alone or in a list or an object, their results take their place.
    * @param options `timeoutMs` covers all runs. A call that repeats an `idempotencyKey` gets the first call's value.
    * @throws `Conflict` if no run could commit within `timeoutMs`.
@@ -285,8 +286,8 @@ export class Tenant {
   }
 
   /**
-   * Returns the application's functions, as the nodes' module defines them. Import only the module's type, so that its code
-   * stays out of a browser bundle.
+   * Returns the application's functions, as the nodes' module defines them. Import only the module's type, so that its
+   * code stays out of a browser bundle.
    * @example
    * import type app from './app.js';
    * const api = shop.functions<typeof app>();
@@ -388,7 +389,10 @@ export class Tenant {
     return this.run({ type: 'Cancel', timer }, options);
   }
 
-  /** Runs a timer's failed due time again, or ends its wait for a retry. `retried` says whether it did either. Needs the `admin` role. */
+  /**
+   * Runs a timer's failed due time again, or ends its wait for a retry. `retried` says whether it did either. Needs the
+   * `admin` role.
+   */
   retryTimer(timer: string, options?: WriteOptions): Promise<WriteResult & { readonly retried: boolean }> {
     return this.run({ type: 'RetryTimer', timer }, options);
   }
@@ -403,7 +407,10 @@ export class Tenant {
     return Object.assign(done, done.result) as WriteResult as Done;
   }
 
-  /** Subscribes to a topic or an inbox. Without either name it would watch all tables, so callers replace a missing name with an empty one, which is rejected. */
+  /**
+   * Subscribes to a topic or an inbox. Without either name it would watch all tables, so callers replace a missing name
+   * with an empty one, which is rejected.
+   */
   private listen<M>(
     source: { readonly topic?: string; readonly inbox?: string },
     options?: WatchOptions,

@@ -15,8 +15,8 @@ import { type Recording, resolvePending, startRecording, TransactionTable, withR
 
 // Runs the callback of `Tenant.transact` until it commits.
 
-// Runs that overlap on a row conflict, so a pause is measured in the duration of a run. It is random, up to a bound that
-// grows with each conflict until the rivals are spread out.
+// Runs that overlap on a row conflict, so a pause is measured in the duration of a run. It is random, up to a bound
+// that grows with each conflict until the rivals are spread out.
 
 /** The factor by which the bound grows, from one run's duration. */
 const pauseGrowth = 3;
@@ -57,7 +57,8 @@ async function send({ database, options, timeoutMs, leftMs }: Call, command: obj
   try {
     return await database.exec(command as CommandInput, { ...options, timeoutMs: allowedMs });
   } catch (error) {
-    // An older cluster's refusal names an internal member of the command. Name `transact` instead, which is what the caller used.
+    // An older cluster's refusal names an internal member of the command. Name `transact` instead, which is what the
+    // caller used.
     if (error instanceof KimberliteError && error.details['neededRelease'] !== undefined) {
       error.message = error.message.replace(/^(reads|result|failure|fingerprint) uses a feature that/, 'transact');
     }
@@ -73,7 +74,11 @@ function replayed({ result = {} }: WriteResult): unknown {
   throw new KimberliteError({ code: 'TenantNotFound', message, retryable: false, outcome: 'unknown' });
 }
 
-/** After a callback has thrown, returns the outcome that its idempotency key already has, or else rethrows. A repeated call sees the first call's writes, and may throw because of them. The lookup is a command that ends in a conflict, so it stores no outcome itself. */
+/**
+ * After a callback has thrown, returns the outcome that its idempotency key already has, or else rethrows. A repeated
+ * call sees the first call's writes, and may throw because of them. The lookup is a command that ends in a conflict, so
+ * it stores no outcome itself.
+ */
 async function recall(call: Call, thrown: unknown): Promise<Ended> {
   const { tenantId, options, leftMs } = call;
   if (options.idempotencyKey === undefined || leftMs() === 0) throw thrown;

@@ -246,8 +246,9 @@ export function scheduleCommand(
 type Done = TransactionResult & { readonly returned?: unknown };
 
 /**
- * The part of a recording that its results need. If many pending transactions kept all of theirs, V8 would allocate later ones in
- * its old generation, where they keep their contents alive until a full collection. It does that only for literals.
+ * The part of a recording that its results need. If many pending transactions kept all of theirs, V8 would allocate
+ * later ones in its old generation, where they keep their contents alive until a full collection. It does that only for
+ * literals.
  */
 class SentWrites {
   declare readonly targets: Recording['targets'];
@@ -262,7 +263,10 @@ class SentWrites {
   }
 }
 
-/** Sends what `build` records. It is not an async function, which would add a suspended frame to every pending transaction. */
+/**
+ * Sends what `build` records. It is not an async function, which would add a suspended frame to every pending
+ * transaction.
+ */
 export function runTransaction(
   database: Executor,
   tenantId: number,
@@ -272,7 +276,8 @@ export function runTransaction(
   try {
     const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
     const sent = new SentWrites(recording);
-    // Drop a handle that a chain of writes has returned by accident, because it would keep the whole recording in memory.
+    // Drop a handle that a chain of writes has returned by accident, because it would keep the whole recording in
+    // memory.
     const wanted = sent.pending === null && built instanceof TransactionTable ? undefined : built;
     return database.exec(tx.close(tenantId), options).then((done) => withResults(done, wanted, sent, options));
   } catch (error) {

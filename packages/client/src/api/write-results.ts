@@ -33,7 +33,10 @@ const committed = (error: Pick<CallFailure, 'code' | 'message' | 'details'>, res
     details: { ...error.details, result },
   });
 
-/** The conversion of an untyped table's returned rows, for a client that wants bigints. A write's result names no column types, so they are read from `$tables`. */
+/**
+ * The conversion of an untyped table's returned rows, for a client that wants bigints. A write's result names no column
+ * types, so they are read from `$tables`.
+ */
 async function conversionOf({ database, tenantId, name }: Target, options: CallOptions): Promise<Convert> {
   if (internals.get(database)?.ints !== 'bigint') return (row) => row;
   const query = { tenantId, table: '$tables', where: { table: name }, select: ['columns'] };

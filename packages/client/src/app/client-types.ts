@@ -78,7 +78,9 @@ export interface ListSnapshot<Row> {
   readonly loadMore: () => void;
 }
 
-/** The results that an optimistic update can change. Each `change` receives a copy, and returns what to show instead. */
+/**
+ * The results that an optimistic update can change. Each `change` receives a copy, and returns what to show instead.
+ */
 export interface LocalResults<App = AnyFunctions> {
   /** Changes each ready live query of this function. `input` tells them apart. */
   update<Name extends FunctionName<App, 'query'>>(
@@ -95,8 +97,8 @@ export interface LocalResults<App = AnyFunctions> {
 /** Options for {@link FunctionsClient.mutate}: those of any mutation, and an optimistic update. */
 export type MutateOptions<App, Name> = NonNullable<Parameters<MutationCall<FunctionTypes>>[1]> & {
   /**
-   * Describes the expected effect, which shows until the results include the mutation, or it fails. It runs once, synchronously.
-   * The changes that it passes to `local` run again on each new result, so they must be pure.
+   * Describes the expected effect, which shows until the results include the mutation, or it fails. It runs once,
+   * synchronously. The changes that it passes to `local` run again on each new result, so they must be pure.
    */
   readonly optimistic?: ((local: LocalResults<App>, input: TypesOf<App, Name>['input']) => void) | undefined;
 };
@@ -110,8 +112,8 @@ export interface ConnectionState {
 }
 
 /**
- * A query to preload, as `[name, input]`, or the first page of a list, as `[name, input, { pageSize }]`. Add `mayLag` where the page has
- * it: `[name, input, { mayLag }]` is a query, and a list then needs its `pageSize`.
+ * A query to preload, as `[name, input]`, or the first page of a list, as `[name, input, { pageSize }]`. Add `mayLag`
+ * where the page has it: `[name, input, { mayLag }]` is a query, and a list then needs its `pageSize`.
  */
 export type PreloadQuery<App> =
   | {
@@ -146,8 +148,8 @@ export interface ConnectFunctionsOptions extends TenantClientOptions {
    */
   readonly waitForConnection?: boolean | undefined;
   /**
-   * After `setToken(token)` with the function given here, results stay if it names the same user within five seconds. Without this
-   * option they become `loading` at once, and the components that show them lose their state.
+   * After `setToken(token)` with the function given here, results stay if it names the same user within five seconds.
+   * Without this option they become `loading` at once, and the components that show them lose their state.
    * @default false
    */
   readonly keepResults?: boolean | undefined;
@@ -158,7 +160,8 @@ interface ClientControls<App> {
   /** The state of the connection. */
   readonly connection: Store<ConnectionState>;
   /**
-   * Calls a mutation, with any optimistic update. By default it waits while the client is offline or its token has expired.
+   * Calls a mutation, with any optimistic update. By default it waits while the client is offline or its token has
+   * expired.
    * @example
    * await client.mutate('like', {}, { optimistic: (local) => local.update('likes', (count) => count + 1) });
    */
@@ -172,7 +175,9 @@ interface ClientControls<App> {
     name: Name,
     ...input: CallArguments<TypesOf<App, Name>['input'], FollowOptions>
   ): Store<LiveCallSnapshot<TypesOf<App, Name>['result']>>;
-  /** Follows a query that uses `paginate` as a growing list. The first subscriber starts it, and the last one stops it. */
+  /**
+   * Follows a query that uses `paginate` as a growing list. The first subscriber starts it, and the last one stops it.
+   */
   list<Name extends ListName<App>>(
     name: Name,
     input: ListInput<App, Name>,
@@ -187,13 +192,16 @@ interface ClientControls<App> {
   // A `SessionToken` fits the second type. Naming it would break the fakes that keep their argument as a `Token`.
   setToken(token: Token | (() => ReturnType<JSON['parse']>) | null): Promise<void>;
   /**
-   * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. A query that is
-   * already live keeps its result. It does nothing if the results are another user's.
+   * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. A
+   * query that is already live keeps its result. It does nothing if the results are another user's.
    */
   hydrate(preloaded: string): void;
 }
 
-/** A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers automatically. */
+/**
+ * A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers
+ * automatically.
+ */
 export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable, Omittable<ClientControls<App>> {
   /** The functions by name, as `Tenant.functions` returns them. */
   readonly api: FunctionsApi<App>;

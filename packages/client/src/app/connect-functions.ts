@@ -6,17 +6,18 @@ import type { ConnectFunctionsOptions, FunctionsClient } from './client-types.ts
 import { functionsClient } from './functions-client.ts';
 
 /**
- * Connects with a token function that returns null while the user is signed out. Once the last token has expired or is revoked, the
- * client then drops that user's results and continues as a visitor, until the function returns a token again.
+ * Connects with a token function that returns null while the user is signed out. Once the last token has expired or is
+ * revoked, the client then drops that user's results and continues as a visitor, until the function returns a token
+ * again.
  */
 export function connectFunctions<App extends object = AnyFunctions>(
   options: Omit<ConnectFunctionsOptions, 'token'> & { readonly token?: Token | SessionToken | undefined },
 ): Promise<FunctionsClient<App>>;
 /**
- * Connects to a cluster with a client that only calls functions and follows queries, and so makes a smaller browser bundle than
- * `connect`. Import only the module's type.
- * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, `Unauthenticated` if the token is missing or
- * refused, or `Aborted` if the signal fires.
+ * Connects to a cluster with a client that only calls functions and follows queries, and so makes a smaller browser
+ * bundle than `connect`. Import only the module's type.
+ * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, `Unauthenticated` if the token is
+ * missing or refused, or `Aborted` if the signal fires.
  * @throws `TypeError` for an invalid option.
  * @example
  * import type app from './app.js';

@@ -5,7 +5,9 @@ import type { Logins } from './logins.ts';
 
 /** The state is polled while it has subscribers, so that the sessions do no work for it. */
 const pollMs = 100;
-/** How long the connection may be down before the status is `offline`. A failover or a new token interrupts it for less. */
+/**
+ * How long the connection may be down before the status is `offline`. A failover or a new token interrupts it for less.
+ */
 const graceMs = 2_000;
 
 export function connectionState(logins: Logins, isClosed: () => boolean): Store<ConnectionState> {

@@ -33,7 +33,10 @@ import { type Change, copyOf, ShownResults } from './shown-results.ts';
 const frameWaitMsMax = 5_000;
 /** How long preloaded queries run without a subscriber. Parts of a page may hydrate late. */
 const preloadedMs = 30_000;
-/** The most preloaded queries that run without a subscriber: those of one full `preload`. Quick navigation would otherwise use up the connection's watches. */
+/**
+ * The most preloaded queries that run without a subscriber: those of one full `preload`. Quick navigation would
+ * otherwise use up the connection's watches.
+ */
 const preloadedMax = 64;
 
 /** Joins the logins to the shown results. Also returns the first login's driver, which has yet to connect. */
@@ -62,7 +65,8 @@ export function functionsClient(
 
   function connect(tokens: TokenSource, token: Token | undefined): FunctionCalls {
     const requiresTls = checkToken('setToken', endpoints, { token, tls }) || access.requiresTls;
-    // Prefer the endpoints that the client knows now. The ones that it was given may be gone, or its tenant may have moved.
+    // Prefer the endpoints that the client knows now. The ones that it was given may be gone, or its tenant may have
+    // moved.
     const known = reached?.look(tenantId).endpoints.filter((endpoint) => !requiresTls || endpoint.startsWith('wss:'));
     const driver = new Driver(
       { ...access, tokens, requiresTls },

@@ -35,9 +35,15 @@ interface Page extends Source {
   readonly until: End | undefined;
 }
 
-/** The most pages, of 50 rows or more, that are added for one burst of new rows. The client's other queries wait for those pages, so beyond this the list is cut short. */
+/**
+ * The most pages, of 50 rows or more, that are added for one burst of new rows. The client's other queries wait for
+ * those pages, so beyond this the list is cut short.
+ */
 const splitsMax = 20;
-/** How often in a row a list may restart because its cursors are outdated. A query whose `where` differs on every run would otherwise restart forever. */
+/**
+ * How often in a row a list may restart because its cursors are outdated. A query whose `where` differs on every run
+ * would otherwise restart forever.
+ */
 const restartsMax = 3;
 
 export const sourceOf = ({ subscribe, getSnapshot }: Store<Snapshot>, changed: () => void): Source => ({
@@ -46,8 +52,8 @@ export const sourceOf = ({ subscribe, getSnapshot }: Store<Snapshot>, changed: (
 });
 
 /**
- * Follows a list as one live query per page. Each page covers the rows between two fixed cursors, and all pages move in the same
- * rounds, so no row is missed or repeated. `shown` is an earlier result, whose pages it continues.
+ * Follows a list as one live query per page. Each page covers the rows between two fixed cursors, and all pages move in
+ * the same rounds, so no row is missed or repeated. `shown` is an earlier result, whose pages it continues.
  */
 export function growingList(follow: (range: object) => Source, shown: ListValue | undefined): Source {
   const open = (after?: End, until?: End): Page => ({ until, ...follow({ after, until }) });

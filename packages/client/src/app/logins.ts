@@ -115,7 +115,10 @@ export class Logins {
     return login;
   }
 
-  /** Calls the token function for a login, and notices a change of user. The result needs no check here: `TokenSource` rejects one that is no token, and ignores any once the login is retired. */
+  /**
+   * Calls the token function for a login, and notices a change of user. The result needs no check here: `TokenSource`
+   * rejects one that is no token, and ignores any once the login is retired.
+   */
   async #fetch(login: Login, source: Exclude<Token, string>): Promise<string | null> {
     const { tokens, calls } = login;
     // Wait for a visitor's calls. Those that are refused are repeated, and must go before this login's own calls.
@@ -124,7 +127,8 @@ export class Logins {
     try {
       token = await (source as SessionToken)();
     } catch (error) {
-      // Drop the results that were read with a revoked token, even if the token function cannot say who the user is now.
+      // Drop the results that were read with a revoked token, even if the token function cannot say who the user is
+      // now.
       if (login === this.current && login.identity && tokens.isSignedOut) this.#changed({ ...login });
       throw error;
     }
@@ -145,7 +149,8 @@ export class Logins {
     }
     login.owner = undefined;
     if (tokens.mayVisit) {
-      // Turn this visitor's login into the user's instead of replacing it, because `connectFunctions` and calls may be waiting for it to connect.
+      // Turn this visitor's login into the user's instead of replacing it, because `connectFunctions` and calls may be
+      // waiting for it to connect.
       tokens.mayVisit = false;
       delete login.identity;
       this.#changed(login);
@@ -155,14 +160,18 @@ export class Logins {
       this.#note(login, token);
       this.#changed();
     }
-    // A client that only uses `api` sends its calls with the current token, whichever user that names, as `connect` does.
+    // A client that only uses `api` sends its calls with the current token, whichever user that names, as `connect`
+    // does.
     if (login.identity === identityOf(token) || !login.tokens.isPatient) this.#note(login, token);
     else this.set(source);
     while (login.earlier?.calls.driver.router.pending) await sleep(drainMs);
     return token;
   }
 
-  /** Handles null from the token function. A token that still works is kept, because a function may also return null for a failed request. */
+  /**
+   * Handles null from the token function. A token that still works is kept, because a function may also return null for
+   * a failed request.
+   */
   #signOut(login: Login, source: Token): void {
     const { tokens, identity } = login;
     if (identity === null || tokens.current() !== null) return;

@@ -17,8 +17,8 @@ interface Batch {
 type Call = (name: string, input: unknown, options: unknown) => Promise<unknown>;
 
 /**
- * Runs up to 64 queries on one state, for rendering on a server. Resolves with JSON text that is safe inside a `<script>` element.
- * A query that rejects or is refused is preloaded as `failed`.
+ * Runs up to 64 queries on one state, for rendering on a server. Resolves with JSON text that is safe inside a
+ * `<script>` element. A query that rejects or is refused is preloaded as `failed`.
  * @param from A client, or the `call` of a route.
  * @throws {@link KimberliteError} with `FunctionFailed` if a handler throws.
  * @example
@@ -60,7 +60,9 @@ export function parsePreloaded(preloaded: string): [caller: string, results: [As
   return [caller, queries.map((asked, at) => [asked, snapshotOf(asked, results[at])])];
 }
 
-/** Reads the text from {@link preload} without a client. The `Provider` of `kimberlite/react` does this for its hooks. */
+/**
+ * Reads the text from {@link preload} without a client. The `Provider` of `kimberlite/react` does this for its hooks.
+ */
 export function readPreloaded(preloaded?: string): PreloadedResults {
   const results = new Map(
     preloaded ? parsePreloaded(preloaded)[1].map(([asked, result]) => [keyOf(asked), result]) : [],

@@ -22,7 +22,9 @@ interface Entry {
 interface Frame {
   readonly results: Map<Entry, Snapshot>;
   readonly position: number;
-  /** The number of optimistic updates that were made before it arrived. It cannot include the mutations of later ones. */
+  /**
+   * The number of optimistic updates that were made before it arrived. It cannot include the mutations of later ones.
+   */
   readonly updates: number;
   readonly waiters: (() => void)[];
 }
@@ -41,10 +43,11 @@ type Open = (asked: Asked, changed: () => void, shown: unknown, mayLag: boolean)
 export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
 
 /**
- * What a client's subscribers see. Results advance in frames, each of one position and one user, with the optimistic updates on top.
+ * What a client's subscribers see. Results advance in frames, each of one position and one user, with the optimistic
+ * updates on top.
  *
- * Rounds and outcomes arrive on different connections, so a round may include a mutation whose outcome is still unknown. Its frame
- * waits for that outcome. Otherwise the mutation would show twice.
+ * Rounds and outcomes arrive on different connections, so a round may include a mutation whose outcome is still
+ * unknown. Its frame waits for that outcome. Otherwise the mutation would show twice.
  */
 export class ShownResults {
   readonly #entries = new Map<string | Asked, Entry>();
@@ -76,8 +79,8 @@ export class ShownResults {
   }
 
   /**
-   * `preloaded` shows until the first frame. A query that is not shared starts at a read of its own, and keeps its last result
-   * between subscribers, unless the user changes.
+   * `preloaded` shows until the first frame. A query that is not shared starts at a read of its own, and keeps its last
+   * result between subscribers, unless the user changes.
    */
   live(asked: Asked, isShared: boolean, signal?: AbortSignal, preloaded: Snapshot = loading): LiveCall<unknown> {
     const key = isShared ? keyOf(asked) : asked;
@@ -89,7 +92,8 @@ export class ShownResults {
       if (entry.sinks.size === 0 && (!isShared || !entry.source || entry.base.error)) {
         // After an error, the next subscriber tries again.
         entry.base = preloaded;
-        // Use a copy of `loading`. It is not identical to any later snapshot, so even a later `loading` counts as a change and replaces a kept result.
+        // Use a copy of `loading`. It is not identical to any later snapshot, so even a later `loading` counts as a
+        // change and replaces a kept result.
         entry.shown = isShared ? preloaded : { ...loading };
         entry.text = undefined;
         this.#start(entry, preloaded !== loading);
@@ -132,7 +136,10 @@ export class ShownResults {
     this.#schedule();
   }
 
-  /** Starts every query again, with a new token. Their next results show together. With `forgets`, nothing shows until then. */
+  /**
+   * Starts every query again, with a new token. Their next results show together. With `forgets`, nothing shows until
+   * then.
+   */
   restart(isOtherUser: boolean, forgets = isOtherUser): void {
     this.#waiters = (this.#frame?.waiters ?? []).concat(this.#waiters);
     this.#frame = undefined;
@@ -183,7 +190,10 @@ export class ShownResults {
     });
   }
 
-  /** Shows the next frame, unless it must wait for the outcome of a mutation. A waiting frame is not replaced by later ones, or a stream of mutations could hold back all results. */
+  /**
+   * Shows the next frame, unless it must wait for the outcome of a mutation. A waiting frame is not replaced by later
+   * ones, or a stream of mutations could hold back all results.
+   */
   #advance(): void {
     const hasWaited = this.#frame !== undefined;
     let frame = (this.#frame ??= this.#capture());

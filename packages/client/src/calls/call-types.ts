@@ -156,7 +156,8 @@ export interface TableQuery {
    */
   readonly having?: Where;
   /**
-   * Adds related rows to each row: a row or null for a reference, and a list for its inverse. A grouped query cannot have it.
+   * Adds related rows to each row: a row or null for a reference, and a list for its inverse. A grouped query cannot
+   * have it.
    * @example { customer: true, lines: { orderBy: ['position'], limit: 5 } }
    */
   readonly with?: With;
@@ -202,7 +203,10 @@ export interface TableQueryInput
    * @example { total: { multiply: ['quantity', 'product.price'] } }
    */
   readonly computed?: ComputedInput;
-  /** Values to compute for each group: from its rows as in {@link TableQuery}, or by an operation on the group's other columns. */
+  /**
+   * Values to compute for each group: from its rows as in {@link TableQuery}, or by an operation on the group's other
+   * columns.
+   */
   readonly aggregates?: QueryAggregates<Date>;
   /** Conditions that must all hold. {@link TableQuery} lists the operators. */
   readonly where?: WhereInput;

@@ -7,13 +7,19 @@ type Members = Readonly<Record<string, unknown>>;
 
 const isMembers = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 
-/** Whether a guard is present but undefined, as when `$version` was not selected. Ignoring it would let the write overwrite any version. */
+/**
+ * Whether a guard is present but undefined, as when `$version` was not selected. Ignoring it would let the write
+ * overwrite any version.
+ */
 const isUndefined = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
   guard === 'ifVersion'
     ? 'ifVersion' in given && given['ifVersion'] === undefined
     : 'version' in given && given['version'] === undefined;
 
-/** The lowest accepted `expiresAt`, which is in 1973. It catches a time that was given in milliseconds by mistake, and would expire the row at once. */
+/**
+ * The lowest accepted `expiresAt`, which is in 1973. It catches a time that was given in milliseconds by mistake, and
+ * would expire the row at once.
+ */
 const expiresAtMin = 100_000_000_000_000;
 
 function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | null {
@@ -45,7 +51,10 @@ const mistakeInParts = ({ if: conditions, commands }: Members): string | null =>
  */
 const writeOptions: readonly string[] = ['ifVersion', 'idempotencyKey', 'ttlMs', 'expiresAt', 'timeoutMs', 'signal'];
 
-/** The options that a table moves into its command. One that the command lacks is an error, because it would otherwise be silently ignored. */
+/**
+ * The options that a table moves into its command. One that the command lacks is an error, because it would otherwise
+ * be silently ignored.
+ */
 const rowOptions: readonly string[] = ['ifVersion', 'ttlMs', 'expiresAt'];
 
 /** Returns a failure for an option that the call would ignore, or null. */

@@ -99,7 +99,9 @@ function applyNulls(where: unknown, nulls: unknown): Where | undefined {
   return valid.value.where;
 }
 
-/** Whether both null rules match the same rows because every condition is an equality or a lower bound that null fails. */
+/**
+ * Whether both null rules match the same rows because every condition is an equality or a lower bound that null fails.
+ */
 function ignoresNullRule(where: unknown): boolean {
   if (!isRecord(where)) return false;
   for (const name in where) {
@@ -132,7 +134,8 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   if (!isRecord(input)) return input;
   const { value, conditions, omitsUndefined } = conversion;
   const isSql = conversion.isSql && input['nulls'] === undefined;
-  // These members can hold further conditions. The null rule is then left to validation, which applies it to all of them.
+  // These members can hold further conditions. The null rule is then left to validation, which applies it to all of
+  // them.
   const hasLevels = (input['with'] ?? input['having'] ?? input['computed'] ?? input['assign']) !== undefined;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));

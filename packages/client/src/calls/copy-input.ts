@@ -3,7 +3,10 @@ import { setMember } from '@kimberlite/language/shapes';
 import { isRecord } from '@kimberlite/language/values';
 import { toDate, toMicros } from './dates.ts';
 
-/** The deepest nesting that is copied, which is more than any valid command has. It stops the copy of an object that contains itself. */
+/**
+ * The deepest nesting that is copied, which is more than any valid command has. It stops the copy of an object that
+ * contains itself.
+ */
 const depthMax = 4 * nestingMax;
 
 /** How many more objects may be copied. Each takes at least a byte, so the size of a request bounds them. */

@@ -11,8 +11,8 @@ class Adopter {
 }
 
 /**
- * The microseconds that did not fit into a Date. They let a row that was read be addressed by its key again. Private fields are as
- * invisible as the entry of a WeakMap, and cost the garbage collector far less.
+ * The microseconds that did not fit into a Date. They let a row that was read be addressed by its key again. Private
+ * fields are as invisible as the entry of a WeakMap, and cost the garbage collector far less.
  */
 class Remainder extends Adopter {
   readonly #timeMs = (this as unknown as Date).getTime();

@@ -7,8 +7,8 @@ import type { Expiry } from './write-types.ts';
 import { copyInput } from './copy-input.ts';
 
 /**
- * Options for `load`. `timeoutMs` applies to each batch. With an `idempotencyKey`, loading the same rows again skips the
- * batches that are stored.
+ * Options for `load`. `timeoutMs` applies to each batch. With an `idempotencyKey`, loading the same rows again skips
+ * the batches that are stored.
  */
 export type LoadOptions = WriteOptions & Expiry<number | Date>;
 

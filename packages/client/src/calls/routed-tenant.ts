@@ -1,8 +1,8 @@
 import type { CommandInput, HoldWork } from '@kimberlite/language';
 
 /**
- * The tenant that a valid command follows to another cluster, or 0. An operator's commands stay at the cluster that was named:
- * deleting what looks like an old copy must not delete the tenant.
+ * The tenant that a valid command follows to another cluster, or 0. An operator's commands stay at the cluster that was
+ * named: deleting what looks like an old copy must not delete the tenant.
  */
 export function routedTenant(command: CommandInput | HoldWork): number {
   switch (command.type) {

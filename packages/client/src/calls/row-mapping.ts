@@ -46,7 +46,10 @@ export interface RowMapping {
   writeTypes(call: object, into?: Expected): Expected | undefined;
   /** Whether the row of a `get` that was sent without `types` needs no further check by the cluster. */
   isSettled(types: StoredTypes, select: readonly string[] | undefined): boolean;
-  /** Returns the conversion for the rows of one result. That throws if they do not fit the definition, by default also for a loose value. */
+  /**
+   * Returns the conversion for the rows of one result. That throws if they do not fit the definition, by default also
+   * for a loose value.
+   */
   output(shape?: ResultShape, onLoose?: OnLoose): ConvertRow;
   /** The conversion for the rows of a watch, whose changes up to `now` may be older than some columns. */
   changes(now: TableNow): ConvertChange;

@@ -5,8 +5,8 @@ import type { TableDriver } from '../driver/table-driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { answerOf, levelOf } from './read-results.ts';
 
-// The first read is linearizable and sets the snapshot's position. Later reads use `at`. A projection has no past, so it is
-// read in the present, and the snapshot moves there if the earlier reads give the same results at that position.
+// The first read is linearizable and sets the snapshot's position. Later reads use `at`. A projection has no past, so
+// it is read in the present, and the snapshot moves there if the earlier reads give the same results at that position.
 
 /** A query with its result in the snapshot. */
 export interface Observed {
@@ -71,7 +71,8 @@ export class Snapshot {
 
   /** Runs the query on the state at `position`. Returns null if it reads a projection. */
   private async askAt(query: Query, position: number): Promise<TypedAnswer | null> {
-    // A cursor is valid only with the `at` of its query. Prefixing it with that position keeps it valid after the snapshot has moved.
+    // A cursor is valid only with the `at` of its query. Prefixing it with that position keeps it valid after the
+    // snapshot has moved.
     const prefix = `${position}.`;
     const own = query.cursor?.startsWith(prefix) ? { ...query, cursor: query.cursor.slice(prefix.length) } : query;
     try {
@@ -93,7 +94,8 @@ export class Snapshot {
 
   private async move(query: Query): Promise<Observed> {
     const { observed } = this;
-    // Earlier reads of projections must be checked at the new position, but cannot use `at`. So send them along with this query: queries that are sent together nearly always read one position.
+    // Earlier reads of projections must be checked at the new position, but cannot use `at`. So send them along with
+    // this query: queries that are sent together nearly always read one position.
     const [answer, ...present] = await Promise.all([
       this.ask(query),
       ...observed.map((read) => (read.hasPast ? null : this.ask(read.query))),

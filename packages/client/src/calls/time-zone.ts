@@ -1,5 +1,5 @@
-// A local time is what a zone's clocks show, as the milliseconds since 1970 at which clocks in UTC show the same. All times here are
-// whole seconds. No zone changes its clocks twice in two days, or by more than a day.
+// A local time is what a zone's clocks show, as the milliseconds since 1970 at which clocks in UTC show the same. All
+// times here are whole seconds. No zone changes its clocks twice in two days, or by more than a day.
 
 export const secondMs = 1_000;
 export const dayMs = 86_400_000;
@@ -52,7 +52,10 @@ export class TimeZone {
     return Math.max(atMs + offsetMs, this.changeBetween(atMs - dayMs, atMs) - secondMs + earlierMs);
   }
 
-  /** The period in which the clocks show local times again, if one starts within a day of `nearMs`. Its end is exclusive. */
+  /**
+   * The period in which the clocks show local times again, if one starts within a day of `nearMs`. Its end is
+   * exclusive.
+   */
   repetitionNear(nearMs: number): { readonly fromMs: number; readonly toMs: number } | null {
     const backMs = this.offsetAt(nearMs - dayMs) - this.offsetAt(nearMs + dayMs);
     if (backMs <= 0) return null;

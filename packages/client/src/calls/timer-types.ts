@@ -14,7 +14,10 @@ export interface Timing {
 
 /** When a timer calls its mutation: as for any timer, or on a cron schedule. */
 export interface CallTiming extends Timing {
-  /** A schedule such as `'0 3 * * MON'`, in place of `at`, `afterMs` and `everyMs`. A sixth field in front gives seconds. */
+  /**
+   * A schedule such as `'0 3 * * MON'`, in place of `at`, `afterMs` and `everyMs`. A sixth field in front gives
+   * seconds.
+   */
   readonly cron?: string;
   /**
    * The IANA time zone of `cron`, such as `'Europe/Berlin'`.

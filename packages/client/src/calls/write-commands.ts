@@ -21,7 +21,10 @@ export const commandOptions: readonly string[] =
 const { hasOwnProperty } = Object.prototype;
 const noOptions: Members = {};
 
-/** Adds the named options to a command of the SDK's own, and returns the other options. An option never replaces an argument. */
+/**
+ * Adds the named options to a command of the SDK's own, and returns the other options. An option never replaces an
+ * argument.
+ */
 export function moveOptions(command: object, options: object | undefined, names: readonly string[]): Members {
   if (options === undefined || options === null) return noOptions;
   let others: Record<string, unknown> | undefined;

@@ -3,8 +3,8 @@ import { operatorsOf } from '@kimberlite/language/queries';
 import { requiredConditions, type Where } from '@kimberlite/language';
 import { convertInput, untyped } from './convert-input.ts';
 
-// Finds reads that a transaction's own earlier writes may change, so that they fail where they are made. The SDK does not
-// know the column types, so it can miss one, such as a time in two notations. The kernel finds those at the commit.
+// Finds reads that a transaction's own earlier writes may change, so that they fail where they are made. The SDK does
+// not know the column types, so it can miss one, such as a time in two notations. The kernel finds those at the commit.
 
 type Members = Readonly<Record<string, unknown>>;
 

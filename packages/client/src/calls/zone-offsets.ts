@@ -9,7 +9,10 @@ import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 const minuteMs = 60_000;
 /** The starts of 1900 and 2100. Other times take the offset of the nearer one. */
 const [fromMs, untilMs] = [-2_208_988_800_000, 4_102_444_800_000];
-/** The interval at which a zone's offset is sampled. Every offset in the IANA database lasts at least this long, so none is missed. */
+/**
+ * The interval at which a zone's offset is sampled. Every offset in the IANA database lasts at least this long, so none
+ * is missed.
+ */
 const stepMs = 6 * dayMs;
 /** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
 export const zonesMax = 4;
@@ -29,7 +32,10 @@ function zoneNamed(name: string): TimeZone {
   throw refusal(`${JSON.stringify(name.slice(0, 64))} is unknown; use an IANA name such as "Europe/Berlin"`);
 }
 
-/** The change in the step up to `toMs`. Most come whole weeks after the same change of the year before, which saves the search. */
+/**
+ * The change in the step up to `toMs`. Most come whole weeks after the same change of the year before, which saves the
+ * search.
+ */
 function changeBefore(zone: TimeZone, toMs: number, yearBeforeMs: number): number {
   const guessMs = toMs - ((toMs - yearBeforeMs) % (7 * dayMs));
   const isInStep = guessMs > toMs - stepMs && guessMs <= toMs;

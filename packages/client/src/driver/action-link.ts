@@ -2,9 +2,9 @@ import { type CallFailure, closedText } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import type { Platform, Socket } from '../transport/socket.ts';
 
-// Actions have a connection of their own, because they outlast failovers and tokens, and must never be sent twice. A frame is a
-// line of JSON, followed by any input or result. The client's first frame is only its token, and it sends calls once the node has
-// answered that. The node sends `{}` as a sign of life.
+// Actions have a connection of their own, because they outlast failovers and tokens, and must never be sent twice. A
+// frame is a line of JSON, followed by any input or result. The client's first frame is only its token, and it sends
+// calls once the node has answered that. The node sends `{}` as a sign of life.
 
 /** Where a node's client port takes this connection. */
 export const actionsPath = '/v1/actions';
@@ -94,7 +94,8 @@ export class ActionLink {
       const { id, result } = JSON.parse(head, (name, value) => (name === 'json' ? json : value));
       if (this.#calls.delete(id)) this.#settle(id, result);
     } catch {
-      // Ignore a frame that is not JSON. A node sends its last error in the binary protocol, and repeats it as the reason of the close.
+      // Ignore a frame that is not JSON. A node sends its last error in the binary protocol, and repeats it as the
+      // reason of the close.
       return;
     }
     if (!this.#isWelcomed) for (const [id, request] of this.#calls) this.#send(id, request);

@@ -14,7 +14,9 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Marks the options of a write whose result is urgent, and so waits neither for live queries nor for earlier results. */
+/**
+ * Marks the options of a write whose result is urgent, and so waits neither for live queries nor for earlier results.
+ */
 export const urgent = Symbol('urgent');
 export type InternalCallOptions = CallOptions & { readonly [urgent]?: true };
 

@@ -190,8 +190,8 @@ export class Driver {
   }
 
   /**
-   * With a `tenantId`, the result waits until the client's live queries of that tenant include the write. The command goes to the
-   * cluster of `routedId`.
+   * With a `tenantId`, the result waits until the client's live queries of that tenant include the write. The command
+   * goes to the cluster of `routedId`.
    */
   command(
     packed: Uint8Array,
@@ -209,7 +209,10 @@ export class Driver {
     );
   }
 
-  /** Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send instead, or none. */
+  /**
+   * Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send
+   * instead, or none.
+   */
   mutation(
     packed: Uint8Array,
     { signal, timeoutMs }: CallOptions,
@@ -284,8 +287,8 @@ export class Driver {
   }
 
   /**
-   * The linearizable read at which a live query starts. Those that start together share one. It must not wait behind writes that wait
-   * for them.
+   * The linearizable read at which a live query starts. Those that start together share one. It must not wait behind
+   * writes that wait for them.
    */
   startQuery(packed: Uint8Array, tenantId: number): Promise<CallResult> {
     const key = packed.join();
@@ -387,7 +390,9 @@ export class Driver {
     }
   }
 
-  /** Makes a result wait for the live queries, or for earlier results that do. A call that was given up keeps no order. */
+  /**
+   * Makes a result wait for the live queries, or for earlier results that do. A call that was given up keeps no order.
+   */
   #hold(call: number, result: CallResult): boolean {
     const watching = this.#watching;
     const waiter = watching && this.#waiters.get(call);

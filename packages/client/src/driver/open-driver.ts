@@ -33,13 +33,14 @@ export interface ConnectionOptions extends AccessOptions {
 /** The options of the clients that have tenants. */
 export interface TenantClientOptions extends ConnectionOptions {
   /**
-   * Whether to follow a tenant that has moved to another cluster. If false, its calls and watches fail with `TenantMoved`.
+   * Whether to follow a tenant that has moved to another cluster. If false, its calls and watches fail with
+   * `TenantMoved`.
    * @default true
    */
   readonly followMoves?: boolean | undefined;
   /**
-   * Receives notices, such as of a quota that is nearly used or a tenant that has moved. Each is delivered at most once. The
-   * callback must not throw. Without it, `PositionWentBack` is printed as a warning.
+   * Receives notices, such as of a quota that is nearly used or a tenant that has moved. Each is delivered at most
+   * once. The callback must not throw. Without it, `PositionWentBack` is printed as a warning.
    */
   readonly onNotice?: (notice: Notice) => void;
 }
@@ -75,7 +76,10 @@ export function checkConnectionOptions(caller: string, options: TenantClientOpti
   if (!isSignal(signal)) throw new TypeError(`${caller}: signal ${signalRule}.`);
 }
 
-/** Resolves with the driver from `create` once a node has answered, or explains why none did. The options must have been checked. */
+/**
+ * Resolves with the driver from `create` once a node has answered, or explains why none did. The options must have been
+ * checked.
+ */
 export async function openDriver<D extends Driver>(
   caller: string,
   options: TenantClientOptions,

@@ -8,7 +8,10 @@ import type { Notice } from '../session/session-types.ts';
 import { acceptedForms } from '../session/session.ts';
 import { Driver } from './driver.ts';
 
-/** Adds the encoders of commands and queries on tables. A client that only calls functions leaves them out of its bundle. */
+/**
+ * Adds the encoders of commands and queries on tables. A client that only calls functions leaves them out of its
+ * bundle.
+ */
 export class TableDriver extends Driver {
   readonly #forms = acceptedForms(this.router.home);
 

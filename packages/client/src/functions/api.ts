@@ -4,7 +4,10 @@ import type { FunctionsApi } from './function-types.ts';
 import { liveCall } from './live-call.ts';
 import { encodeInput, finishCall } from './results.ts';
 
-/** Whether a member of the API can stand for a function. Promises, `JSON.stringify` and UI frameworks probe objects for other members, which must be undefined. */
+/**
+ * Whether a member of the API can stand for a function. Promises, `JSON.stringify` and UI frameworks probe objects for
+ * other members, which must be undefined.
+ */
 const isFunctionName = (name: string): boolean =>
   /^([A-Za-z]|_batch$)/.test(name) && name !== 'then' && name !== 'toJSON';
 

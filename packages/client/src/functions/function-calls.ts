@@ -77,7 +77,8 @@ export class FunctionCalls {
    */
   call<T>(name: string, input: string, given: FunctionOptions = {}, finish: Finish<T>): Promise<T> {
     checkOptions(given);
-    // A call with a weaker consistency must be a query. Assume so, because it must not wait for the primary to list the kinds of the functions.
+    // A call with a weaker consistency must be a query. Assume so, because it must not wait for the primary to list the
+    // kinds of the functions.
     let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
       if (result.type !== 'failure') return finish(result, isQuery === true);
@@ -94,7 +95,8 @@ export class FunctionCalls {
     const startedMs = performance.now();
     let isAction = this.#actions.has(name);
     const decision = (isAction ? Promise.resolve() : this.#learnKinds()).then(() => {
-      // Queue an empty read in place of an action. The action is sent once that is answered, and so waits for the earlier calls, a connection and a token.
+      // Queue an empty read in place of an action. The action is sent once that is answered, and so waits for the
+      // earlier calls, a connection and a token.
       if ((isAction ||= this.#actions.has(name))) return this.queryBody(null, '');
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
       isQuery = this.#kinds.get(name) === true;
@@ -153,7 +155,10 @@ export class FunctionCalls {
     if (!isName(name)) throw invalid('name: is not a valid name for a function');
   }
 
-  /** Asks the cluster which functions are queries, mutations and actions. It has no timeout and never rejects: the waiting calls have their own timeouts, and meet any problem themselves. */
+  /**
+   * Asks the cluster which functions are queries, mutations and actions. It has no timeout and never rejects: the
+   * waiting calls have their own timeouts, and meet any problem themselves.
+   */
   #learnKinds(): Promise<void> {
     this.#learning ??= this.driver
       .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Infinity }, this.tenantId)

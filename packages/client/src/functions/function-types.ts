@@ -4,7 +4,8 @@ import type { CallerOptions } from './caller-options.ts';
 import type { LiveCall } from './live-call.ts';
 import type { MutationOptions } from './mutation-options.ts';
 
-// The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their package.
+// The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their
+// package.
 
 /** What a client's types need of a function's definition. */
 export interface FunctionTypes {
@@ -61,17 +62,18 @@ export type CallArguments<Input, Options> = undefined extends Input
 
 /**
  * Calls a mutation, which commits exactly once, also across a failover. Resolves with its result or its rejection.
- * @throws {@link KimberliteError} with `InvalidCommand` if the input does not match the schema, `FunctionFailed` if the handler
- * threw, or the error of a write that the tables rejected. None of these changes anything.
+ * @throws {@link KimberliteError} with `InvalidCommand` if the input does not match the schema, `FunctionFailed` if the
+ * handler threw, or the error of a write that the tables rejected. None of these changes anything.
  */
 export type MutationCall<T extends FunctionTypes> = (
   ...args: CallArguments<T['input'], MutationOptions>
 ) => Promise<MutationOutcome<T['result'], T['rejection']>>;
 
 /**
- * Awaits an action, which runs at most once. Resolves with its result or its rejection, and with the position of its last call.
- * @throws {@link KimberliteError} with `FunctionFailed` if it threw, timed out or was lost with its node. It may then have done part
- * of its work.
+ * Awaits an action, which runs at most once. Resolves with its result or its rejection, and with the position of its
+ * last call.
+ * @throws {@link KimberliteError} with `FunctionFailed` if it threw, timed out or was lost with its node. It may then
+ * have done part of its work.
  */
 export type ActionCall<T extends FunctionTypes> = (
   ...args: CallArguments<T['input'], WriteOptions & CallerOptions>
@@ -80,13 +82,15 @@ export type ActionCall<T extends FunctionTypes> = (
 /** A query function. */
 export interface QueryCall<T extends FunctionTypes> {
   /**
-   * Runs the query, and resolves with what its handler returned. It is linearizable unless `consistency` says otherwise.
-   * @throws {@link KimberliteError} with `FunctionRejected` if the handler returned `reject(…)`. The error's `details` then has
-   * `code` and `details`.
+   * Runs the query, and resolves with what its handler returned. It is linearizable unless `consistency` says
+   * otherwise.
+   * @throws {@link KimberliteError} with `FunctionRejected` if the handler returned `reject(…)`. The error's `details`
+   * then has `code` and `details`.
    */
   (...args: CallArguments<T['input'], ReadOptions & CallerOptions>): Promise<T['result']>;
   /**
-   * Follows the query: yields its current result, and a new one whenever a change to something that it read alters the result.
+   * Follows the query: yields its current result, and a new one whenever a change to something that it read alters the
+   * result.
    * @example
    * for await (const orders of api.myOrders.live()) render(orders);
    */

@@ -7,7 +7,8 @@ import type { CallResult } from '../session/session-types.ts';
 import { encodeInput, returnedValue } from './results.ts';
 import { decodeValue, hasTags } from './values.ts';
 
-// Calls for the HTTP API and the CLI, whose callers have only JSON. Nodes convert the input where its schema asks for more.
+// Calls for the HTTP API and the CLI, whose callers have only JSON. Nodes convert the input where its schema asks for
+// more.
 
 /** The error of a call. A rejection has the handler's code as `reason`, and its `details`. */
 export interface JsonCallError {
@@ -29,7 +30,9 @@ export type JsonCallReport =
     }
   | { readonly ok: false; readonly error: JsonCallError; readonly position?: number };
 
-/** Converts a value to plain JSON. A bigint is always text, so that a member's JSON type does not depend on its value. */
+/**
+ * Converts a value to plain JSON. A bigint is always text, so that a member's JSON type does not depend on its value.
+ */
 function plain(value: unknown): JsonValue {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value : null;

@@ -30,11 +30,12 @@ type CallStore<T> = Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'r
 export const loading = { status: 'loading' } as const;
 
 /**
- * The current result of a query function and each later one, across reconnects and failovers. Iterate with `for await`, or pass
- * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
+ * The current result of a query function and each later one, across reconnects and failovers. Iterate with `for await`,
+ * or pass {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved, unless
- * they have `mayLag`. All iterators and subscribers share one watch. Without any, a live call holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have
+ * resolved, unless they have `mayLag`. All iterators and subscribers share one watch. Without any, a live call holds
+ * nothing open.
  */
 export class LiveCall<T> implements AsyncIterable<T> {
   private readonly store: CallStore<T>;
@@ -58,8 +59,8 @@ export class LiveCall<T> implements AsyncIterable<T> {
   readonly getSnapshot = (): LiveCallSnapshot<T> => this.store.read();
 
   /**
-   * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when the
-   * client closes, and throws a {@link KimberliteError} if the function fails.
+   * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when
+   * the client closes, and throws a {@link KimberliteError} if the function fails.
    */
   [Symbol.asyncIterator](): AsyncGenerator<T, undefined> {
     return this.store.iterate(({ value }) => value);

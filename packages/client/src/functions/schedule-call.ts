@@ -11,7 +11,9 @@ interface TimerCall {
   readonly input: unknown;
 }
 
-/** Stores the timer through a built-in mutation, because only nodes know the module and can interpret a cron schedule. */
+/**
+ * Stores the timer through a built-in mutation, because only nodes know the module and can interpret a cron schedule.
+ */
 export const scheduleCall = (calls: FunctionCalls, call: TimerCall, options?: WriteOptions): Promise<ScheduleResult> =>
   calls.call('_schedule', encodeInput(call), options, (settled) => {
     const result = returnedValue(settled) as Pick<ScheduleResult, 'dueAt' | 'skipped'>;

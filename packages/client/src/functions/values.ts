@@ -2,9 +2,10 @@ import { isNatural } from '@kimberlite/base';
 import { isRecord } from '@kimberlite/language/values';
 import { preciseDate, restUsOf } from '../calls/dates.ts';
 
-// The inputs and results of functions travel as JSON text. A value that JSON lacks is written as `{ "$": kind, "v": content }`, and
-// so is an object that has a member named `$`. The empty text stands for `undefined`. Timers store this text, so it is a format.
-// A Date's microseconds are a third member, `us`, which the SDKs and nodes of 0.3.0 ignore.
+// The inputs and results of functions travel as JSON text. A value that JSON lacks is written as
+// `{ "$": kind, "v": content }`, and so is an object that has a member named `$`. The empty text stands for
+// `undefined`. Timers store this text, so it is a format. A Date's microseconds are a third member, `us`, which the
+// SDKs and nodes of 0.3.0 ignore.
 
 /** The deepest nesting that is encoded. It also catches a value that contains itself. */
 const depthMax = 64;
@@ -105,7 +106,9 @@ export function decodeValue(text: string): unknown {
   return hasTags(text) ? JSON.parse(text, revive) : JSON.parse(text);
 }
 
-/** Revives the innermost values first, and deletes a member that becomes undefined, as `JSON.parse` does with a reviver. */
+/**
+ * Revives the innermost values first, and deletes a member that becomes undefined, as `JSON.parse` does with a reviver.
+ */
 function reviveAll(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const members = value as Record<string, unknown>;
@@ -118,7 +121,10 @@ function reviveAll(value: unknown): unknown {
   return revive('', value);
 }
 
-/** `decodeValue` for nodes. A reviver makes `JSON.parse` several times slower, but takes less code, which suits browsers. */
+/**
+ * `decodeValue` for nodes. A reviver makes `JSON.parse` several times slower, but takes less code, which suits
+ * browsers.
+ */
 export function decodeByWalk(text: string): unknown {
   if (text === '') return undefined;
   return hasTags(text) ? reviveAll(JSON.parse(text)) : JSON.parse(text);

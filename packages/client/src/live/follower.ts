@@ -10,7 +10,10 @@ import { checkOnePage } from './one-page.ts';
 import { restarting } from './restarting.ts';
 import { fingerprint } from './stable-rows.ts';
 
-/** The timeout of a read. It outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive` and is not retried. */
+/**
+ * The timeout of a read. It outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive`
+ * and is not retried.
+ */
 const readTimeoutMs = 90_000;
 /** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
 const catchUpMs = 1_000;
@@ -30,11 +33,11 @@ interface Schema {
 }
 
 /**
- * Follows a query on a node without rounds. It publishes the result after each change that may affect it, until `signal` aborts.
- * Rejects on a permanent error.
+ * Follows a query on a node without rounds. It publishes the result after each change that may affect it, until
+ * `signal` aborts. Rejects on a permanent error.
  *
- * Every result comes from a query, and the watch only signals when to repeat it. A result is therefore always a committed
- * state, and the client needs no copy of the kernel's rules for conditions, order and aggregates.
+ * Every result comes from a query, and the watch only signals when to repeat it. A result is therefore always a
+ * committed state, and the client needs no copy of the kernel's rules for conditions, order and aggregates.
  */
 export async function follow<R, Query extends LiveQueryInput>(
   source: LiveSource<R, Query>,

@@ -18,8 +18,9 @@ const loading = { status: 'loading', rows: [] } as const;
  * The current result of a query and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved, unless
- * they have `mayLag`. All iterators and subscribers share one watch. Without any, a live query holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have
+ * resolved, unless they have `mayLag`. All iterators and subscribers share one watch. Without any, a live query holds
+ * nothing open.
  */
 export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   private readonly store: LiveStore<QueryResult<R>, LiveSnapshot<R>>;
@@ -55,8 +56,8 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   readonly getSnapshot = (): LiveSnapshot<R> => this.store.snapshot;
 
   /**
-   * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when the
-   * client closes, and throws a {@link KimberliteError} if the query fails.
+   * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when
+   * the client closes, and throws a {@link KimberliteError} if the query fails.
    */
   [Symbol.asyncIterator](): AsyncGenerator<LiveResult<R>, undefined> {
     return this.store.iterate((result) => result);

@@ -17,7 +17,9 @@ export interface Sink<Result> {
 /** Shows each result until `signal` aborts. Rejects on an error that ends it. */
 export type Follow<Result> = (sink: Sink<Result>, signal: AbortSignal) => Promise<void>;
 
-/** Errors that no change of the data or the module can end. After any other, following starts again with these delays. */
+/**
+ * Errors that no change of the data or the module can end. After any other, following starts again with these delays.
+ */
 const finalCodes: readonly ErrorCode[] = [
   'Closed',
   'Aborted',
@@ -198,7 +200,9 @@ export class LiveStore<Result, Snapshot extends Status> {
   }
 }
 
-/** Reports the error of an application's callback like that of an event listener, so that the other callbacks still run. */
+/**
+ * Reports the error of an application's callback like that of an event listener, so that the other callbacks still run.
+ */
 export const reportUncaught = (error: unknown): void =>
   queueMicrotask(() => {
     throw error;

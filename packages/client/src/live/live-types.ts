@@ -9,8 +9,8 @@ import type { ChangeBatch } from '../watch/watch.ts';
 /** Options for `Table.live`, and for `live` of a query function. */
 export interface LiveOptions {
   /**
-   * If true, the client's writes and its other live queries do not wait for this one, so it may show an earlier state than they do.
-   * Use it for a slow report.
+   * If true, the client's writes and its other live queries do not wait for this one, so it may show an earlier state
+   * than they do. Use it for a slow report.
    * @default false
    */
   readonly mayLag?: boolean | undefined;
@@ -22,7 +22,10 @@ export interface LiveOptions {
 export interface LiveResult<R = Row> {
   /** Distinguishes a result from the other states of a {@link LiveSnapshot}. */
   readonly status: 'ready';
-  /** The matching rows. An unchanged row, related row or list of them is the same object as in the previous result, so do not modify it. */
+  /**
+   * The matching rows. An unchanged row, related row or list of them is the same object as in the previous result, so
+   * do not modify it.
+   */
   readonly rows: readonly R[];
   /** True if the result was cut off at `limit`, which defaults to 1,000. */
   readonly more: boolean;

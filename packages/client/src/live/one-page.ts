@@ -5,7 +5,10 @@ import type { LiveQueryInput } from './live-types.ts';
 /** The `limit` of a query that has none. */
 const limitDefault = 1_000;
 
-/** Throws if a live result was cut short by the size limit of a page. Further pages cannot be added, because they would come from other states. */
+/**
+ * Throws if a live result was cut short by the size limit of a page. Further pages cannot be added, because they would
+ * come from other states.
+ */
 export function checkOnePage({ limit }: LiveQueryInput, { rows, cursor }: QueryResult<unknown>): void {
   if (cursor === undefined || rows.length >= (limit ?? limitDefault)) return;
   throw new KimberliteError({

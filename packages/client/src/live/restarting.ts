@@ -2,7 +2,9 @@ import { backoffMs } from '@kimberlite/base';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
 
-/** The first delay before a restart. It doubles up to `restartMsMax`, and resets after an attempt that lasted longer. */
+/**
+ * The first delay before a restart. It doubles up to `restartMsMax`, and resets after an attempt that lasted longer.
+ */
 const restartMs = 50;
 const restartMsMax = 2_000;
 

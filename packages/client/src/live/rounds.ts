@@ -7,8 +7,9 @@ import type { RoundSource } from './live-types.ts';
 import { restarting } from './restarting.ts';
 
 /**
- * Follows a query in the rounds of its tenant's live queries, or with `older` while the node has none. A replica starts a round only
- * once it has reached the position of a linearizable read and of every earlier round, so results never go back in time.
+ * Follows a query in the rounds of its tenant's live queries, or with `older` while the node has none. A replica starts
+ * a round only once it has reached the position of a linearizable read and of every earlier round, so results never go
+ * back in time.
  */
 export function inRounds<Result>(
   source: () => RoundSource<Result>,

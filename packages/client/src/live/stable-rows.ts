@@ -20,7 +20,9 @@ class Level {
     this.related = relations.flatMap(([name, member]) => (member === undefined ? [] : [[name, new Level(member)]]));
   }
 
-  /** Replaces each unchanged row with its object from the previous result. Equal rows of one list stay distinct objects. */
+  /**
+   * Replaces each unchanged row with its object from the previous result. Equal rows of one list stay distinct objects.
+   */
   keepRows(fresh: readonly unknown[]): unknown[] {
     const occurrences = new Map<string, number>();
     return fresh.map((row) => {
@@ -52,8 +54,8 @@ class Level {
 }
 
 /**
- * Keeps the identity of unchanged rows, related rows and their lists from one result to the next. Rows are matched by content,
- * because a result need not include a key.
+ * Keeps the identity of unchanged rows, related rows and their lists from one result to the next. Rows are matched by
+ * content, because a result need not include a key.
  */
 export class StableRows<R> {
   private rows: readonly R[] = [];

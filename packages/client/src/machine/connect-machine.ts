@@ -27,8 +27,8 @@ async function whatRuns(driver: Driver, signal: AbortSignal | undefined): Promis
 }
 
 /**
- * Connects to a cluster that runs an application's machine. Import only the machine's type, so that its code stays out of a
- * browser bundle.
+ * Connects to a cluster that runs an application's machine. Import only the machine's type, so that its code stays out
+ * of a browser bundle.
  * @throws what `connect` throws, and {@link KimberliteError} with `ConnectFailed` if the cluster runs another machine.
  * @example
  * import type counter from './counter.js';

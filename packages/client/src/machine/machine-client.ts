@@ -40,7 +40,10 @@ function jsonOf(input: unknown): string | null {
   }
 }
 
-/** Checks a name before it is sent. A node refuses a whole request for one malformed name, including the other calls in it. */
+/**
+ * Checks a name before it is sent. A node refuses a whole request for one malformed name, including the other calls in
+ * it.
+ */
 function checkName(what: string, name: unknown): void {
   if (typeof name === 'string' && name !== '' && isWellFormed(name)) return;
   throw new KimberliteError(invalidOption(`${what}: must be non-empty, well-formed text`));
@@ -65,7 +68,8 @@ export class MachineClient<M extends AnyMachine> {
   }
 
   /**
-   * Applies a command exactly once, also across a failover. Resolves with the result or the error that `apply` returned.
+   * Applies a command exactly once, also across a failover. Resolves with the result or the error that `apply`
+   * returned.
    * @throws {@link KimberliteError} with `InvalidCommand` if the input does not match the schema, and with
    * `StateTransitionFailed` if `apply` threw. Neither changes the state.
    */

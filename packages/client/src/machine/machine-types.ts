@@ -25,7 +25,8 @@ export type BroadcastOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>
 /** The union of the messages that `apply` sends to one caller. */
 export type DirectMessageOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, SendMessage>;
 
-// A machine with a single `apply` keeps the unions. Its programs may test for any member, which a narrower type would refuse.
+// A machine with a single `apply` keeps the unions. Its programs may test for any member, which a narrower type would
+// refuse.
 type HasHandlers<M> = '~handlers' extends keyof M ? (0 extends 1 & M ? false : true) : false;
 type HandlersOf<M> = NonNullable<M['~handlers' & keyof M]>;
 type ReturnedFor<M extends AnyMachine, Name> =
@@ -107,7 +108,10 @@ export interface Received<Message> extends Moment {
   readonly message: Message;
 }
 
-/** Yields each message once and in commit order, including across failovers. Beyond the retained history it throws `Resync`. */
+/**
+ * Yields each message once and in commit order, including across failovers. Beyond the retained history it throws
+ * `Resync`.
+ */
 export interface MachineSubscription<Message> extends AsyncIterable<Received<Message>> {
   /** Ends the subscription. Leaving a `for await` loop does so too. */
   close(): void;

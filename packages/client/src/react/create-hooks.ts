@@ -79,7 +79,8 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
   function Provider({ client, preloaded, confirmLeave, children }: ProviderProps<AnyFunctions>) {
     useEffect(() => (confirmLeave && client ? confirmWhilePending(client) : undefined), [client, confirmLeave]);
     const value = useMemo(() => {
-      // Hydrate during this render, because the children read the client before any effect runs. Never do so on a server, whose client serves many users.
+      // Hydrate during this render, because the children read the client before any effect runs. Never do so on a
+      // server, whose client serves many users.
       if (preloaded && typeof window !== 'undefined') client?.hydrate(preloaded);
       return { client, results: readPreloaded(preloaded) };
     }, [client, preloaded]);

@@ -33,7 +33,10 @@ export interface ProviderProps<App> {
   readonly children?: ReactNode;
 }
 
-/** The hooks for one module of functions. In every render, all queries and lists show one position and one user, except those with `mayLag`. */
+/**
+ * The hooks for one module of functions. In every render, all queries and lists show one position and one user, except
+ * those with `mayLag`.
+ */
 export interface Hooks<App> {
   /** Gives the hooks below it their client. */
   readonly Provider: (props: ProviderProps<App>) => ReactElement;
@@ -50,7 +53,9 @@ export interface Hooks<App> {
     input: ListInput<App, Name> | typeof skip,
     options?: ListOptions,
   ) => ListSnapshot<ListRow<App, Name>>;
-  /** Returns a function that calls a mutation, with the latest render's `optimistic`. It is the same in every render. */
+  /**
+   * Returns a function that calls a mutation, with the latest render's `optimistic`. It is the same in every render.
+   */
   readonly useMutation: <Name extends FunctionName<App, 'mutation'>>(
     name: Name,
     options?: Pick<MutateOptions<App, Name>, 'optimistic'>,

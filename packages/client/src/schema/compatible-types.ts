@@ -1,8 +1,8 @@
 import type { ColumnType, Value } from '@kimberlite/language';
 import { columnRules, columnTypes, typeSet } from '@kimberlite/language/values';
 
-// For each type of a definition, the types that the table's column may have without changing the meaning of a call. A set may
-// include a type that rejects the call's value, because that error names the column too.
+// For each type of a definition, the types that the table's column may have without changing the meaning of a call. A
+// set may include a type that rejects the call's value, because that error names the column too.
 
 /** The sets for each use of a column. */
 export interface Compatible {

@@ -2,8 +2,9 @@ import type { NullOf, TypeOf } from './columns.ts';
 import type { TableDefinition } from './define-table.ts';
 import type { ColumnAt } from './path-types.ts';
 
-// Infers the types of computed columns by the rules of the kernel's signatures. An expression has a union of tags: its type, and
-// 'null' if it can be null. A number that is not a literal may be an int or a float, and has the tag 'number'.
+// Infers the types of computed columns by the rules of the kernel's signatures. An expression has a union of tags: its
+// type, and 'null' if it can be null. A number that is not a literal may be an int or a float, and has the tag
+// 'number'.
 
 type NumberTag<N extends number> = number extends N ? 'number' : `${N}` extends `${bigint}` ? 'int' : 'float';
 
@@ -26,7 +27,10 @@ type ColumnTags<Column> = 'json' extends ([Column] extends [never] ? 'json' : Ty
       | (Column extends { readonly mayBeInt: true } ? 'number' : TypeOf<Column>)
       | (null extends NullOf<Column> ? 'null' : never);
 
-/** Whether an operand can make the result null. A JSON operand can, because a value of an unexpected kind is read as null. */
+/**
+ * Whether an operand can make the result null. A JSON operand can, because a value of an unexpected kind is read as
+ * null.
+ */
 type NullIn<T> = T extends 'null' | 'json' ? 'null' : never;
 
 type NumberOf<T> = 'decimal' extends T
@@ -109,7 +113,9 @@ type MemberTags<D, C, E, Name extends keyof E> = Name extends unknown
     : OperationTags<D, C, Name, E[Name]>
   : never;
 
-/** `C` holds the computed columns that `E` can name. The first test ends the recursion for `any`, and for unknown names. */
+/**
+ * `C` holds the computed columns that `E` can name. The first test ends the recursion for `any`, and for unknown names.
+ */
 type Tags<D, C, E> = string extends E
   ? 'json' | 'null'
   : E extends string

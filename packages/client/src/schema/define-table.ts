@@ -49,7 +49,9 @@ type OrAny<Names extends string> = [Names] extends [never] ? string : Names;
 /** The indexes that a `search` of this table may name. */
 export type TextIndexOf<D extends TableDefinition> = NonNullable<D['textIndexName']>;
 
-/** A reference of a {@link TableDefinition}: its columns hold the primary key of a row in `table`, unless one is null. */
+/**
+ * A reference of a {@link TableDefinition}: its columns hold the primary key of a row in `table`, unless one is null.
+ */
 export interface ReferenceDefinition<Name extends string = string> extends Reference {
   /** In the order of the other table's primary key, and with the same types. */
   readonly columns: readonly Name[];
@@ -60,7 +62,8 @@ export type ReferenceDefinitions<Name extends string = string> = Readonly<Record
 
 /**
  * A table's name and schema, returned by {@link defineTable}. It is plain data, and belongs to no tenant.
- * @typeParam _Name The table's name, for `defineSchema`. Definitions that differ only in it are assignable to each other.
+ * @typeParam _Name The table's name, for `defineSchema`. Definitions that differ only in it are assignable to each
+ * other.
  */
 export interface TableDefinition<
   C extends ColumnDefinitions = ColumnDefinitions,

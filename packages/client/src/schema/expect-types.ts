@@ -5,12 +5,16 @@ import type { Expected } from '../calls/row-mapping.ts';
 import { anyType, type Compatible, typesForValue } from './compatible-types.ts';
 import type { TableLayout } from './table-layout.ts';
 
-// Collects the `types` of a call from the columns that it uses. The call is not yet validated, so anything malformed is skipped.
+// Collects the `types` of a call from the columns that it uses. The call is not yet validated, so anything malformed is
+// skipped.
 
 type Members = Readonly<Record<string, unknown>>;
 type Use = keyof Compatible;
 
-/** The most levels of a `with` that are visited, well above what validation accepts. It stops at a `with` that contains itself. */
+/**
+ * The most levels of a `with` that are visited, well above what validation accepts. It stops at a `with` that contains
+ * itself.
+ */
 const visitedLevelsMax = 256;
 
 const none: readonly unknown[] = [];
@@ -34,7 +38,10 @@ function expectColumn(into: Expected, layout: TableLayout, path: unknown, use: U
 
 type Columns = Record<string, number>;
 
-/** Returns a table's entry in `into`, and creates it if necessary. It tests the type of what it finds, because a name such as "constructor" is inherited. */
+/**
+ * Returns a table's entry in `into`, and creates it if necessary. It tests the type of what it finds, because a name
+ * such as "constructor" is inherited.
+ */
 function columnsOf(into: Expected, { definition: { name } }: TableLayout): Columns {
   const columns = into[name];
   return typeof columns === 'object' && name !== '__proto__' ? columns : (into[name] = {});

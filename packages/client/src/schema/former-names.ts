@@ -5,9 +5,9 @@ import type { TableDefinition } from './define-table.ts';
 import type { Entry } from './migration-log.ts';
 import type { Step } from './migration-steps.ts';
 
-// Code that is older than a rename step still uses the column's former name. The name alone cannot say which column is meant,
-// because a later step may give it to another one. So the step's entry in the migration log records the rename, and a module's
-// names are those from before the steps that it lacks.
+// Code that is older than a rename step still uses the column's former name. The name alone cannot say which column is
+// meant, because a later step may give it to another one. So the step's entry in the migration log records the rename,
+// and a module's names are those from before the steps that it lacks.
 
 /** A rename step that has begun, or that its table was created without needing. */
 export interface RecordedRename {
@@ -28,7 +28,10 @@ export interface ExportedSchema {
   readonly version?: number | undefined;
 }
 
-/** The `progress` of a rename's entry, as JSON. `order` sorts a table's renames, because an import changes each `$version`. */
+/**
+ * The `progress` of a rename's entry, as JSON. `order` sorts a table's renames, because an import changes each
+ * `$version`.
+ */
 interface Note extends Omit<RecordedRename, 'step' | 'isDone'> {
   readonly order: number;
 }
@@ -78,7 +81,10 @@ interface Naming {
   readonly unused: ReadonlySet<string>;
 }
 
-/** The names before a rename, given those after it. Each pair is exchanged, so that no two names ever lead to one column. */
+/**
+ * The names before a rename, given those after it. Each pair is exchanged, so that no two names ever lead to one
+ * column.
+ */
 function undo(after: Naming, { names, isDone }: RecordedRename, stored: StoredColumns): Naming {
   const [before, unused] = [new Map(after.toStored), new Set(after.unused)];
   for (const [from, to] of Object.entries(names)) {
@@ -97,7 +103,11 @@ const misfits = ({ columns }: TableDefinition, { toStored, unused }: Naming, sto
     return unused.has(name) || (type !== defined && !conversions[defined]?.includes(type as ColumnType));
   }).length;
 
-/** Whether a module is older than a rename. It is if it lacks the step, unless a higher `version` shows that it has removed the step. An equal version shows nothing, because the step's author may not have raised it: the module is then older if it lacks a renamed column. */
+/**
+ * Whether a module is older than a rename. It is if it lacks the step, unless a higher `version` shows that it has
+ * removed the step. An equal version shows nothing, because the step's author may not have raised it: the module is
+ * then older if it lacks a renamed column.
+ */
 function predates(
   { steps, version }: ExportedSchema,
   rename: RecordedRename,
@@ -111,8 +121,9 @@ function predates(
 /**
  * Maps the names that a definition uses to the stored ones, where they differ.
  *
- * Undoing the latest renames one by one gives each naming that the table has had. The one that fits the definition best is chosen.
- * If several fit, as after a swap, the module's steps and version decide, and without them the newest is taken.
+ * Undoing the latest renames one by one gives each naming that the table has had. The one that fits the definition best
+ * is chosen. If several fit, as after a swap, the module's steps and version decide, and without them the newest is
+ * taken.
  */
 export function storedNames(
   renames: readonly RecordedRename[],

@@ -68,8 +68,8 @@ type WithInterfaces<Shape, Given, Names extends keyof Given = Unusual<Shape, Giv
   : { [N in keyof Shape]: Shape[N] | (N extends Names ? AsJson<NonNullable<Given[N]>> : never) };
 
 /**
- * A `Shape`, whose plain json columns also accept an interface that holds only JSON values. No single type says that, so
- * `Given` is inferred from the argument.
+ * A `Shape`, whose plain json columns also accept an interface that holds only JSON values. No single type says that,
+ * so `Given` is inferred from the argument.
  */
 export type Writing<Shape, Given> = Shape | ([Given] extends [unknown] ? WithInterfaces<Shape, Given> : Given & Shape);
 

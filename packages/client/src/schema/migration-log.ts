@@ -17,11 +17,13 @@ export interface Entry extends EntryKey {
   /** `creating`: the table is about to be created in a form that needs no such step. `pending`: it got another form. */
   readonly state: 'creating' | 'pending' | 'started' | 'done';
   /**
-   * For `started`, a random id from which the idempotency keys of its commands follow. For `creating`, the fingerprint of
-   * the table's columns.
+   * For `started`, a random id from which the idempotency keys of its commands follow. For `creating`, the fingerprint
+   * of the table's columns.
    */
   readonly claim: string | null;
-  /** The last primary key that a backfill has passed, as `encodeValue` writes it. For a rename, see `former-names.ts`. */
+  /**
+   * The last primary key that a backfill has passed, as `encodeValue` writes it. For a rename, see `former-names.ts`.
+   */
   readonly progress: string | null;
   readonly $version: number;
 }

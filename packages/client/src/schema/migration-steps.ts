@@ -20,8 +20,8 @@ export type BackfillValue =
   | null;
 
 /**
- * A change that `Tenant.migrate` makes once. It has a `name`, a `table` and exactly one action. It names columns as they
- * are called at that point of the list.
+ * A change that `Tenant.migrate` makes once. It has a `name`, a `table` and exactly one action. It names columns as
+ * they are called at that point of the list.
  */
 export interface MigrationStep {
   /** Identifies the step in the cluster's record, so it must never change. Up to 128 characters. */
@@ -39,13 +39,18 @@ export interface MigrationStep {
    * @default false
    */
   readonly overwrite?: boolean;
-  /** The columns to make required. Without such a step, that follows a column's last backfill if its definition asks for it. */
+  /**
+   * The columns to make required. Without such a step, that follows a column's last backfill if its definition asks for
+   * it.
+   */
   readonly require?: readonly string[];
   /** Maps columns to their new types. It says whether the backfills of the list see the old or the new values. */
   readonly convert?: Readonly<Record<string, ColumnType>>;
   /** The columns to remove, with their data. */
   readonly drop?: readonly string[];
-  /** Columns that only later steps use, and that the definition no longer has. Each must be nullable or have a default. */
+  /**
+   * Columns that only later steps use, and that the definition no longer has. Each must be nullable or have a default.
+   */
   readonly add?: Readonly<Record<string, ColumnDefinition>>;
   /** The indexes to remove. One that the definition has is created again. */
   readonly dropIndexes?: readonly string[];
@@ -53,7 +58,9 @@ export interface MigrationStep {
   readonly dropReferences?: readonly string[];
   /** The checks to remove. */
   readonly dropChecks?: readonly string[];
-  /** Rewrites the table without the values of dropped columns, which otherwise take space until their row is written. */
+  /**
+   * Rewrites the table without the values of dropped columns, which otherwise take space until their row is written.
+   */
   readonly purge?: true;
 }
 

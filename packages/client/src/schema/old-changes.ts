@@ -8,8 +8,8 @@ import { applySteps, columnNotFound, missingColumn, type Output, unreadable } fr
 import type { TableLayout } from './table-layout.ts';
 import { timestampOf } from './time-conditions.ts';
 
-// A change has the columns that its table had at the time. A defined column that it lacks was either added between the change
-// and the start of the watch, or is missing as in any read.
+// A change has the columns that its table had at the time. A defined column that it lacks was either added between the
+// change and the start of the watch, or is missing as in any read.
 
 /** The value that adding the column gave to the existing rows, as far as the definition tells. */
 function addedValue(layout: TableLayout, name: string, row: Row, position: number, now: TableNow): unknown {
@@ -27,7 +27,9 @@ function addedValue(layout: TableLayout, name: string, row: Row, position: numbe
   return structuredClone(fallback === null || type === 'json' ? fallback : columnRules[type].toCell(fallback as Value));
 }
 
-/** Returns the conversion for the changes of one watch, in their order. `now` describes the table when the watch began. */
+/**
+ * Returns the conversion for the changes of one watch, in their order. `now` describes the table when the watch began.
+ */
 export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, now: TableNow): ConvertChange {
   const table = layout.definition.name;
   const renamed = new Set(layout.names.filter((name) => renamedId(name) in now.replaced));
@@ -46,7 +48,8 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     }
     return whole;
   };
-  // Accept a loose value only if its column allowed it when the watch began. Otherwise it comes from a later alteration.
+  // Accept a loose value only if its column allowed it when the watch began. Otherwise it comes from a later
+  // alteration.
   const isUnaltered = Object.keys(now.replaced).length === 0;
   const firstType = (name: string): string | undefined => now.columns.get(name)?.replace('?', '');
   const onLoose: OnLoose = ({ column, isNull, error }) => {
@@ -62,7 +65,8 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     const confused = layout.confusedColumn(types, isRetyped);
     if (confused !== undefined) throw unreadable(table, confused, String(layout.types.get(confused)), 'another type');
     const rows = {
-      // Accept nulls in `before`, because a backfill replaces the nulls of a column that the definition already requires.
+      // Accept nulls in `before`, because a backfill replaces the nulls of a column that the definition already
+      // requires.
       before: before && applySteps(ownOrNull, completed(before, position), onLoose),
       after: after && applySteps(own, completed(after, position), onLoose),
     };

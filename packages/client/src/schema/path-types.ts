@@ -3,7 +3,10 @@ import type { TableDefinition } from './define-table.ts';
 
 // The paths through the references of a table from `defineSchema`. Any other definition has none.
 
-/** The most references that a typed path follows. The compiler lists every path, and their number grows exponentially with this. */
+/**
+ * The most references that a typed path follows. The compiler lists every path, and their number grows exponentially
+ * with this.
+ */
 type StepsMax = 3;
 type Fewer = { 3: 2; 2: 1; 1: 0 };
 

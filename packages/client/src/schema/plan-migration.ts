@@ -66,12 +66,15 @@ function record({ plan, tenantId }: Planning, ...entry: [EntryKey, Parameters<ty
   plan.stages.push(commandStage(null, writeEntry(tenantId, ...entry)));
 }
 
-/** The steps that an existing table still needs. It finishes the record of a client that died after creating the table. */
+/**
+ * The steps that an existing table still needs. It finishes the record of a client that died after creating the table.
+ */
 function pendingSteps(planning: Planning, shape: TableShape, steps: readonly Step[]): readonly Step[] {
   return steps.filter((step) => {
     const entry = findEntry(planning.log, stepKey(step));
     if (entry?.state !== 'creating') return entry?.state !== 'done';
-    // The step is needless if the table was created in the form that the entry announced. Record that decision now, because later steps could give an older table the same columns.
+    // The step is needless if the table was created in the form that the entry announced. Record that decision now,
+    // because later steps could give an older table the same columns.
     const isFinal = entry.$version < shape.created && entry.claim === columnsFingerprint(shape.columns);
     record(
       planning,
@@ -109,8 +112,8 @@ function whyOutdated(planning: Planning, table: string, steps: readonly Step[], 
 }
 
 /**
- * The settings that the table has lost since the caller's version and steps first reached it. A caller that brings a new version or
- * step is newer than every change.
+ * The settings that the table has lost since the caller's version and steps first reached it. A caller that brings a
+ * new version or step is newer than every change.
  */
 function replacedLater(planning: Planning, table: string, steps: readonly Step[]): ReadonlySet<number> {
   const { log, version, replaced } = planning;
@@ -122,7 +125,10 @@ function replacedLater(planning: Planning, table: string, steps: readonly Step[]
   return new Set(positions.flatMap(([id, position]) => (position > since ? Number(id) : [])));
 }
 
-/** Whether no newer application has migrated these tables. One would have left a higher version on any of them, or an unknown step after the caller's version. */
+/**
+ * Whether no newer application has migrated these tables. One would have left a higher version on any of them, or an
+ * unknown step after the caller's version.
+ */
 function isLatestVersion(planning: Planning, table: string, steps: readonly Step[]): boolean {
   const { log, version, wanted } = planning;
   if (version === undefined) return false;
@@ -158,8 +164,8 @@ function creatable({ present }: Planning, { references = {}, ...create }: Create
 }
 
 /**
- * A new table needs none of its steps. They are recorded before it is created, so that they never run on it after a crash, but
- * as done only afterwards, because an older version may create the table first.
+ * A new table needs none of its steps. They are recorded before it is created, so that they never run on it after a
+ * crash, but as done only afterwards, because an older version may create the table first.
  */
 function planCreation(planning: Planning, comparison: Comparison): void {
   const { tenantId, log, plan } = planning;
@@ -207,7 +213,9 @@ const withoutRemedy = (refusal: string): string => /^(step ".*?": )?.*?(?=: )/.e
 const usesLog = ({ entry, works }: Stage): boolean =>
   entry !== undefined || works.some((work) => work.kind === 'command' && work.command.type === 'Upsert');
 
-/** Lists the work from the catalogue to the goal in order: steps, then tables, columns and indexes, then constraints. */
+/**
+ * Lists the work from the catalogue to the goal in order: steps, then tables, columns and indexes, then constraints.
+ */
 export function planMigration(goal: Goal, catalogue: Catalogue): Plan {
   const rows = new Map(catalogue.tables.map((row) => [String(row['table']), row]));
   const indexes = new Map(catalogue.indexes.map((row) => [String(row['index']), row]));

@@ -45,7 +45,8 @@ const completedBy = ({ backfill = {}, require = [] }: Step): string[] => [...Obj
 
 const convertedBy = ({ convert = {} }: Step): string[] => Object.keys(convert);
 
-// Whether a backfill computes its values from the row, and so depends on the columns' types. A database that skips a release gets an old backfill and a later change of type in one call, with no sign of their order.
+// Whether a backfill computes its values from the row, and so depends on the columns' types. A database that skips a
+// release gets an old backfill and a later change of type in one call, with no sign of their order.
 const readsRows = ({ backfill = {} }: Step): boolean =>
   Object.values(backfill).some((each) => typeof each === 'function');
 const isNumber = (type: ColumnType): boolean => type === 'int' || type === 'float';
@@ -95,7 +96,8 @@ function prepareColumns(planning: StepPlanning, targets: readonly string[]): boo
     const column = { ...defined, name };
     if (!shape.columns.has(name)) {
       const { default: fallback, ...bare } = column;
-      // A column that a backfill will fill must start without its default. Existing rows would otherwise show the default, and the backfill would find no nulls.
+      // A column that a backfill will fill must start without its default. Existing rows would otherwise show the
+      // default, and the backfill would find no nulls.
       const startsEmpty = filledBy(step).includes(name) || isLeftToLater(planning, name, filledBy);
       if (!startsEmpty && (column.nullable || fallback !== undefined)) addColumn(planning, column);
       else if (targets.includes(name)) addColumn(planning, { ...bare, nullable: true });

@@ -142,7 +142,10 @@ export function fillsOf(steps: readonly Step[], column: string, definition: Colu
   return [...fills, { name: last.name, backfill: { [column]: fallback }, isStoredForm: true }];
 }
 
-/** Whether the column may live on under a name that the definition lacks. Adding it again would hide its values from the caller. */
+/**
+ * Whether the column may live on under a name that the definition lacks. Adding it again would hide its values from the
+ * caller.
+ */
 const wasRenamed = ({ create, shape, replaced }: Comparison, name: string): boolean =>
   replaced.has(renamedId(name)) &&
   [...shape.columns.keys()].some((other) => !create.columns.some((column) => column.name === other));

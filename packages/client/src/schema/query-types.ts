@@ -48,9 +48,9 @@ type PathCondition<D, N> =
 
 /**
  * Conditions on a typed table, all of which must hold. Each column takes a bare value or the operators of its type:
- * {@link Comparison}, {@link TextComparison}, {@link BytesComparison} or {@link JsonComparison}. Combine conditions with
- * `and`, `or` and `not`. A path such as `'meta.tags[0]'` reads inside a json column. For a table from `defineSchema`,
- * a path such as `'customer.name'` follows references, and a relation takes a {@link RelationTest}.
+ * {@link Comparison}, {@link TextComparison}, {@link BytesComparison} or {@link JsonComparison}. Combine conditions
+ * with `and`, `or` and `not`. A path such as `'meta.tags[0]'` reads inside a json column. For a table from
+ * `defineSchema`, a path such as `'customer.name'` follows references, and a relation takes a {@link RelationTest}.
  */
 export type WhereOf<D extends TableDefinition> = {
   readonly [N in OwnNames<D> | Paths<D, TypeName> | RelatedJsonPath<D> | RelationPaths<D>]?: N extends Names<D>
@@ -81,7 +81,8 @@ type Operand<D extends TableDefinition> =
   | RelatedJsonPath<D>;
 
 /**
- * A value that is computed from a row of a typed table. A string names a column or a path. {@link Operands} lists the operators.
+ * A value that is computed from a row of a typed table. A string names a column or a path. {@link Operands} lists the
+ * operators.
  * @typeParam Other The names of other computed columns.
  */
 export type ExpressionOf<D extends TableDefinition, Other = never> =

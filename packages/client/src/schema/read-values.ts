@@ -2,8 +2,8 @@ import type { ColumnType, Value } from '@kimberlite/language';
 import { columnRules, isCanonicalDecimal } from '@kimberlite/language/values';
 import { toDate } from '../calls/dates.ts';
 
-// Gives a value the type of its definition, which may be older or newer than its column. A conversion is exact if converting
-// back gives the stored value.
+// Gives a value the type of its definition, which may be older or newer than its column. A conversion is exact if
+// converting back gives the stored value.
 
 /** Takes a value other than null. Returns undefined if the type cannot hold it exactly. */
 export type ReadValue = (value: Value) => unknown;

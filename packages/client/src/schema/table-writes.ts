@@ -127,8 +127,8 @@ export const performWrite: unique symbol = Symbol('performWrite');
  */
 export interface TableWrites<T extends Types, P extends Place, H = never> {
   /**
-   * Inserts a row. An omitted column takes its default, or null if it is nullable. If a defined table generates keys, the
-   * result's `row` has the primary key.
+   * Inserts a row. An omitted column takes its default, or null if it is nullable. If a defined table generates keys,
+   * the result's `row` has the primary key.
    * @throws `DuplicateKey` if a row has that primary key.
    * @example
    * const { row } = await patients.insert({ name: 'Ada' }, { returning: true });
@@ -228,7 +228,10 @@ export interface TableWrites<T extends Types, P extends Place, H = never> {
   ): Many<P, H, Matched, Changed<T, Names>>;
 }
 
-/** The types are declared apart, because the compiler drops a class's methods from a spread, such as that of a test double. */
+/**
+ * The types are declared apart, because the compiler drops a class's methods from a spread, such as that of a test
+ * double.
+ */
 abstract class Writes implements Record<keyof TableWrites<Types, Place>, unknown> {
   abstract [performWrite](draft: Draft, options: unknown): unknown;
 

@@ -16,7 +16,10 @@ export function timestampOf(value: unknown, column: string, restUs?: number): un
 }
 
 const lastUs = 999;
-/** The most Dates in a list that each become a range of one millisecond. Ranges count towards the limit on conditions, so a longer list is compared by the microsecond. */
+/**
+ * The most Dates in a list that each become a range of one millisecond. Ranges count towards the limit on conditions,
+ * so a longer list is compared by the microsecond.
+ */
 const rangesMax = 254;
 
 /**

@@ -49,8 +49,8 @@ interface Page extends Past {
 
 interface Loading<D extends TableDefinition> {
   /**
-   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
-   * ones stay, and the error's `details.loaded` is their number of rows.
+   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the
+   * earlier ones stay, and the error's `details.loaded` is their number of rows.
    */
   load<Given = unknown>(
     rows:
@@ -160,7 +160,9 @@ export interface TypedReadingTable<D extends TableDefinition, Int = number> exte
     query?: TypedQuery<D, G, A, S, O, W, C> & Omit<Page, 'at'>,
   ): Promise<QueryResult<ResultOf<Computing<D, C, W>, G, A, S, W, Int>>>;
 
-  /** Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that. */
+  /**
+   * Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that.
+   */
   scan<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,

@@ -38,7 +38,9 @@ function checkColumnNames({ create, indexes }: WantedTable): void {
   }
 }
 
-/** Keeps the given order, except that a table follows those that it refers to. A cycle is entered at its first table. */
+/**
+ * Keeps the given order, except that a table follows those that it refers to. A cycle is entered at its first table.
+ */
 function parentsFirst(wanted: readonly WantedTable[]): WantedTable[] {
   const unvisited = new Map(wanted.map((each) => [each.create.table, each]));
   const ordered: WantedTable[] = [];

@@ -6,7 +6,10 @@ import { isMeasured, isNearer, type LinkInput, sideClient } from './nearest.ts';
 import { restartSending, type SessionState } from './session-state.ts';
 import { SlowBackups } from './slow-backups.ts';
 
-/** A connection to a backup lasts between one and two times this long. Its client then tries the primary again, so readers spread over all replicas that are up. */
+/**
+ * A connection to a backup lasts between one and two times this long. Its client then tries the primary again, so
+ * readers spread over all replicas that are up.
+ */
 const lifeMs = 30_000;
 /** The pause between dials doubles while no backup answers a read. */
 const redialMs = { first: 250, max: 120_000 } as const;
@@ -81,7 +84,10 @@ export class BackupLink {
     }
   }
 
-  /** Closes a link that is of no further use. A newer token may stand for another identity, so no read is sent under the old one. */
+  /**
+   * Closes a link that is of no further use. A newer token may stand for another identity, so no read is sent under the
+   * old one.
+   */
   maintain(nowMs: number): void {
     const link = this.#link;
     if (link === null) return;

@@ -24,8 +24,9 @@ const refusalsMax = 3;
 /**
  * Moves a client's linearizable reads from a busy primary to a backup.
  *
- * All ordered calls in flight are on one connection, which keeps their order. Reads therefore move only when the primary has none of
- * the client's calls. Before any call goes to the primary again, the backup's unanswered reads are sent there and its answers ignored.
+ * All ordered calls in flight are on one connection, which keeps their order. Reads therefore move only when the
+ * primary has none of the client's calls. Before any call goes to the primary again, the backup's unanswered reads are
+ * sent there and its answers ignored.
  */
 export class BackupReads {
   readonly #state: SessionState;

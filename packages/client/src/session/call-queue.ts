@@ -18,7 +18,10 @@ export class CallQueue {
   #at = 0;
   /** The length at which settled calls are next removed. */
   #sweepAt = sweepMin;
-  /** The most calls in a request with mutations. It adapts to how many have fitted into an op, because the rest must be sent again, which costs a round trip. */
+  /**
+   * The most calls in a request with mutations. It adapts to how many have fitted into an op, because the rest must be
+   * sent again, which costs a round trip.
+   */
   #callsMax: number = commandsPerRequestMax;
 
   constructor(sizes: ReturnedSizes | undefined, compactBytes: Dialect['compactBytes']) {
@@ -66,7 +69,8 @@ export class CallQueue {
       if (call.isUndecided && calls.length > 0) break;
       hasMutation ||= call.isMutation;
       if (hasMutation && calls.length + 1 > this.#callsMax) break;
-      // Chaining takes one byte for each call. The first call's byte is counted with the second, because a list of one has a shorter header, which leaves space for it.
+      // Chaining takes one byte for each call. The first call's byte is counted with the second, because a list of one
+      // has a shorter header, which leaves space for it.
       const chainBytes = hasMutation ? ([0, 2][calls.length] ?? 1) : 0;
       bytes += call.packed.length + chainBytes;
       compactBytes += (this.#compactBytes?.(call.packed) ?? 0) + chainBytes;

@@ -4,8 +4,8 @@ import type { CallId, Level, SessionInput } from './session-types.ts';
 
 // A call and the request or query that carries it refer to each other.
 //
-// Every record that lives as long as a call is an instance of a class. After one burst of calls, V8 would allocate a literal's
-// objects in the old generation, where they keep each later call's result alive until a full collection.
+// Every record that lives as long as a call is an instance of a class. After one burst of calls, V8 would allocate a
+// literal's objects in the old generation, where they keep each later call's result alive until a full collection.
 
 export const linearizable: Level = { type: 'linearizable' };
 
@@ -33,7 +33,10 @@ export class Call {
   declare readonly ordinaryShare: number;
   /** Identifies the table whose rows it returns. */
   declare readonly returnsFrom: string | undefined;
-  /** The fraction of a request's limit on returned rows to reserve for the call. Batching scales it by what its table has returned before. */
+  /**
+   * The fraction of a request's limit on returned rows to reserve for the call. Batching scales it by what its table
+   * has returned before.
+   */
   declare replyShare: number;
   /** The request or query that carries it; null while it is in the queue. */
   at: Request | QueryInFlight | null = null;
@@ -80,7 +83,10 @@ export interface Request {
   checksum: Checksum;
   /** Transmissions on the active connection that have not been refused. */
   onWire: number;
-  /** Transmissions that may have been admitted and are no longer awaited: the connection or view changed, or they timed out. */
+  /**
+   * Transmissions that may have been admitted and are no longer awaited: the connection or view changed, or they timed
+   * out.
+   */
   lost: number;
   /** All transmissions. The resend delay grows with them. */
   attempts: number;
@@ -92,7 +98,9 @@ export interface Request {
   lostElsewhere: number;
   /** The calls of longer bodies that may have been admitted under this number before a denial. */
   earlierBodies?: readonly (readonly Call[])[];
-  /** A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch. */
+  /**
+   * A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch.
+   */
   fillsGap: boolean;
   /** The highest op that the client had seen when it made the request. */
   seenOp: number;

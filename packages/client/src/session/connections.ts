@@ -74,7 +74,9 @@ export class Connections {
   readonly #emit: (output: SessionOutput) => void;
   readonly #pacing: DialPacing;
   #nextNumber: number;
-  /** Detects stalls of this process. A session with a scout gets a tick every few milliseconds, so a longer gap is one. */
+  /**
+   * Detects stalls of this process. A session with a scout gets a tick every few milliseconds, so a longer gap is one.
+   */
   readonly #stalls = new StallDetector(stallMs);
   /** Connections replaced for being silent since a request was last answered quickly. */
   #silences = 0;
@@ -138,7 +140,10 @@ export class Connections {
     link.sinceMs = nowMs;
   }
 
-  /** The client id to use, which differs after each change of identity. A client that returns to an earlier identity must not get its old session, whose request numbers are used up. */
+  /**
+   * The client id to use, which differs after each change of identity. A client that returns to an earlier identity
+   * must not get its old session, whose request numbers are used up.
+   */
   #clientFor(identityChanges: number): ClientId {
     const { client, hasher } = this.#options;
     return identityChanges === 0 ? client : clientId(hasher(encodeUtf8(`${client}/${identityChanges}`)));
@@ -256,8 +261,8 @@ export class Connections {
   }
 
   /**
-   * A direct link is ready, and takes over once the forwarded one has nothing in flight. Nothing may be sent until then:
-   * a query that had to be repeated on the new link could see writes issued after it.
+   * A direct link is ready, and takes over once the forwarded one has nothing in flight. Nothing may be sent until
+   * then: a query that had to be repeated on the new link could see writes issued after it.
    */
   isDraining(): boolean {
     return this.isPrimary(this.#shortcut);
@@ -331,7 +336,10 @@ export class Connections {
     this.active?.send(this.active.askStatus(nowMs));
   }
 
-  /** Handles a status reply. A connection preserves order, so it also shows that everything sent before the status request has arrived. */
+  /**
+   * Handles a status reply. A connection preserves order, so it also shows that everything sent before the status
+   * request has arrived.
+   */
   onStatus(link: Link, row: StatusRow, nowMs: number): void {
     link.onStatus(row, nowMs);
     this.#flight.noteArrived(link.askedMs, nowMs);
@@ -448,7 +456,8 @@ export class Connections {
     const except = this.active?.endpoint ?? null;
     const primary = this.known === null ? null : this.#policy.of(this.known.primary, nowMs);
     // Also redial a primary that has long been silent, because only the connection may be dead. Alternate with the
-    // other endpoints, if any may be dialled now. They go first: after an idle time, any connection has long been silent.
+    // other endpoints, if any may be dialled now. They go first: after an idle time, any connection has long been
+    // silent.
     const isDead = this.#isDead(isFailing, nowMs);
     // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
     const isOther = !this.isPrimary(this.active);

@@ -16,7 +16,8 @@ export const isCrowdedOut = (error: KernelError): boolean => error.code === 'Quo
 export function mayRepeat({ isMutation }: Pick<Call, 'isMutation'>, outcome: Outcome): boolean {
   if (outcome.ok) return false;
   const { code, retryable } = outcome.error;
-  // A mutation can also get a retryable `StateTransitionFailed` without having run, if it is chained to a Query that has reached the limits of the op.
+  // A mutation can also get a retryable `StateTransitionFailed` without having run, if it is chained to a Query that
+  // has reached the limits of the op.
   const isPassing = code === 'Conflict' || (code === 'StateTransitionFailed' && retryable);
   return isCrowdedOut(outcome.error) || (isMutation && isPassing);
 }

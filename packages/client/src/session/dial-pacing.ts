@@ -52,7 +52,9 @@ export class DialPacing {
     this.#alarmMs = null;
   }
 
-  /** The primary seems to be failing. Returns whether to dial another node yet. One false alarm may have been a stall. */
+  /**
+   * The primary seems to be failing. Returns whether to dial another node yet. One false alarm may have been a stall.
+   */
   raiseAlarm(nowMs: number): boolean {
     if (nowMs - this.#latestMs > keptMs) this.#falseAlarms = this.#handshakeMs = 0;
     this.#alarmMs ??= nowMs;

@@ -18,8 +18,8 @@ import { findFeature, lacking, missingWatchFeature, olderWatchLimit } from './mi
 import { VersionRequests } from './version-in-force.ts';
 
 /**
- * What differs between the kinds of client. Sessions take it as a parameter, so that a client without tables leaves their
- * encodings and the kernel's validation out of its bundle.
+ * What differs between the kinds of client. Sessions take it as a parameter, so that a client without tables leaves
+ * their encodings and the kernel's validation out of its bundle.
  */
 export interface Dialect {
   /** These two find the feature whose absence caused a rejection. `nodeVersion` is that of the connection. */

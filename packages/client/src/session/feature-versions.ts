@@ -1,7 +1,7 @@
 import type { features } from '@kimberlite/base';
 
-// The versions that the sessions compare with. Importing `features` would put every feature's name into a browser bundle, so they
-// are repeated here, and the compiler checks them.
+// The versions that the sessions compare with. Importing `features` would put every feature's name into a browser
+// bundle, so they are repeated here, and the compiler checks them.
 
 type Since = typeof features;
 

@@ -20,7 +20,9 @@ export const requestsGatheringMax = 8;
  */
 export const requestsInFlightMax = sessionWindowMax;
 
-/** No further request is made while those in flight have this much `replyShare`, because they may all end up in one op. */
+/**
+ * No further request is made while those in flight have this much `replyShare`, because they may all end up in one op.
+ */
 export const replySharesInFlightMax = 2;
 
 /** Bytes of requests in flight. */
@@ -94,8 +96,8 @@ export interface ClientTiming {
   readonly unsettledMs: number;
   /**
    * Time without a reply to a pending call before the connection to the primary is presumed dead. Large requests get
-   * extra time for slow networks. The connection for watches is pinged after half this time without a message, and dropped after twice
-   * this time, or sooner if another node has lost contact too.
+   * extra time for slow networks. The connection for watches is pinged after half this time without a message, and
+   * dropped after twice this time, or sooner if another node has lost contact too.
    * @default 2000
    */
   readonly deadLinkMs: number;

@@ -13,7 +13,10 @@ const samplesMax = 8;
 export const samplesMin = 4;
 /** Smaller differences between round trips may be noise. */
 export const marginMs = 2;
-/** A replica is slow if its round trips exceed the usual ones by this factor and this time. Ordinary load stays below that. */
+/**
+ * A replica is slow if its round trips exceed the usual ones by this factor and this time. Ordinary load stays below
+ * that.
+ */
 const slowFactor = 4;
 const slowMarginMs = 25;
 

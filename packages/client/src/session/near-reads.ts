@@ -15,12 +15,12 @@ const idleMs = 300_000;
 const staleMaxUs = 1_000_000;
 
 /**
- * Sends `local` and `at-least` queries to a replica that is clearly nearer than that of the active link, or healthy while
- * that one is not.
+ * Sends `local` and `at-least` queries to a replica that is clearly nearer than that of the active link, or healthy
+ * while that one is not.
  *
  * The near link only ever completes a query with a result. After a refusal, an error, a stale answer or silence, the
- * query goes to the active link, so retries and failures are handled in one place. So does a `local` query whose answer is
- * older than a result that the client already had, so that the client reads its own writes.
+ * query goes to the active link, so retries and failures are handled in one place. So does a `local` query whose answer
+ * is older than a result that the client already had, so that the client reads its own writes.
  */
 export class NearReads {
   /** When the latest weak read was issued. */
@@ -73,12 +73,16 @@ export class NearReads {
       const { op, staleForUs = null } = reply;
       return calls.settle(query.call, { type: 'answer', answer: answer.value.value, op, staleForUs });
     }
-    // Repeat the query on the active link. This replica may not have the client's latest write or the table yet, or may run an older release.
+    // Repeat the query on the active link. This replica may not have the client's latest write or the table yet, or may
+    // run an older release.
     query.near = null;
     flight.resendWanted = true;
   }
 
-  /** Learns of a new view from the nearer replica too, because a deposed primary that is cut off never tells the client of its successor. */
+  /**
+   * Learns of a new view from the nearer replica too, because a deposed primary that is cut off never tells the client
+   * of its successor.
+   */
   #learn({ view, primary }: Extract<ServerMessage, { type: 'view' | 'welcome' }>): void {
     if (this.#state.links.learn(view, primary)) restartSending(this.#state);
   }

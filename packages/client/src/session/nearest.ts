@@ -19,7 +19,9 @@ const restMs = 600_000;
 const confirmMs = 30_000;
 /** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
 const scanMs = 250;
-/** The pause between round trips that measure slowness. Without it, all could fall between two stalls of the replica. */
+/**
+ * The pause between round trips that measure slowness. Without it, all could fall between two stalls of the replica.
+ */
 const spacingMs = 400;
 
 export const isNearer = (candidateMs: number, currentMs: number): boolean =>
@@ -28,8 +30,8 @@ export const isNearer = (candidateMs: number, currentMs: number): boolean =>
 export const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
 
 /**
- * A link's distance, or 0 while its round trips vary too much to tell. A busy node seems far away, but probes would add to the
- * cluster's load, and a move would run all live queries again.
+ * A link's distance, or 0 while its round trips vary too much to tell. A busy node seems far away, but probes would add
+ * to the cluster's load, and a move would run all live queries again.
  */
 function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
   // The longest is left out, because a login or a single stall says nothing about the load.
@@ -49,7 +51,10 @@ export function check(link: MeasuredLink, checkMs: number, nowMs: number): void 
 export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
   other.strikes === 0 && other.roundTripMs < (link.roundTripMs * (1 + marginFactor) + marginMs) / 2;
 
-/** A separate client id for an additional connection. That may reach a node which the session is using, and a node replies to each id on only one connection. */
+/**
+ * A separate client id for an additional connection. That may reach a node which the session is using, and a node
+ * replies to each id on only one connection.
+ */
 export const sideClient = (link: MeasuredLink, client: ClientId): ClientId =>
   clientId(link.number.toString(16).padStart(8, '0').slice(-8) + client.slice(8));
 
@@ -83,7 +88,9 @@ export class Nearest<Link extends MeasuredLink> {
   probe: Link | null = null;
   readonly #histories = new Map<string, History>();
   #nextScanMs = 0;
-  /** How often the session has left a slow replica, and until when it stays with its successor unless that is slow too. */
+  /**
+   * How often the session has left a slow replica, and until when it stays with its successor unless that is slow too.
+   */
   #escapes = 0;
   #stayUntilMs = 0;
   readonly #options: SearchOptions;
@@ -158,7 +165,8 @@ export class Nearest<Link extends MeasuredLink> {
     const isFaster = 2 * Math.max(...probe.samplesMs.slice(1)) < current.slowMs;
     if (probe.replica === current.replica || probe.strikes > 0) this.stop();
     else if (!isFaster) {
-      // The whole cluster or the client may be busy. Further probes would add to that, so these times become the usual ones.
+      // The whole cluster or the client may be busy. Further probes would add to that, so these times become the usual
+      // ones.
       current.usualMs += current.slowMs / 4;
       current.slowMs = 0;
       this.stop();

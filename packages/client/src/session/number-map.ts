@@ -18,8 +18,9 @@ const initialBucketBits = 4;
 /**
  * A map for entries that come and go by the thousand, in insertion order.
  *
- * A built-in Map replaces its table as entries turn over, and each discarded table points to the next and keeps its values.
- * Once one is in the old generation, every later value survives until a full collection. This map reuses one table.
+ * A built-in Map replaces its table as entries turn over, and each discarded table points to the next and keeps its
+ * values. Once one is in the old generation, every later value survives until a full collection. This map reuses one
+ * table.
  */
 export class NumberMap<T> {
   size = 0;

@@ -9,7 +9,10 @@ import { restartSending, type SessionState } from './session-state.ts';
 
 type Message<Type> = Extract<ServerMessage, { type: Type }>;
 
-/** Moves evictions to the end of a frame's messages. Refusals must be handled first, because they prove that their requests were not admitted. */
+/**
+ * Moves evictions to the end of a frame's messages. Refusals must be handled first, because they prove that their
+ * requests were not admitted.
+ */
 function evictionsLast(messages: readonly ServerMessage[]): readonly ServerMessage[] {
   const isEvicted = (message: ServerMessage): boolean => message.type === 'reply' && message.reply.type === 'evicted';
   return messages.some(isEvicted)

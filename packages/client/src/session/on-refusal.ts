@@ -40,7 +40,8 @@ export function onDenied(
   const request = session === state.sender.session ? state.flight.requests.get(number) : undefined;
   if (request === undefined || link !== state.links.active) return;
   if (request.lost > request.lostElsewhere) {
-    // Drop the connection, because it carries another copy of this request. That would be denied too, with indexes into a body that has changed by then.
+    // Drop the connection, because it carries another copy of this request. That would be denied too, with indexes into
+    // a body that has changed by then.
     state.links.drop(link, null, nowMs);
     return state.sender.loseWire();
   }
@@ -75,7 +76,10 @@ export function onRefused(
   failOnFullDisk(state, refusal, request, nowMs);
 }
 
-/** Handles a refusal for a full disk. A write waits while another replica may still take over. After that it fails if it certainly was not admitted, so that later calls, above all reads, do not wait for disk space. */
+/**
+ * Handles a refusal for a full disk. A write waits while another replica may still take over. After that it fails if it
+ * certainly was not admitted, so that later calls, above all reads, do not wait for disk space.
+ */
 function failOnFullDisk(state: SessionState, refusal: Refusal, request: Request | undefined, nowMs: number): void {
   if (!state.refusals.diskStaysFull(refusal, nowMs)) return;
   if (request !== undefined && !certainlyNotAdmitted(request)) return;

@@ -42,7 +42,8 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   const request = reply.session === state.sender.session ? state.flight.requests.get(reply.number) : undefined;
   if (request === undefined) return;
   const isHalted = isHaltedReply(reply.body);
-  // Ignore a halted reply while an earlier request is unanswered, because that one may have calls that must run first. Both will be sent again.
+  // Ignore a halted reply while an earlier request is unanswered, because that one may have calls that must run first.
+  // Both will be sent again.
   if (isHalted && request !== state.flight.requests.first()) return;
   state.flight.forget(request);
   if (isHalted) takeBackAfter(state, request);
@@ -62,7 +63,10 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   settleCalls(state, link, calls, outcomes.value, isHalted || state.flight.isLastIssued(request));
 }
 
-/** Settles a request's calls with their outcomes, or queues them again. `isLast` means that no later call has taken effect, so the calls at the end that may be repeated keep their order. */
+/**
+ * Settles a request's calls with their outcomes, or queues them again. `isLast` means that no later call has taken
+ * effect, so the calls at the end that may be repeated keep their order.
+ */
 function settleCalls(
   state: SessionState,
   link: Link,
@@ -85,7 +89,10 @@ function settleCalls(
   if (state.flight.mayHalt) state.calls.queue.noteFitted(fitted, calls.length);
 }
 
-/** Returns to the queue all calls that were sent after a halted request, which is one whose calls did not all run. The cluster halts the later requests too, and the reads among them may lack its writes. */
+/**
+ * Returns to the queue all calls that were sent after a halted request, which is one whose calls did not all run. The
+ * cluster halts the later requests too, and the reads among them may lack its writes.
+ */
 function takeBackAfter({ flight, sender, calls }: SessionState, halted: Request): void {
   const again: Call[] = [];
   for (const request of [...flight.requests.values()]) {
@@ -103,7 +110,8 @@ function takeBackAfter({ flight, sender, calls }: SessionState, halted: Request)
 function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>, nowMs: number): void {
   const query = state.flight.queries.get(reply.query);
   if (query === undefined) return;
-  // Ignore the answer if the request before it has had no reply. That request may have been halted, and the answer would then lack its writes.
+  // Ignore the answer if the request before it has had no reply. That request may have been halted, and the answer
+  // would then lack its writes.
   if (state.flight.mayHalt && query.call.level.type === 'linearizable' && state.flight.requests.has(query.after))
     return;
   state.flight.queries.take(reply.query);

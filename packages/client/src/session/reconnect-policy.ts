@@ -195,7 +195,10 @@ export class ReconnectPolicy {
     if (slot >= 0) this.#slots.all = slot;
   }
 
-  /** True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong clock. */
+  /**
+   * True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong
+   * clock.
+   */
   mayRetryLogin(credential: object, nowMs: number): boolean {
     const before = this.#refusedLogin;
     this.#refusedLogin = { credential, atMs: nowMs };
@@ -234,7 +237,10 @@ export class ReconnectPolicy {
     return this.#rotation(nowMs).filter((entry) => entry !== undefined).length;
   }
 
-  /** The endpoints and forwarded routes that `next` goes through. Every member has a slot, so that indexes stay the same when routes come and go. */
+  /**
+   * The endpoints and forwarded routes that `next` goes through. Every member has a slot, so that indexes stay the same
+   * when routes come and go.
+   */
   #rotation(nowMs: number): readonly (Entry | undefined)[] {
     if (!this.#forwarding) return this.#entries;
     return [...this.#entries, ...this.#members.map(({ replica }) => this.#forwardedRoute(replica, nowMs))];
@@ -274,7 +280,10 @@ export class ReconnectPolicy {
     this.#entries.push(newEntry(endpoint, replica, isGiven, null));
   }
 
-  /** Whether no member advertises the endpoint any more. One that the application has given stays while it works, because it may be an alias. */
+  /**
+   * Whether no member advertises the endpoint any more. One that the application has given stays while it works,
+   * because it may be an alias.
+   */
   #isObsolete({ endpoint, isGiven, failures }: Entry): boolean {
     return (!isGiven || failures > 0) && !this.#members.some((member) => member.endpoint === endpoint);
   }

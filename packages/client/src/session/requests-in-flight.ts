@@ -7,7 +7,10 @@ import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebui
 
 /** Slow replies are forgotten after this multiple of `deadLinkMs` without any. */
 const keptPauses = 10;
-/** A fraction of `silenceMs`. It limits how far one slow reply can raise the usual reply time, and how much of that time is remembered after a pause. */
+/**
+ * A fraction of `silenceMs`. It limits how far one slow reply can raise the usual reply time, and how much of that time
+ * is remembered after a pause.
+ */
 const slowShare = 0.7;
 
 export const noRequest = requestNumber(0);
@@ -180,7 +183,10 @@ export class RequestsInFlight {
     this.#repliedMs = nowMs;
   }
 
-  /** The usual time of a reply. After a pause it is capped at first, and forgotten only later. Otherwise each burst of many clients would seem slow, and start with their status requests. */
+  /**
+   * The usual time of a reply. After a pause it is capped at first, and forgotten only later. Otherwise each burst of
+   * many clients would seem slow, and start with their status requests.
+   */
   #recentUsualMs(nowMs: number): number {
     const pauses = (nowMs - this.#repliedMs) / this.#timing.deadLinkMs;
     if (pauses <= 1) return this.#usualMs;
@@ -188,8 +194,8 @@ export class RequestsInFlight {
   }
 
   /**
-   * Extends a timeout while replies are slow. Otherwise the clients of a busy or distant cluster would add to its load with status
-   * requests, copies and new connections.
+   * Extends a timeout while replies are slow. Otherwise the clients of a busy or distant cluster would add to its load
+   * with status requests, copies and new connections.
    */
   adaptedMs(timeoutMs: number, nowMs: number): number {
     const usualMs = Math.max(this.#recentUsualMs(nowMs), this.roundTripMs);

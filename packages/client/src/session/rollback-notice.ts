@@ -4,8 +4,8 @@ import type { Notice } from './session-types.ts';
 const code = 'PositionWentBack';
 
 /**
- * Reports a primary whose reply reflects `op`, although the client had already seen the later `seenOp`. Calls continue, because an
- * operator may have rolled the cluster back on purpose. It compares ops, because a restore skips positions.
+ * Reports a primary whose reply reflects `op`, although the client had already seen the later `seenOp`. Calls continue,
+ * because an operator may have rolled the cluster back on purpose. It compares ops, because a restore skips positions.
  */
 export function noticeRollback(state: SessionState, seenOp: number, op: number, position: number): void {
   if (op >= seenOp || seenOp <= state.rolledBackOp) return;

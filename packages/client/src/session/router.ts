@@ -54,10 +54,12 @@ function recall({ state }: Session, call: Call): void {
 }
 
 /**
- * Sends each tenant's calls to the cluster that serves it, with one session per cluster. Call ids must be positive and rising.
+ * Sends each tenant's calls to the cluster that serves it, with one session per cluster. Call ids must be positive and
+ * rising.
  *
- * A `TenantMoved` only starts a search, during which that tenant's calls are parked. Endpoints come from the answers to the search's
- * probes. Those are linearizable and run no handler, so neither a lagging replica nor an application can misdirect the client.
+ * A `TenantMoved` only starts a search, during which that tenant's calls are parked. Endpoints come from the answers to
+ * the search's probes. Those are linearizable and run no handler, so neither a lagging replica nor an application can
+ * misdirect the client.
  */
 export class Router {
   /** The session with the cluster whose endpoints the application gave. */
@@ -162,7 +164,10 @@ export class Router {
     return id < (this.#ahead.get(tenantId) ?? 0);
   }
 
-  /** Handles a cluster's answer to whether it serves the tenant. One that points elsewhere is asked again later, because two may point at each other, and the move may yet be aborted. */
+  /**
+   * Handles a cluster's answer to whether it serves the tenant. One that points elsewhere is asked again later, because
+   * two may point at each other, and the move may yet be aborted.
+   */
   #onProbe(search: Search, session: Session, result: CallResult): void {
     const { dueMs, startedMs } = search;
     const { code, retryable, details } = result.type === 'failure' ? result.failure : {};
@@ -244,7 +249,8 @@ export class Router {
     for (const each of this.#sessions.all) each.isSpare = each !== serving;
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
     this.routes.set(tenantId, session);
-    // A cluster that can move tenants has at least this version. Record that, because calls are encoded for the first cluster, which may now get too few of them to be asked.
+    // A cluster that can move tenants has at least this version. Record that, because calls are encoded for the first
+    // cluster, which may now get too few of them to be asked.
     this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();
     const message = `tenant ${tenantId} has moved to ${endpoints}`;

@@ -15,7 +15,10 @@ export const queryMessage = (session: SessionNumber, { query, after, call }: Que
   query: { session, query, after, level: call.level, body: call.packed },
 });
 
-/** `recalled`: earlier reads must go to the primary first. `sent`: the call has gone to a backup. `wait`: it stays queued, with all later calls. */
+/**
+ * `recalled`: earlier reads must go to the primary first. `sent`: the call has gone to a backup. `wait`: it stays
+ * queued, with all later calls.
+ */
 export type Route = 'primary' | 'recalled' | 'sent' | 'wait';
 
 /**

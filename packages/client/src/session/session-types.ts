@@ -68,10 +68,14 @@ export type SessionInput =
       readonly timeoutMs?: number | undefined;
       /** Holds back this call and all later ones until `decide`. Without a primary, weak reads still overtake them. */
       readonly isUndecided?: boolean;
-      /** Marks the call of a mutation. The session sends it again, before any later call, if it conflicts or is not run. */
+      /**
+       * Marks the call of a mutation. The session sends it again, before any later call, if it conflicts or is not run.
+       */
       readonly isMutation?: boolean;
     }
-  /** Releases an undecided command, or replaces it with a linearizable query that is no longer. Follow it with `flush`. */
+  /**
+   * Releases an undecided command, or replaces it with a linearizable query that is no longer. Follow it with `flush`.
+   */
   | { readonly type: 'decide'; readonly call: CallId; readonly query?: Uint8Array | undefined }
   /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeShapedGet` if the session accepts that. */
   | {

@@ -34,8 +34,8 @@ const slowdownMax = 3;
 export class Session {
   readonly state: SessionState;
   /**
-   * Whether it dials only for a call. A cluster that a tenant has left may be retired, or may refuse the token, which all sessions
-   * would then stop using.
+   * Whether it dials only for a call. A cluster that a tenant has left may be retired, or may refuse the token, which
+   * all sessions would then stop using.
    */
   declare isSpare?: boolean;
   readonly #versionRequests: VersionRequests | undefined;
@@ -184,14 +184,18 @@ export class Session {
 function pendingTickMs({ calls, links, refusals, flight, timing }: SessionState, nowMs: number): number {
   if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return tickMs;
   const slowdown = flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs || 1;
-  // The connection to the next primary should be ready when its view starts, so the silence timeout must not wait for a tick.
+  // The connection to the next primary should be ready when its view starts, so the silence timeout must not wait for a
+  // tick.
   const waited = (nowMs - (links.active as Link).unansweredMs) / timing.silenceMs;
   if (slowdown === 1 && waited > askShare && waited <= 1) return tickMs;
   const waitMs = waitTickMs * Math.min(Math.floor(slowdown), slowdownMax);
   return calls.nextDeadlineMs > nowMs + 2 * waitMs ? waitMs : tickMs;
 }
 
-/** Probes a slow primary. Returns whether the active connection is missing, refuses calls, or is silent with calls in flight. */
+/**
+ * Probes a slow primary. Returns whether the active connection is missing, refuses calls, or is silent with calls in
+ * flight.
+ */
 function checkActive({ links, refusals, timing, sender, flight, listenedMs }: SessionState, nowMs: number): boolean {
   const { active } = links;
   if (active === null) return true;
@@ -216,7 +220,9 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
   return [{ type: 'settled', call: input.call, result: { type: 'failure', failure: closedFailure() } }];
 }
 
-/** The forms of calls that a session's cluster accepts. They are no methods, because a client of functions does not ask. */
+/**
+ * The forms of calls that a session's cluster accepts. They are no methods, because a client of functions does not ask.
+ */
 export const acceptedForms = ({ state: { version } }: Session): AcceptedForms => ({
   acceptsCompact: () => version.known >= compactRequestsVersion,
   acceptsShapes: () => version.known >= shapedCallsVersion,

@@ -44,8 +44,8 @@ class ReadTimes {
 }
 
 /**
- * Finds a backup whose reads take much longer than they did before, there or at the primary. It times the client's own reads, one
- * at a time, because a status request shows neither a slow disk nor a backup that applies ops late.
+ * Finds a backup whose reads take much longer than they did before, there or at the primary. It times the client's own
+ * reads, one at a time, because a status request shows neither a slow disk nor a backup that applies ops late.
  */
 export class SlowBackups {
   /** The latest link that was found slow. */

@@ -11,8 +11,9 @@ interface Given {
 }
 
 /**
- * Prefers the given endpoints if there is one for each member, and the advertised ones have only failed. They are then tunnels or
- * addresses outside a NAT, and each dial of an advertised address, or through a silent node, would cost a timeout.
+ * Prefers the given endpoints if there is one for each member, and the advertised ones have only failed. They are then
+ * tunnels or addresses outside a NAT, and each dial of an advertised address, or through a silent node, would cost a
+ * timeout.
  */
 export class TunnelPolicy extends ReconnectPolicy {
   readonly #given = this.list().map((endpoint): Given => ({ endpoint, replica: null, isFailing: false }));
@@ -41,7 +42,8 @@ export class TunnelPolicy extends ReconnectPolicy {
 
   override next(except: string | null, nowMs: number): string | null {
     const tunnels = this.#tunnels();
-    // Rotate among the tunnels alone if they reach a majority, because any majority has a node that knows the current view.
+    // Rotate among the tunnels alone if they reach a majority, because any majority has a node that knows the current
+    // view.
     const isMajority = 2 * new Set(tunnels.map((given) => given.replica ?? given)).size > this.known().length;
     const others = isMajority ? tunnels.filter(({ endpoint }) => endpoint !== except) : [];
     return others[this.#turn++ % others.length]?.endpoint ?? super.next(except, nowMs);

@@ -13,7 +13,10 @@ const askDoublingsMax = 6;
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
-  /** Whether calls may carry `types`. The handshake already sets this: the short encodings can wait for a status, but even the first typed call must be checked. */
+  /**
+   * Whether calls may carry `types`. The handshake already sets this: the short encodings can wait for a status, but
+   * even the first typed call must be checked.
+   */
   acceptsTypes = false;
 
   learn(version: number): void {

@@ -12,7 +12,10 @@ interface HeldCall {
   readonly tenantId: number | undefined;
   readonly written: Written | undefined;
   readonly untilMs: number;
-  /** Whether the call may wait for at least `stuckMs`. Only then does the end of its wait show that the live queries are stuck. */
+  /**
+   * Whether the call may wait for at least `stuckMs`. Only then does the end of its wait show that the live queries are
+   * stuck.
+   */
   readonly isPatient: boolean;
 }
 

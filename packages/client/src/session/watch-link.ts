@@ -1,11 +1,16 @@
 import { MeasuredLink } from './measured-link.ts';
 
-/** Each answered ping multiplies the longest remembered delay by this, which halves it in about a quarter of a minute. */
+/**
+ * Each answered ping multiplies the longest remembered delay by this, which halves it in about a quarter of a minute.
+ */
 const fading = 0.95;
 
 /** A connection for watches and live queries. */
 export class WatchLink extends MeasuredLink {
-  /** If set, the reason to drop this connection once the current frame has been handled. Dropping it at each ended watch would take a reconnect per watch. */
+  /**
+   * If set, the reason to drop this connection once the current frame has been handled. Dropping it at each ended watch
+   * would take a reconnect per watch.
+   */
   declare leaveFor?: string;
   /** The tenants whose watches were handed over from this connection. */
   readonly left = new Set<number>();
@@ -24,8 +29,8 @@ export class WatchLink extends MeasuredLink {
   }
 
   /**
-   * Pings after half of `timeoutMs` without a frame. Returns whether the wait for the answer justifies a probe: the first after a further
-   * quarter, or later on a slow network, and another each time the wait has doubled.
+   * Pings after half of `timeoutMs` without a frame. Returns whether the wait for the answer justifies a probe: the
+   * first after a further quarter, or later on a slow network, and another each time the wait has doubled.
    */
   ping(timeoutMs: number, nowMs: number): boolean {
     if (this.#pingedMs > nowMs && nowMs - this.receivedMs >= timeoutMs / 2) {

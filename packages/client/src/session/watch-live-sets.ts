@@ -17,14 +17,18 @@ interface LiveQuery {
 /** The live queries of one tenant that its writes wait for, or those that may lag. */
 interface LiveSet {
   readonly tenantId: number;
-  /** The tenant id, negated for the set that may lag. A write looks for its tenant's id, and so never finds that one. */
+  /**
+   * The tenant id, negated for the set that may lag. A write looks for its tenant's id, and so never finds that one.
+   */
   readonly key: number;
   /** Identifies it to the node. */
   number: number;
   size: number;
   /** The position of the last delivered round. */
   position: number;
-  /** Later rounds must be at this position or after it. It covers earlier rounds, first reads and the client's writes. */
+  /**
+   * Later rounds must be at this position or after it. It covers earlier rounds, first reads and the client's writes.
+   */
   floor: number;
   /** The position of the client's latest write, and of the latest that was released without waiting for its round. */
   written: number;
@@ -38,7 +42,9 @@ interface LiveSet {
   /** The undelivered results of ended rounds, and those of the round that has not ended. */
   readonly results: Map<WatchId, LiveAnswer>;
   readonly incoming: Map<WatchId, LiveAnswer>;
-  /** The live queries whose shown result came from an earlier connection. This replica's rounds say nothing about it. */
+  /**
+   * The live queries whose shown result came from an earlier connection. This replica's rounds say nothing about it.
+   */
   readonly unconfirmed: Set<WatchId>;
 }
 
@@ -50,7 +56,10 @@ function forgetConnection(set: LiveSet): void {
   set.incoming.clear();
 }
 
-/** A client's live queries. It collects the results of each tenant until a round ends, so that they all belong to one position. */
+/**
+ * A client's live queries. It collects the results of each tenant until a round ends, so that they all belong to one
+ * position.
+ */
 export class LiveSets {
   readonly #queries = new Map<WatchId, LiveQuery>();
   readonly #sets = new Map<number, LiveSet>();

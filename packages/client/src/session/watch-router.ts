@@ -8,8 +8,8 @@ import type { Reroute, WatchInput, WatchOutput, WatchSessionOptions } from './wa
 type Options = Omit<WatchSessionOptions, 'cluster'>;
 
 /**
- * Keeps each tenant's watches, live queries and held results at the cluster to which a router sends its calls. While the router
- * searches, they wait in a session without a connection, so that they hold back nothing of other tenants.
+ * Keeps each tenant's watches, live queries and held results at the cluster to which a router sends its calls. While
+ * the router searches, they wait in a session without a connection, so that they hold back nothing of other tenants.
  */
 export class WatchRouter {
   readonly #sessions = new SessionGroup<WatchInput, WatchOutput, Watches>();

@@ -28,7 +28,10 @@ const movingText = 'the tenant is moving';
 
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
 const checkMs = 4_000;
-/** Live queries stay on a healthy replica for this long. Many clients connect together, and all replicas then seem far away. */
+/**
+ * Live queries stay on a healthy replica for this long. Many clients connect together, and all replicas then seem far
+ * away.
+ */
 const settleMs = 30_000;
 /** How often the handshake timeout doubles. */
 const unwelcomedMax = 3;
@@ -38,8 +41,8 @@ const silencesMax = 2;
 const silencesKeptMs = 60_000;
 
 /**
- * One client's watches and live queries as a pure state machine, using a separate connection to one replica. Each watch tracks its
- * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
+ * One client's watches and live queries as a pure state machine, using a separate connection to one replica. Each watch
+ * tracks its position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class Watches {
   readonly #options: WatchSessionOptions;
@@ -137,7 +140,8 @@ export class Watches {
         this.#fail(number, result.failure);
         continue;
       }
-      // If the watches return to a connection that they have left, replace it. Its replica may lag, and its earlier messages for them may still arrive.
+      // If the watches return to a connection that they have left, replace it. Its replica may lag, and its earlier
+      // messages for them may still arrive.
       if (to.#link?.left.has(tenantId)) to.#drop(to.#link, movingText, nowMs);
       link?.left.add(tenantId);
       if (link?.welcome) this.#outbox.push({ type: 'unwatch', watch: number });
@@ -266,7 +270,8 @@ export class Watches {
     // Only a tick finds silence, because it comes after the sockets were read.
     if (isTick && link.version >= clientPingsVersion && link.ping(timeoutMs, nowMs)) this.#probe(link, nowMs);
     if (link.probes > 0) this.#leaveIfLost(link, nowMs);
-    // Do not look for a nearer replica while live queries are loading. Their work makes this one seem far away, and a move would start them all again.
+    // Do not look for a nearer replica while live queries are loading. Their work makes this one seem far away, and a
+    // move would start them all again.
     else if (!this.#live.isLoading) this.#moveNearer(link, nowMs);
   }
 
@@ -276,7 +281,8 @@ export class Watches {
     const attempt = link.probes++;
     if (this.#nearest.probe?.welcome || policy.known().length < 2) return;
     this.#nearest.stop();
-    // A client that uses a balancer may not reach the advertised addresses. The same name may lead to another host next time.
+    // A client that uses a balancer may not reach the advertised addresses. The same name may lead to another host next
+    // time.
     const own = policy.viaOf(link.endpoint) ?? link.endpoint;
     const isAdvertised = (other: string): boolean => policy.known().some(({ endpoint }) => endpoint === other);
     const others = policy.list().filter((other) => other !== own);
@@ -306,7 +312,8 @@ export class Watches {
   }
 
   #move(link: Link, better: Link, nowMs: number): void {
-    // Stay if another replica has failed to serve a watch. A move might return to that one and count it twice, so the watch would fail before it had tried all.
+    // Stay if another replica has failed to serve a watch. A move might return to that one and count it twice, so the
+    // watch would fail before it had tried all.
     if ([...this.#watches.values()].some(({ misses }) => misses > 0)) return better.close();
     this.#drop(link, null, nowMs);
     this.#link = better;

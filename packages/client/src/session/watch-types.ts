@@ -34,8 +34,8 @@ export interface Locate {
 }
 
 /**
- * From the router to the watches: its search for a tenant has begun, or has ended with this `result` of a probe. It precedes the
- * other outputs of its step, so that their results wait where the live queries are.
+ * From the router to the watches: its search for a tenant has begun, or has ended with this `result` of a probe. It
+ * precedes the other outputs of its step, so that their results wait where the live queries are.
  */
 export interface Reroute {
   readonly type: 'reroute';
@@ -85,7 +85,10 @@ export type WatchInput =
   | { readonly type: 'live-start'; readonly watch: WatchId; readonly after: number }
   /** Ends a watch or a live query. */
   | { readonly type: 'unwatch'; readonly watch: WatchId }
-  /** Holds back the result of a call until the calls held before it are released, and the live queries include what it has `written`. It is released after `waitMs` at the latest, and after 30 s if that is sooner. */
+  /**
+   * Holds back the result of a call until the calls held before it are released, and the live queries include what it
+   * has `written`. It is released after `waitMs` at the latest, and after 30 s if that is sooner.
+   */
   | {
       readonly type: 'hold';
       readonly call: CallId;
@@ -112,8 +115,8 @@ export type WatchOutput =
       readonly isAltered?: true;
     }
   /**
-   * The tenant's live queries have advanced to `position`: those in `results` have a new result, and the others that have had one are
-   * unchanged. Show all results before notifying anyone.
+   * The tenant's live queries have advanced to `position`: those in `results` have a new result, and the others that
+   * have had one are unchanged. Show all results before notifying anyone.
    */
   | {
       readonly type: 'live-round';
@@ -123,7 +126,9 @@ export type WatchOutput =
       /** Set for a round of the live queries that may lag. It says nothing about the others. */
       readonly mayLag?: true;
     }
-  /** The node is too old for this live query. It stays added, and fails with `Resync` once a newer node is connected. */
+  /**
+   * The node is too old for this live query. It stays added, and fails with `Resync` once a newer node is connected.
+   */
   | { readonly type: 'live-unsupported'; readonly watch: WatchId }
   /** Ends a `hold`. `isLate` means that the live queries do not include the write yet. */
   | { readonly type: 'released'; readonly call: CallId; readonly isLate: boolean }

@@ -131,7 +131,10 @@ function mayBeBalancer({ via, endpoint, members }: Row): boolean {
   return via !== endpoint || members.every((member) => member.endpoint === null || member.endpoint === via);
 }
 
-/** Starts each attempt when the one before has failed or had its head start. The first row or refused token cancels the rest. */
+/**
+ * Starts each attempt when the one before has failed or had its head start. The first row or refused token cancels the
+ * rest.
+ */
 async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
   const cancel = new AbortController();
   const started: Promise<Row | string>[] = [];

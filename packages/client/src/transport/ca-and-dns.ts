@@ -1,6 +1,7 @@
 import { awaitsDnsText, type ChangingAuthorities, lookupWaitMaxMs, type Platform } from './socket.ts';
 
-// A browser keeps certificates and DNS to itself, so its bundles get `browser-ca-and-dns.ts` (`browser` in package.json).
+// A browser keeps certificates and DNS to itself, so its bundles get `browser-ca-and-dns.ts` (`browser` in
+// package.json).
 
 /** Returns a dial that trusts `tls.ca`, and its source if that is a function. */
 export function trusting(

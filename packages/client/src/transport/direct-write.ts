@@ -6,8 +6,9 @@ import type { Duplex } from 'node:stream';
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
 /**
- * Writes straight to the descriptor of an idle TCP socket, which never blocks. For a small frame, the stream's bookkeeping costs about
- * as much as the system call. Returns the number of bytes that the system has taken; the caller writes the rest to the stream.
+ * Writes straight to the descriptor of an idle TCP socket, which never blocks. For a small frame, the stream's
+ * bookkeeping costs about as much as the system call. Returns the number of bytes that the system has taken; the caller
+ * writes the rest to the stream.
  */
 export function writeDirectly(socket: Duplex, bytes: Uint8Array): number {
   // A TLS socket is a subclass with the same descriptor, and must never be bypassed.

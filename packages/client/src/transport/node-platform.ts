@@ -15,7 +15,10 @@ import { receiveSmallFrames, smallFrame } from './small-frames.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
-/** The TLS context for the latest CA. All clients share it, because a node that follows a moved tenant has many, and each would otherwise parse all public CAs. */
+/**
+ * The TLS context for the latest CA. All clients share it, because a node that follows a moved tenant has many, and
+ * each would otherwise parse all public CAs.
+ */
 let lastTrusted: { readonly ca: string; readonly context: SecureContext } | undefined;
 
 const refusalLengthMax = 500;
@@ -51,7 +54,10 @@ function createResolver(): NameResolver {
   });
 }
 
-/** With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. `headers` go with each upgrade. */
+/**
+ * With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. `headers` go with each
+ * upgrade.
+ */
 export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<string, string>): Platform {
   const resolver = createResolver();
   const silent = new SilentAddresses(() => performance.now());
@@ -64,7 +70,10 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
   };
   const lostTrust = new LostTrustWarning();
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
-    /** The address that the socket has reached. It is tracked only if the name has several of one family, since the IPv4 and IPv6 addresses of `localhost` lead to one host. */
+    /**
+     * The address that the socket has reached. It is tracked only if the name has several of one family, since the IPv4
+     * and IPv6 addresses of `localhost` lead to one host.
+     */
     let address: string | undefined;
     const lookup = socketLookup((host, done) =>
       resolver.resolve(host, (error, found) => {
@@ -114,7 +123,8 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
     return {
       send: (frame) => {
         if (address !== undefined) silent.asked(address);
-        // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
+        // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws
+        // writes.
         if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN) sendSmall(stream, frame);
         else socket.send(frame);
       },

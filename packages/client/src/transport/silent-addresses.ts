@@ -1,6 +1,9 @@
 import type { ResolvedAddress } from '@kimberlite/base';
 
-/** An address counts as silent once it has owed an answer for this long. A mistake only changes the order of a dial's attempts. */
+/**
+ * An address counts as silent once it has owed an answer for this long. A mistake only changes the order of a dial's
+ * attempts.
+ */
 const silentMs = 100;
 /** After this long, a silent address gets its usual place again. */
 const keptMs = 60_000;
@@ -8,8 +11,8 @@ const keptMs = 60_000;
 const addressesMax = 256;
 
 /**
- * Orders the addresses of a name that leads to several hosts. Node tries them in turn, so each dial would wait for a dead host first,
- * and would never get past a frozen node, whose host still accepts connections.
+ * Orders the addresses of a name that leads to several hosts. Node tries them in turn, so each dial would wait for a
+ * dead host first, and would never get past a frozen node, whose host still accepts connections.
  */
 export class SilentAddresses {
   /** When each address was first asked since its last answer, or null. */

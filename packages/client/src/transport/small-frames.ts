@@ -1,12 +1,15 @@
-// Most messages are one small binary WebSocket frame (RFC 6455, 5.2) that arrives in one read. Writing and reading those here
-// avoids the streams and intermediate buffers of ws, which handles everything else.
+// Most messages are one small binary WebSocket frame (RFC 6455, 5.2) that arrives in one read. Writing and reading
+// those here avoids the streams and intermediate buffers of ws, which handles everything else.
 
 const finalBinary = 0x82;
 const masked = 0x80;
 /** From this length on, the length follows in 16 bits. */
 const extendedLength = 126;
 
-/** Frames a payload of less than 64 KiB in one buffer. The side that has dialled must mask its frames; the mask is all zeros. */
+/**
+ * Frames a payload of less than 64 KiB in one buffer. The side that has dialled must mask its frames; the mask is all
+ * zeros.
+ */
 export function smallFrame(payload: Uint8Array, isMasked: boolean): Buffer {
   const { length } = payload;
   const maskAt = length < extendedLength ? 2 : 4;
@@ -31,7 +34,10 @@ function payloadAt(chunk: Buffer, isMasked: boolean): number {
   return at + (length < extendedLength ? length : chunk.readUInt16BE(2)) === chunk.length ? at : -1;
 }
 
-/** The parser of a WebSocket, which ws does not document. If a later version lacks one of these fields, it parses every chunk. */
+/**
+ * The parser of a WebSocket, which ws does not document. If a later version lacks one of these fields, it parses every
+ * chunk.
+ */
 interface Receiver {
   write(chunk: Buffer): boolean;
   readonly writableLength: number;

@@ -19,8 +19,8 @@ export interface WatchListener {
 /** Receives the events of one live query. */
 export interface LiveListener {
   /**
-   * Takes the result of a round, or null if other live queries have advanced before its first one. It must run no code of the
-   * application, and returns a function that does.
+   * Takes the result of a round, or null if other live queries have advanced before its first one. It must run no code
+   * of the application, and returns a function that does.
    */
   readonly show: (result: LiveAnswer | null, position: number) => () => void;
   /** The node is too old for rounds. */
@@ -37,7 +37,9 @@ export class WatchDriver {
   readonly #sockets: Sockets;
   readonly #listeners = new Map<WatchId, WatchListener>();
   readonly #live = new Map<WatchId, LiveListener>();
-  /** The live queries that no round has reached yet, with their tenant ids. Those of queries that may lag are negated. */
+  /**
+   * The live queries that no round has reached yet, with their tenant ids. Those of queries that may lag are negated.
+   */
   readonly #joining = new Map<WatchId, number>();
   readonly #report: Report;
   /** The outputs that run code of the application, in order. That code may cause further ones. */

@@ -8,7 +8,8 @@ import type { WatchDriver, WatchListener } from './watch-driver.ts';
 /** Options for any watch. */
 export interface WatchOptions {
   /**
-   * Starts after this position; 0 starts at the first change. Fails with `Resync` if those changes are no longer retained.
+   * Starts after this position; 0 starts at the first change. Fails with `Resync` if those changes are no longer
+   * retained.
    * @default the current position, so the watch sees every write that this client issues after it
    */
   readonly from?: number;

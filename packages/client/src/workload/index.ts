@@ -25,7 +25,9 @@ export interface Workload<App = AnyFunctions> {
   readonly setup?: (context: SetupContext) => Setup | void | Promise<Setup | void>;
   /** Runs once for each user, before any fault. User 0 goes first and alone, so it can create shared data. */
   readonly start?: (user: User<App>) => unknown;
-  /** Runs up to ten times a second for each user. A call that fails or is refused may throw, which ends only that step. */
+  /**
+   * Runs up to ten times a second for each user. A call that fails or is refused may throw, which ends only that step.
+   */
   readonly step: (user: User<App>) => unknown;
   /** What holds in every state, by name. They are checked during the load, at its end, and by `drill restore`. */
   readonly invariants: Readonly<Record<string, Invariant>>;
@@ -37,7 +39,9 @@ export interface Workload<App = AnyFunctions> {
 export interface SetupContext {
   /** False on a running cluster, whose nodes keep their own environment. */
   readonly isScratch: boolean;
-  /** Answers HTTP requests until the drill ends, and returns the server's URL. The default is a free port of 127.0.0.1. */
+  /**
+   * Answers HTTP requests until the drill ends, and returns the server's URL. The default is a free port of 127.0.0.1.
+   */
   readonly serve: (
     handler: (request: Request) => Response | Promise<Response>,
     address?: { readonly host?: string; readonly port?: number },
@@ -73,15 +77,15 @@ export interface User<App = AnyFunctions> {
   /** Calls a function, as the SDK does. */
   readonly api: Calls<FunctionsApi<App>>;
   /**
-   * Follows a query from the first call on, and returns the result that a page would show now. A user follows its 32 most recently
-   * used queries, until it signs in or out.
+   * Follows a query from the first call on, and returns the result that a page would show now. A user follows its 32
+   * most recently used queries, until it signs in or out.
    */
   readonly live: LiveCalls<FunctionsApi<App>>;
   /** Values that follow from `--seed` and the user's index. */
   readonly random: Random;
   /**
-   * Requests a route with the user's cookies and token. It uses only the path and query of a URL, follows no redirect, and throws for
-   * status 429 and from 500 on. `json` is a body to post.
+   * Requests a route with the user's cookies and token. It uses only the path and query of a URL, follows no redirect,
+   * and throws for status 429 and from 500 on. `json` is a body to post.
    */
   readonly fetch: (path: string | URL, init?: RequestInit & { readonly json?: unknown }) => Promise<Response>;
   /** Creates an account through better-auth's routes, and signs in. It waits out their rate limits. */
@@ -128,7 +132,10 @@ export interface Random {
   readonly chance: (probability: number) => boolean;
 }
 
-/** Returns what breaks the rule, such as rows or messages, so an empty list passes. It may also return whether the rule holds. */
+/**
+ * Returns what breaks the rule, such as rows or messages, so an empty list passes. It may also return whether the rule
+ * holds.
+ */
 export type Invariant = (state: State) => boolean | readonly unknown[] | Promise<boolean | readonly unknown[]>;
 
 type NamedQuery = Omit<TableQueryInput, 'at' | 'cursor' | 'explain'>;

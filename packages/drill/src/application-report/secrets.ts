@@ -3,7 +3,10 @@ import { redactTokens } from '@kimberlite/base';
 
 const name = String.raw`(?:pass(?:word|wd|phrase|code)(?:[-_]?(?:hash|confirm(?:ation)?))?|secret|token|cookies?|authorization|credentials?|(?:api|access|private|secret)[-_]?key|otp|cvc|cvv|card[-_]?number|backup[-_]?codes?)`;
 
-/** Patterns that find secrets. Each one's first group is kept, and its second is redacted. Quoted JSON may be cut short, so no closing quote is needed. */
+/**
+ * Patterns that find secrets. Each one's first group is kept, and its second is redacted. Quoted JSON may be cut short,
+ * so no closing quote is needed.
+ */
 const patterns = [
   String.raw`(${name}"\s?:\s?")((?:[^"\\]|\\.)+)`,
   String.raw`(${name}"\s?:\s?)(\d+|\[[^\]]*\]?|\{[^}]*\}?)`,
@@ -17,7 +20,9 @@ const patterns = [
   String.raw`(://[^\s/:@"]{0,200}:)([^\s/@"]{1,200})(?=@)`,
 ].map((source) => new RegExp(source, 'gi'));
 
-/** The shortest secret that is redacted wherever it appears. A shorter value would also match ordinary words and ids. */
+/**
+ * The shortest secret that is redacted wherever it appears. A shorter value would also match ordinary words and ids.
+ */
 const secretCharactersMin = 8;
 const hidden = '[hidden]';
 
@@ -38,7 +43,9 @@ function mapTexts<T>(value: T, change: (text: string) => string): T {
   return JSON.parse(JSON.stringify(value), (_, each: unknown) => (typeof each === 'string' ? change(each) : each)) as T;
 }
 
-/** Copies JSON data without tokens, and without the values whose names mark them as secrets, wherever else they appear. */
+/**
+ * Copies JSON data without tokens, and without the values whose names mark them as secrets, wherever else they appear.
+ */
 export function withoutSecrets<T>(data: T, env: Readonly<Record<string, string>> = {}): T {
   const found = new Set(secretsOf(env));
   const hide = (_: string, kept: string, secret: string): string => {

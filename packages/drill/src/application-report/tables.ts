@@ -126,7 +126,10 @@ export const describeRun = ({ file, users, seed, release }: ApplicationReport): 
 
 /** The most faults and failovers that are shown before a violation. A long drill may have many. */
 const eventsShownMax = 4;
-/** How much later than it happened a failover may be recorded. The drill polls for views, so a new primary may answer calls before it is seen. */
+/**
+ * How much later than it happened a failover may be recorded. The drill polls for views, so a new primary may answer
+ * calls before it is seen.
+ */
 const sightingDelayMs = 250;
 
 interface ClusterEvent {

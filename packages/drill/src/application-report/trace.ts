@@ -5,7 +5,10 @@ import type { ForcedRepeat } from '../application/stage.ts';
 export interface TracedCall extends UserCall {
   /** Whether the call has the position at which the invariant was first seen to fail. */
   readonly isAtViolation: boolean;
-  /** Whether the call shares uncommon values, such as an id, with the invariant's message or with the call at the violation. */
+  /**
+   * Whether the call shares uncommon values, such as an id, with the invariant's message or with the call at the
+   * violation.
+   */
   readonly isRelated: boolean;
   /** The other calls of the trace that were in flight with it, by their index. */
   readonly overlaps: readonly number[];
@@ -25,14 +28,19 @@ const latestMax = 3;
 /** A weaker match than this share of the best is usually a coincidence of small numbers. */
 const scoreShareMin = 0.7;
 
-/** The words and numbers of a text, without the keys of JSON. A value also counts with its key, which is a better match. */
+/**
+ * The words and numbers of a text, without the keys of JSON. A value also counts with its key, which is a better match.
+ */
 function valuesOf(text: string): Set<string> {
   const pairs = text.match(/"\w+":(?:"[^"]*"|[\w.-]+)/g) ?? [];
   const words = text.replace(/"\w+":/g, ' ').match(/[\p{L}\p{N}]+(?:[-_.@][\p{L}\p{N}]+)*/gu) ?? [];
   return new Set([...pairs, ...words]);
 }
 
-/** The values of a message's first finding. Beside an id, another number is usually a count, and matches only with its key. */
+/**
+ * The values of a message's first finding. Beside an id, another number is usually a count, and matches only with its
+ * key.
+ */
 function cluesOf(message: string): Set<string> {
   const [first = ''] = message.split(/(?<=[}\]]); /);
   const ids = Array.from(first.matchAll(/(?:"id|Id|_id)":(\d*)/g), ([, number]) => number);
@@ -40,7 +48,10 @@ function cluesOf(message: string): Set<string> {
   return new Set([...valuesOf(first)].filter((value) => !isCount(value)));
 }
 
-/** The items that share the most with `clue`. The fewer items have a value, the more it counts. Of many, the first and last stay. */
+/**
+ * The items that share the most with `clue`. The fewer items have a value, the more it counts. Of many, the first and
+ * last stay.
+ */
 function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => string): T[] {
   const wanted = cluesOf(clue);
   const shared = items.map((item) => ({

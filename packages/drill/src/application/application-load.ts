@@ -9,7 +9,10 @@ import { type LoadOptions, WorkloadProcess } from './workload-process.ts';
 const answersPerUser = 10;
 /** After this time, it continues with fewer. */
 const answersMsMax = 3000;
-/** An application that answers no call for this long on a healthy cluster has not survived. It is twice a call's timeout. */
+/**
+ * An application that answers no call for this long on a healthy cluster has not survived. It is twice a call's
+ * timeout.
+ */
 const silenceMsMax = 60_000;
 
 type Options = ApplicationOptions & Omit<LoadOptions, 'directory'>;
@@ -71,7 +74,10 @@ export class ApplicationLoad {
     if (ledger.answered === 0) throw new WorkloadError(ledger.whyIdle() ?? '');
   }
 
-  /** Lets the users act while a fault is in force. An error of the workload module is not thrown here, because the fault must still be repaired. */
+  /**
+   * Lets the users act while a fault is in force. An error of the workload module is not thrown here, because the fault
+   * must still be repaired.
+   */
   async actDuringFault(): Promise<void> {
     await this.answers(answersMsMax);
   }

@@ -14,7 +14,10 @@ export interface Settings {
 /** All processes of a host share this clock. */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** The process writes the module's fault here, and ends. Unlike a message, that works from another thread and during an exit. */
+/**
+ * The process writes the module's fault here, and ends. Unlike a message, that works from another thread and during an
+ * exit.
+ */
 export const faultDescriptor = 4;
 
 /** How to reach the application now. */

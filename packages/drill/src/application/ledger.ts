@@ -91,7 +91,8 @@ export class Ledger {
     if (hasFailed) totals.firstFailure ??= call;
     if (hasFailed && this.failedCalls.length < kept.failedCalls) this.failedCalls.push(call);
     if (this.recent.push(call) > kept.recentCalls) this.recent.shift();
-    // Add the call to any violation that was seen while it ran, because the call that broke an invariant may end after the check.
+    // Add the call to any violation that was seen while it ran, because the call that broke an invariant may end after
+    // the check.
     for (const { at, calls } of this.evidence.values()) if (call.startedAt < at) calls.push(call);
     if (!this.isStepping) return;
     this[hasFailed ? 'failed' : 'answered']++;
@@ -214,7 +215,9 @@ export class Ledger {
   }
 }
 
-/** Whether calls without a success point to a broken function or a misspelt path, rather than to deliberate refusals. */
+/**
+ * Whether calls without a success point to a broken function or a misspelt path, rather than to deliberate refusals.
+ */
 function isBroken({ outcomes, refusals }: CallTotals): boolean {
   const notFound = (refusals['404'] ?? 0) + (refusals['405'] ?? 0);
   return outcomes.refused === notFound && notFound + outcomes.unknown + outcomes['not-applied'] >= conclusiveCalls;

@@ -46,7 +46,10 @@ export interface CallTotals extends Pick<UserCall, 'kind' | 'name'> {
   readonly firstFailure: UserCall | null;
 }
 
-/** A time in which a live query kept its result, while a fresh call gave another or none. It may have begun a quarter of a second earlier. */
+/**
+ * A time in which a live query kept its result, while a fresh call gave another or none. It may have begun a quarter of
+ * a second earlier.
+ */
 export interface Standstill {
   readonly user: number;
   readonly startedAt: number;
@@ -88,7 +91,10 @@ export interface InvariantResult {
 }
 
 export interface InvariantRecord extends InvariantResult {
-  /** The last few thousand calls that began before the violation was seen, in the order of their ends. Some have later positions. */
+  /**
+   * The last few thousand calls that began before the violation was seen, in the order of their ends. Some have later
+   * positions.
+   */
   readonly callsBefore: readonly UserCall[];
 }
 

@@ -8,7 +8,9 @@ export interface Holder {
   readonly claims?: Readonly<Record<string, unknown>>;
 }
 
-/** The module that a running cluster serves. It serves all tenants, so a drill uses it as it is, and deploys nothing. */
+/**
+ * The module that a running cluster serves. It serves all tenants, so a drill uses it as it is, and deploys nothing.
+ */
 export interface ServedModule {
   /** The id of the release, or the hash of a configured module. */
   readonly release: string;
@@ -74,7 +76,10 @@ export interface WorkTotals {
   readonly kind: 'action' | 'timer';
   readonly name: string;
   readonly finished: number;
-  /** Whether more may have finished. On a running cluster, an action that starts and succeeds between two polls leaves no trace. */
+  /**
+   * Whether more may have finished. On a running cluster, an action that starts and succeeds between two polls leaves
+   * no trace.
+   */
   readonly isLowerBound: boolean;
   readonly failed: number;
   /** Overdue, or still retrying, when the drill stopped waiting. */
@@ -98,7 +103,9 @@ export interface ForcedRepeat {
   /** The beginning of the input's JSON. */
   readonly input: string;
   readonly attempt: number;
-  /** The mutation that the attempt was about to call. Null if it had succeeded, and only the record of that was lost. */
+  /**
+   * The mutation that the attempt was about to call. Null if it had succeeded, and only the record of that was lost.
+   */
   readonly before: string | null;
 }
 

@@ -37,10 +37,16 @@ export interface TenantAccess extends Partial<Pick<ApplicationStage, 'headers' |
 
 /** Holds the million rows that an invariant may read. */
 const heapMibMax = 2048;
-/** How long to wait for the module's error after its process has ended. A process that the module has started may keep the pipe open. */
+/**
+ * How long to wait for the module's error after its process has ended. A process that the module has started may keep
+ * the pipe open.
+ */
 const faultReadMsMax = 1000;
 
-/** A workload module in a process of its own, where it can neither stall the drill's measurements nor choose its exit code. */
+/**
+ * A workload module in a process of its own, where it can neither stall the drill's measurements nor choose its exit
+ * code.
+ */
 export class WorkloadProcess {
   outline: Outline = { users: 0, stepPlace: '', invariants: [] };
   /** Aborts with a `WorkloadError` when the process ends. */

@@ -19,11 +19,20 @@ export interface ApplicationFlags {
   readonly external?: string;
 }
 
-/** Calls a second of the drill's own load. It leaves the processors to the application, and measures a gap to about 10 ms. */
+/**
+ * Calls a second of the drill's own load. It leaves the processors to the application, and measures a gap to about 10
+ * ms.
+ */
 export const rateBesideApplication = 200;
-/** The default scenario for an application. Each round has two failovers, which also move the application's code to another process. */
+/**
+ * The default scenario for an application. Each round has two failovers, which also move the application's code to
+ * another process.
+ */
 export const applicationScenario = 'kill-primary';
-/** The default number of rounds on a scratch cluster. With two, the primary role returns to a node that had it before, and the drill stays short. */
+/**
+ * The default number of rounds on a scratch cluster. With two, the primary role returns to a node that had it before,
+ * and the drill stays short.
+ */
 export const applicationRounds = 2;
 
 const builtIn = ({ workload }: ApplicationFlags): WorkloadName | undefined =>

@@ -119,7 +119,9 @@ export function chooseScenarios(given: string | undefined, flags: DrillFlags): r
   return names;
 }
 
-/** The scenarios that this host can run. `--all` skips another with a note; one that was asked for by name is an error. */
+/**
+ * The scenarios that this host can run. `--all` skips another with a note; one that was asked for by name is an error.
+ */
 export async function runnableScenarios(
   chosen: readonly DrillName[],
   flags: DrillFlags,
@@ -229,7 +231,10 @@ function checkObserve(flags: DrillFlags): void {
   );
 }
 
-/** The most acknowledgements that a round may wait for, as a multiple of the rate per second. A third of the calls are reads, and a drill that waits two minutes for them counts as stalled. */
+/**
+ * The most acknowledgements that a round may wait for, as a multiple of the rate per second. A third of the calls are
+ * reads, and a drill that waits two minutes for them counts as stalled.
+ */
 const acknowledgedPerRateMax = 20;
 /** The lower limit for a drill on real hosts, which end a fault by themselves after a minute. */
 const acknowledgedPerRateOnHostsMax = 8;

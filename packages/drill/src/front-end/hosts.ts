@@ -34,7 +34,10 @@ function describeOutage(name: DrillName, { nodes }: Nodes): string | null {
   return `${name === 'lost-zone' ? `zone ${lost[0]?.zone} has` : 'it takes'} ${lost.length} of ${nodes.length} nodes`;
 }
 
-/** Without `--allow-outage`, `--all` skips a scenario that leaves no majority, and one that was asked for by name is an error. */
+/**
+ * Without `--allow-outage`, `--all` skips a scenario that leaves no majority, and one that was asked for by name is an
+ * error.
+ */
 export function allowedScenarios(
   names: readonly DrillName[],
   flags: DrillFlags,

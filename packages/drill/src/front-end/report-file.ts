@@ -15,8 +15,8 @@ export class ReportFile {
   private readonly settings: Page['settings'];
 
   /**
-   * Throws if the file cannot be written. An existing file keeps its contents until the first `write`. `path` and `out`,
-   * the directory of `--out`, are absolute.
+   * Throws if the file cannot be written. An existing file keeps its contents until the first `write`. `path` and
+   * `out`, the directory of `--out`, are absolute.
    */
   constructor(path: string, settings: Page['settings'], out?: string) {
     this.path = path;

@@ -58,7 +58,8 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
         };
   const sections: PageSection[] = [];
   const reports: DrillResults['reports'][number][] = [];
-  // Overwrite the report at once. If this run is killed, an earlier PASS must not remain, because the application may have changed.
+  // Overwrite the report at once. If this run is killed, an earlier PASS must not remain, because the application may
+  // have changed.
   let unwritten = (application && file?.write(names.map(notRun))) ?? null;
   try {
     for (const name of names) {

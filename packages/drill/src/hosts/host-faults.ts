@@ -25,7 +25,9 @@ import { type HostScenario, type HostScenarioName, hostScenarios, minorityOf, ta
 
 /** Time for a node to start and catch up. */
 const recoverMsMax = 300_000;
-/** The attempts at preparing a fault. The primary may change during one, as when the role returns to its preferred zone. */
+/**
+ * The attempts at preparing a fault. The primary may change during one, as when the role returns to its preferred zone.
+ */
 const armingsMax = 5;
 
 /** Waits until the cluster is healthy, and otherwise rejects with what is wrong. */
@@ -141,7 +143,9 @@ export class HostFaults implements CustomScenario {
     return { replicas, at, repair: async () => {}, evidence };
   }
 
-  /** Arming takes several round trips of ssh, so the last check of the cluster and the fault's start time come after it. */
+  /**
+   * Arming takes several round trips of ssh, so the last check of the cluster and the fault's start time come after it.
+   */
   private async strike(stage: Stage, choose: (primary: number) => readonly DrillNode[]): Promise<Struck> {
     const { hosts } = this;
     for (let attempt = 1; attempt <= armingsMax; attempt++) {

@@ -70,6 +70,9 @@ export const targetsOf = (name: HostScenarioName, nodes: readonly DrillNode[], r
     ...nodes.filter((node) => node.replica < replica),
   ]);
 
-/** The nodes that the scenario can take away together, if those leave no majority. Each node may be the primary in some round. */
+/**
+ * The nodes that the scenario can take away together, if those leave no majority. Each node may be the primary in some
+ * round.
+ */
 export const outageOf = (name: HostScenarioName, nodes: readonly DrillNode[]): readonly DrillNode[] | undefined =>
   nodes.map(({ replica }) => targetsOf(name, nodes, replica)).find(({ length }) => length > minorityOf(nodes.length));

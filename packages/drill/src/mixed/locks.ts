@@ -32,7 +32,10 @@ export class TenureRecord {
 }
 
 const names = ['left', 'right'];
-/** The lifetime of a lock without renewal. It is short, so that many failovers outlast it and an abandoned lock is soon free again. */
+/**
+ * The lifetime of a lock without renewal. It is short, so that many failovers outlast it and an abandoned lock is soon
+ * free again.
+ */
 const ttlMs = 2_500;
 /** How long a lock is held. The longest time makes its holder renew the lock. */
 const holdsMs = [20, 100, 3_500];

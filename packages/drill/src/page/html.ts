@@ -13,7 +13,9 @@ export class Html {
 
 export type Content = Html | string | number | null | readonly Content[];
 
-/** Longer texts are cut, because a problem may quote every node's status. The terminal and `--json` have the full text. */
+/**
+ * Longer texts are cut, because a problem may quote every node's status. The terminal and `--json` have the full text.
+ */
 const textCharactersMax = 4_000;
 
 function markupOf(content: Content): string {

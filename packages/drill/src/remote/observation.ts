@@ -42,7 +42,9 @@ const tickMs = 50;
 
 const noEvidence = `no view change, no node that was unhealthy or restarted, and no write gap of ${stallMsMin} ms`;
 
-/** The scenario `observe`: the fault comes from the operator or a command, and the drill infers it from what it sees. */
+/**
+ * The scenario `observe`: the fault comes from the operator or a command, and the drill infers it from what it sees.
+ */
 export class Observation {
   readonly name = 'observe';
   private readonly options: ObserveOptions;

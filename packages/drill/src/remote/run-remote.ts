@@ -18,7 +18,10 @@ export const remoteRateDefault = 500;
 export const acknowledgedAtRate = (rate: number | undefined): number =>
   Math.min(acknowledgedMinDefault, rate ?? acknowledgedMinDefault);
 
-/** Whether the drill has found wrong data. Other failures, such as a missed objective or a failed command, leave nothing in the tenant to inspect. */
+/**
+ * Whether the drill has found wrong data. Other failures, such as a missed objective or a failed command, leave nothing
+ * in the tenant to inspect.
+ */
 const hasBadData = ({ lost, duplicated, linearizable, diverged, kinds }: CheckedReport): boolean =>
   lost + duplicated + diverged > 0 || !linearizable || kinds.some(({ violations }) => violations > 0);
 

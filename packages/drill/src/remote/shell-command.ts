@@ -15,9 +15,9 @@ export interface ShellOptions {
 }
 
 /**
- * Runs an operator's command in the shell, and rejects unless it exits with 0. Its output goes to stderr, because stdout
- * is for the report. It has its own process group, so Ctrl-C cannot cut a repair short, and what it starts in the
- * background outlives the drill.
+ * Runs an operator's command in the shell, and rejects unless it exits with 0. Its output goes to stderr, because
+ * stdout is for the report. It has its own process group, so Ctrl-C cannot cut a repair short, and what it starts in
+ * the background outlives the drill.
  */
 export async function runShellCommand(command: string, options: ShellOptions): Promise<void> {
   const { name, variables, signal, timeoutMs = commandMsDefault } = options;

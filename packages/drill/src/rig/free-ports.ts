@@ -26,8 +26,8 @@ export const portsOf = (basePort: number, nodes: number): number[] =>
   [0, 10, 20].flatMap((offset) => Array.from({ length: nodes }, (_, i) => basePort + offset + i));
 
 /**
- * Returns a base port whose `portsOf` are free. The block stays reserved until this process ends, so that no other drill
- * or test takes the ports of a stopped node.
+ * Returns a base port whose `portsOf` are free. The block stays reserved until this process ends, so that no other
+ * drill or test takes the ports of a stopped node.
  */
 export async function freeBasePort(nodes = 3): Promise<number> {
   for (let attempt = 0; attempt < 200; attempt++) {

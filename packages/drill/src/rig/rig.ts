@@ -58,7 +58,10 @@ const volumeBytesPerByte = 8;
 /** Long enough for hundreds of TLS handshakes on a loaded machine. */
 const connectMsMax = 60_000;
 
-/** The attempts at a CLI command that cannot connect. On a loaded machine, every node can miss the CLI's short status timeout. */
+/**
+ * The attempts at a CLI command that cannot connect. On a loaded machine, every node can miss the CLI's short status
+ * timeout.
+ */
 const operateAttemptsMax = 10;
 
 type Parts = Pick<Rig, 'cluster' | 'partner' | 'network' | 'machines' | 'volumes' | 'bin' | 'from' | 'dataBytes'>;

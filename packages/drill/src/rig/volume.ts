@@ -4,13 +4,17 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { waitFor } from '../wait.ts';
 
-// `kill -9` loses nothing that a node has written, because the page cache outlives the process. A volume is a real file system in
-// an image file. The image holds only what the file system has sent to its device, so a copy of it is the disk after a power cut.
+// `kill -9` loses nothing that a node has written, because the page cache outlives the process. A volume is a real file
+// system in an image file. The image holds only what the file system has sent to its device, so a copy of it is the
+// disk after a power cut.
 
 export const fileSystems = ['ext4', 'xfs', 'btrfs'] as const;
 export type FileSystem = (typeof fileSystems)[number];
 
-/** Options for making and mounting each file system. They keep the image sparse, and postpone the periodic commit, which could hide a missing sync. */
+/**
+ * Options for making and mounting each file system. They keep the image sparse, and postpone the periodic commit, which
+ * could hide a missing sync.
+ */
 const settings: Readonly<Record<FileSystem, { readonly make: readonly string[]; readonly mount: string }>> = {
   ext4: { make: ['-E', 'lazy_journal_init=1'], mount: 'loop,commit=300,noinit_itable' },
   xfs: { make: [], mount: 'loop' },

@@ -51,7 +51,9 @@ const flooders = (4 * requestQueueMax) / sessionWindowMax;
 const burstsMin = 3;
 /** Bursts stop after this many once a request has been refused. That bounds the history, which is checked in memory. */
 const burstsMax = 8;
-/** A cluster may drain its queue as fast as one process fills it. Each burst without a refusal slows its syncs by this. */
+/**
+ * A cluster may drain its queue as fast as one process fills it. Each burst without a refusal slows its syncs by this.
+ */
 const syncDelayStepMs = 200;
 
 /** Returns the number of requests that the primary refused as overloaded. */

@@ -10,7 +10,10 @@ import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 const syncDelayMs = 500;
 /** The delay of each read, like that of a cache miss on a slow network volume. */
 const readDelayMs = 2;
-/** The least time that the disk stays slow. It covers several delayed syncs in a row, however quickly the clients make progress. */
+/**
+ * The least time that the disk stays slow. It covers several delayed syncs in a row, however quickly the clients make
+ * progress.
+ */
 const slowMsMin = 4 * syncDelayMs;
 
 export const slowDisk: RiggedInject = async (stage) => {
@@ -68,7 +71,10 @@ async function freshCheckpoint(stage: RiggedStage, dataDir: string): Promise<str
   return waitFor('a checkpoint', look, { timeoutMs: answerMsMax, ...stage });
 }
 
-/** How long to wait before corrupting a file. A node mistakes a change for its own if it has written to the file this recently. */
+/**
+ * How long to wait before corrupting a file. A node mistakes a change for its own if it has written to the file this
+ * recently.
+ */
 const settleMs = 1_500;
 
 /** Flips a bit in the log, a pack and a checkpoint. The node notices the last write, and scrubs all its files. */

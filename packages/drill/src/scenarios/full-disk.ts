@@ -3,21 +3,31 @@ import { answering, answerMsMax, awaitSign, demand, viewChanges } from '../evide
 import { sleepUntil } from '../faults.ts';
 import { caughtUp, type RiggedInject, type RiggedStage, scratchTable } from './rigged.ts';
 
-// First another program fills the primary's disk. Then the cluster's own data fills all disks, and deleting rows frees them.
+// First another program fills the primary's disk. Then the cluster's own data fills all disks, and deleting rows frees
+// them.
 
 const ballast = 'x'.repeat(250_000);
 /** Overwrites of one row between two looks at the node. */
 const ballastWrites = 4;
 
-/** The rows that fill the disks have a tenant of their own, because the load's watchers follow every change in the load's tenant. */
+/**
+ * The rows that fill the disks have a tenant of their own, because the load's watchers follow every change in the
+ * load's tenant.
+ */
 const tenantId = 1_000_001;
-/** Each volume is this much larger than the fullest data directory. The rows then take well over the space that stays free. */
+/**
+ * Each volume is this much larger than the fullest data directory. The rows then take well over the space that stays
+ * free.
+ */
 const addedBytes = 640 * 2 ** 20;
 /** Neighbouring rows are of different kinds, so deleting one kind changes nearly every leaf. */
 const kinds = { all: 4, deleted: 2 } as const;
 const rowsPerInsert = 400;
 const text = 'x'.repeat(2_000);
-/** The disks count as full after this many refusals in a row. A first refusal can end by itself, when a checkpoint has freed the log. */
+/**
+ * The disks count as full after this many refusals in a row. A first refusal can end by itself, when a checkpoint has
+ * freed the log.
+ */
 const refusalsInARow = 8;
 const patient = { timeoutMs: answerMsMax } as const;
 
@@ -30,7 +40,10 @@ const unlessFull = (write: Promise<unknown>): Promise<boolean> =>
     (error: unknown) => (isDiskFull(error) ? false : Promise.reject(error)),
   );
 
-/** Returns the evidence. The log allocates its files ahead, so a full disk matters only once large writes have used those up. */
+/**
+ * Returns the evidence. The log allocates its files ahead, so a full disk matters only once large writes have used
+ * those up.
+ */
 async function fillPrimary(stage: RiggedStage, primary: number): Promise<string> {
   const { cluster, machines } = stage.rig;
   const refused = machines.meter(primary, 'no-space');
@@ -96,7 +109,8 @@ export const fullDisk: RiggedInject = async (stage) => {
   const capacityBytes = addedBytes + Math.max(...(await answering(stage)).map((row) => row.diskUsedBytes ?? 0));
   for (const replica of replicas) machines.set(replica, { capacityBytes });
   const rows = await fillAll(stage, events);
-  // Free the space here and not in the repair. The round waits for the load's writes before it repairs, and full disks refuse those.
+  // Free the space here and not in the repair. The round waits for the load's writes before it repairs, and full disks
+  // refuse those.
   const deleted = await deleteScattered(events);
   const grows = async () => (await unlessFull(events.upsert({ id: -1, kind: -1, text }, patient))) || undefined;
   await awaitSign(stage, 'inserts to resume after the deletes', grows);

@@ -51,7 +51,10 @@ export async function scratchTable({ rig, tenantId }: RiggedStage): Promise<Tabl
   return tenant.table('scratch');
 }
 
-/** Repeats `action` in the background. Returns a function that stops it after at least `timesMin` runs, and resolves with their number. */
+/**
+ * Repeats `action` in the background. Returns a function that stops it after at least `timesMin` runs, and resolves
+ * with their number.
+ */
 export function repeat(rig: Rig, timesMin: number, action: (time: number) => Promise<void>): () => Promise<number> {
   let isWanted = true;
   const loop = async (): Promise<number> => {

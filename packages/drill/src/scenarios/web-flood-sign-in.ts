@@ -16,7 +16,10 @@ export interface SignIn {
   readonly tables: Readonly<Record<string, TableDefinition>>;
 }
 
-/** The sign-in of the build that `bin` belongs to. Null if better-auth, an optional dependency, is not installed beside it. */
+/**
+ * The sign-in of the build that `bin` belongs to. Null if better-auth, an optional dependency, is not installed beside
+ * it.
+ */
 export async function signInOf(bin: string): Promise<SignIn | null> {
   const [, root] = binInBuild.exec(pathToFileURL(realpathSync(bin)).href) ?? [];
   if (root === undefined) return null;

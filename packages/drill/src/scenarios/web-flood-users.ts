@@ -73,7 +73,10 @@ export class Users {
     });
   }
 
-  /** Sends a user's request, and returns whether it succeeded. Orders have no idempotency key, so one that is resent after a node has applied it fails as a duplicate. */
+  /**
+   * Sends a user's request, and returns whether it succeeded. Orders have no idempotency key, so one that is resent
+   * after a node has applied it fails as a duplicate.
+   */
   private async succeeds(replica: number, sent: Sent, id: number | string): Promise<boolean> {
     const startMs = performance.now();
     const wasRestarting = this.restarting === replica;

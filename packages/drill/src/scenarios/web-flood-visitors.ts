@@ -65,7 +65,10 @@ const createVisits = (): Record<string, Visit> => ({
 });
 
 const signInLine = 'POST /api/auth/sign-in/email';
-/** The oversized sign-in requests that are sent at once. If they were parsed, they would take most of the memory of the routes' process. */
+/**
+ * The oversized sign-in requests that are sent at once. If they were parsed, they would take most of the memory of the
+ * routes' process.
+ */
 const signInsAtOnce = 4;
 /** Only Linux has further loopback addresses by default. */
 const hasAddresses = process.platform === 'linux';

@@ -9,10 +9,11 @@ import type * as Stream from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { confineNetwork } from './confine-network.ts';
 
-// Forces the repeats that "at least once" allows. When a primary fails, an attempt of a started action ends wherever it is, and another
-// process begins the next attempt under the same `runId`. The worst moments are those just before the action records its progress: before
-// a mutation, and before its success is committed. The preload ends an attempt at each of them. It sits in the pipe between a node and
-// its process of actions, whose messages are in the node's `actions/protocol`.
+// Forces the repeats that "at least once" allows. When a primary fails, an attempt of a started action ends wherever it
+// is, and another process begins the next attempt under the same `runId`. The worst moments are those just before the
+// action records its progress: before a mutation, and before its success is committed. The preload ends an attempt at
+// each of them. It sits in the pipe between a node and its process of actions, whose messages are in the node's
+// `actions/protocol`.
 //
 // The source text of each function here is written to a file, so it must refer to nothing but its arguments.
 
@@ -150,7 +151,8 @@ function interpose(pipe: Stream.Duplex, { spawn, Duplex, Channel, route }: Parts
   const env = { ...process.env };
   const startSecond = (): Send => {
     const [, main = '', , memoryBytes = ''] = process.argv;
-    // The second process ends by itself once this one has gone. If it crashes, this one exits too, so that the node sees a crash.
+    // The second process ends by itself once this one has gone. If it crashes, this one exits too, so that the node
+    // sees a crash.
     const args = [...process.execArgv, main, String(process.pid), memoryBytes, 'repeats'];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 1, 2, 'pipe', 4], detached: true });
     child.on('error', () => process.exit(1)).on('exit', (code) => process.exit(code ?? 1));
@@ -169,7 +171,8 @@ function interpose(pipe: Stream.Duplex, { spawn, Duplex, Channel, route }: Parts
     if (message.type === 'load') load = message;
     fromNode(message);
   });
-  // The two ends of a pipe within this process. A channel reuses the memory of a finished write, so the bytes are copied.
+  // The two ends of a pipe within this process. A channel reuses the memory of a finished write, so the bytes are
+  // copied.
   const writingTo = (other: () => Stream.Duplex): Stream.Duplex =>
     new Duplex({
       read() {},
@@ -200,10 +203,14 @@ function replacePipe(net: typeof Net, publish: () => void, replace: (pipe: Strea
   use(new Proxy(Socket, { construct }));
 }
 
-/** Notes the HTTP requests with which started actions may change something. Queries and bodies stay out, as they can hold secrets. */
+/**
+ * Notes the HTTP requests with which started actions may change something. Queries and bodies stay out, as they can
+ * hold secrets.
+ */
 function noteRequests(hooks: typeof AsyncHooks, diagnostics: typeof Diagnostics, log: RunLog): void {
   const running = new hooks.AsyncLocalStorage<Job>();
-  // Right before it calls a handler, the process stores the run under this key of a function, for `kimberlite/better-auth`.
+  // Right before it calls a handler, the process stores the run under this key of a function, for
+  // `kimberlite/better-auth`.
   const runMark = Symbol.for('kimberlite.run');
   Reflect.defineProperty(Function.prototype, runMark, {
     set(this: object, value: () => { job: Job }) {
@@ -241,7 +248,10 @@ function noteRequests(hooks: typeof AsyncHooks, diagnostics: typeof Diagnostics,
 const channelModule = (): string =>
   fileURLToPath(new URL('../../../cli/dist/bundle/action-channel.cjs', import.meta.url));
 
-/** The text of a CommonJS module for `node --require`. Without a `directory` for the files of runs, it forces no repeats. */
+/**
+ * The text of a CommonJS module for `node --require`. Without a `directory` for the files of runs, it forces no
+ * repeats.
+ */
 export const applicationPreload = (hosts: readonly string[], directory: string | null): string => `
 (${confineNetwork})(require('node:net'), ${JSON.stringify(hosts)});
 const directory = ${JSON.stringify(directory)};

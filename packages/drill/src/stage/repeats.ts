@@ -34,7 +34,9 @@ export const forcedRepeats = (runs: Runs): ForcedRepeat[] =>
 
 type Sent = Extract<RunEvent, { type: 'sent' }>;
 
-/** The first request that an earlier attempt has also sent, unless they share a key. A run may send several to one URL. */
+/**
+ * The first request that an earlier attempt has also sent, unless they share a key. A run may send several to one URL.
+ */
 function unguardedRequest(run: readonly RunEvent[]): Sent | undefined {
   const byRequest = new Map<
     string,
@@ -52,7 +54,10 @@ function unguardedRequest(run: readonly RunEvent[]): Sent | undefined {
   return undefined;
 }
 
-/** Describes each action whose repeat resent a request without the same idempotency key. That does not fail the drill, because the key may be in the body, or the request may be harmless. */
+/**
+ * Describes each action whose repeat resent a request without the same idempotency key. That does not fail the drill,
+ * because the key may be in the body, or the request may be harmless.
+ */
 export function leadsOf(runs: Runs): string[] {
   const byAction = new Map<string, { readonly sent: Sent; readonly count: number }>();
   for (const sent of runs.flatMap((run) => unguardedRequest(run) ?? []))

@@ -4,11 +4,16 @@ import { askWhole } from '@kimberlite/tooling';
 import { type ActionRow, type TimerRow, WorkLedger } from './work-ledger.ts';
 
 const pollMs = 300;
-/** A pause lasts this many times as long as the last reading, up to a limit, so that large tables do not become the load. */
+/**
+ * A pause lasts this many times as long as the last reading, up to a limit, so that large tables do not become the
+ * load.
+ */
 const rest = { factor: 4, msMax: 5000 } as const;
 /** Work that is due this soon after the users have stopped must finish too. */
 const soonUs = 5_000_000;
-/** The wait ends once no work has ended for this long. It covers a lost lease and five retries with the default backoff. */
+/**
+ * The wait ends once no work has ended for this long. It covers a lost lease and five retries with the default backoff.
+ */
 const stuckMsDefault = 60_000;
 /** How long the drill also waits for the work that follows from that work. Such a chain may never end. */
 const chainsMsMax = 20_000;

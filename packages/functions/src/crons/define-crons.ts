@@ -56,7 +56,8 @@ function callOf(functions: Functions, job: AnyJob): DeclaredCall {
 }
 
 /**
- * Declares a module's cron jobs. Export the result as `crons`; `migrate`, `dev` and `deploy` then keep one timer for each job.
+ * Declares a module's cron jobs. Export the result as `crons`; `migrate`, `dev` and `deploy` then keep one timer for
+ * each job.
  * @throws `TypeError` for an invalid name, schedule, mutation or input.
  * @example
  * export const crons = defineCrons(app, { nightly: { cron: '0 3 * * *', mutation: 'purge', input: { days: 30 } } });

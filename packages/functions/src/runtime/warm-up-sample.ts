@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { mutation, query } from '../define-functions.ts';
 import type { Functions } from '../definition.ts';
 
-// The application that a warm-up runs: lists of tasks. It uses the common methods of a table, and its tables stay small.
+// The application that a warm-up runs: lists of tasks. It uses the common methods of a table, and its tables stay
+// small.
 
 type SampleCall = readonly [name: string, input: object];
 

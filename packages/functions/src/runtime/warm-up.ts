@@ -21,9 +21,9 @@ import { FunctionRunner, type FunctionRunnerOptions } from './runner/runner.ts';
 import { sampleCalls, sampleFunctions, sampleQuery, sampleSetUp } from './warm-up-sample.ts';
 import { withFunctions } from './with-functions.ts';
 
-// A backup stores the rows that mutations have changed, but runs no mutation. After a failover, it would interpret and compile all the
-// code between a handler and the pages under full load. A warm-up runs that code beforehand, with a sample application on a state of
-// its own. It uses neither the node's module nor its data.
+// A backup stores the rows that mutations have changed, but runs no mutation. After a failover, it would interpret and
+// compile all the code between a handler and the pages under full load. A warm-up runs that code beforehand, with a
+// sample application on a state of its own. It uses neither the node's module nor its data.
 
 export interface WarmUpOptions extends Pick<FunctionRunnerOptions, 'hasher' | 'observe'> {
   readonly nowMs: () => number;

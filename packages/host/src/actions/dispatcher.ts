@@ -21,8 +21,8 @@ export interface DispatcherOptions<State> extends Omit<RotationOptions<State>, '
 }
 
 /**
- * Leases ready actions for a primary, runs them and records their ends. It has one proposal in flight, and learns the outcome of
- * each step from the committed state. All times are log time.
+ * Leases ready actions for a primary, runs them and records their ends. It has one proposal in flight, and learns the
+ * outcome of each step from the committed state. All times are log time.
  */
 export class Dispatcher<State> {
   private readonly options: DispatcherOptions<State>;
@@ -54,7 +54,10 @@ export class Dispatcher<State> {
     return this.rotation.dueUs;
   }
 
-  /** The time from which the ready runs of an action count as overdue. Only the primary knows what an action's limits allow. */
+  /**
+   * The time from which the ready runs of an action count as overdue. Only the primary knows what an action's limits
+   * allow.
+   */
   allowedUs(name: string): number {
     if (this.options.port.limits?.(name) === undefined) return -Infinity;
     return this.isActive ? this.rotation.allowedUs(name) : Infinity;
@@ -95,7 +98,10 @@ export class Dispatcher<State> {
     this.pollAtUs = this.restUntilUs = 0;
   }
 
-  /** Replaces `tick` while the primary cannot commit. Another primary may take over an expired lease, so its attempt is aborted. */
+  /**
+   * Replaces `tick` while the primary cannot commit. Another primary may take over an expired lease, so its attempt is
+   * aborted.
+   */
   tickStalled(nowUs: number): void {
     for (const lease of this.leases.all) {
       if (lease.abort !== null && lease.end === null && lease.expiresAt <= nowUs) this.drop(lease);
@@ -117,7 +123,10 @@ export class Dispatcher<State> {
     if (this.inFlight !== null || this.leases.all.size > 0 || this.rotation.hasBacklog) options.tickWithin(pollMs);
   }
 
-  /** An unreadable row counts as gone. The lease is then dropped and expires, so that one segment cannot stop all tenants. */
+  /**
+   * An unreadable row counts as gone. The lease is then dropped and expires, so that one segment cannot stop all
+   * tenants.
+   */
   private find(state: State, { tenantId, runId }: Lease): StartedAction | undefined {
     return unlessLost(() => this.options.queue.find(state, tenantId, runId), undefined);
   }
@@ -151,7 +160,8 @@ export class Dispatcher<State> {
     for (const lease of this.leases.all) {
       if (proposal.space === 0) break;
       const hasStep = lease.end !== null || lease.expiresAt <= extendBeforeUs;
-      // Check the leases of a held tenant even before they are due. It may have moved away, and its attempts must then stop at once.
+      // Check the leases of a held tenant even before they are due. It may have moved away, and its attempts must then
+      // stop at once.
       if (!hasStep && this.options.queue.heldUntil(state, lease.tenantId) <= nowUs) continue;
       const action = this.find(state, lease);
       if (action?.row.holder !== lease.holder) this.drop(lease);

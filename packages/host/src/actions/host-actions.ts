@@ -21,7 +21,10 @@ export function overdueUs<State>(
   return nowUs - oldestUs;
 }
 
-/** Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any replica. */
+/**
+ * Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any
+ * replica.
+ */
 export class HostActions<State> {
   private readonly ports: Ports;
   private readonly replica: HostContext<State>['replica'];
@@ -60,7 +63,10 @@ export class HostActions<State> {
     return replica === undefined || whyNotServing(replica) === 'unavailable' ? 0 : (this.dispatcher?.unfinished ?? 0);
   }
 
-  /** For a clock that skips time. Returns the earlier of `otherUs` and the next paced attempt's time, and begins one that is due. */
+  /**
+   * For a clock that skips time. Returns the earlier of `otherUs` and the next paced attempt's time, and begins one
+   * that is due.
+   */
   checkDue(nowUs: number, otherUs: number | null): number | null {
     const dueUs = this.dispatcher?.dueUs ?? Infinity;
     if (dueUs <= nowUs) this.timerFired();

@@ -1,18 +1,22 @@
-// A started action holds a slot on the primary until it ends, so one that hangs on a slow service could take them all. A tenant, and each of its actions, therefore gets another slot only while a proportion of them stays free.
+// A started action holds a slot on the primary until it ends, so one that hangs on a slow service could take them all.
+// A tenant, and each of its actions, therefore gets another slot only while a proportion of them stays free.
 //
 // For example, of 300 slots one action alone takes about 200, and all actions of one tenant about 240.
 
 import { fitsShare, Share } from '@kimberlite/base/internal';
 import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/wire';
 
-/** Steps, and characters of input, in one op. Each step rewrites its row, so they bound how long the op blocks the event loop. */
+/**
+ * Steps, and characters of input, in one op. Each step rewrites its row, so they bound how long the op blocks the event
+ * loop.
+ */
 const stepsPerOpMax = 128;
 const inputPerOpMax = 1_048_576;
 /** Characters of input in one tenant's running actions, which are rewritten with each extension of their leases. */
 const inputPerTenantMax = 16_777_216;
 /**
- * A tenant, or one of its actions, gets a slot only while it has fewer than this many for each free one. Alone, it thus takes four
- * fifths or two thirds of the slots, and attempts that hang leave some for others.
+ * A tenant, or one of its actions, gets a slot only while it has fewer than this many for each free one. Alone, it thus
+ * takes four fifths or two thirds of the slots, and attempts that hang leave some for others.
  */
 const slotsPerFree = { tenant: 4, action: 2 } as const;
 

@@ -32,7 +32,10 @@ interface DispatchPass<State> {
 /** Chooses the ready actions to lease: in rotation between tenants, and between the actions of each. */
 export class Rotation<State> {
   private readonly options: RotationOptions<State>;
-  /** The round-robin queue: one lane for each tenant, and one for each throttle that is due. A lane is paused when none of its actions can begin. */
+  /**
+   * The round-robin queue: one lane for each tenant, and one for each throttle that is due. A lane is paused when none
+   * of its actions can begin.
+   */
   private readonly backlogs = new FairQueue<Backlog['work'], Backlog['account']>(() => ({
     lastName: '',
     hasWarned: false,
@@ -155,7 +158,8 @@ export class Rotation<State> {
     const { queue, leases, nonce } = this.options;
     if (!leases.admits(tenantId, name, round.free)) return false;
     for (let runId = runs.next().value; runId !== undefined; runId = runs.next().value) {
-      // Skip a run that this primary already holds a lease for. It can still look ready if that lease is only proposed, or if its attempt has outlasted the lease.
+      // Skip a run that this primary already holds a lease for. It can still look ready if that lease is only proposed,
+      // or if its attempt has outlasted the lease.
       const action = leases.has(tenantId, runId) ? undefined : queue.find(round.state, tenantId, runId);
       if (action === undefined) continue;
       round.proposal.add(leases.add(action, `${nonce}:${++this.holders}`));

@@ -8,7 +8,10 @@
 import type { ActionPort } from '../context/action-port.ts';
 import type { Leases } from './leases.ts';
 
-/** How far an action may catch up after falling behind its rate. Without catching up, it could begin only one attempt in each op. */
+/**
+ * How far an action may catch up after falling behind its rate. Without catching up, it could begin only one attempt in
+ * each op.
+ */
 const catchUpUsMax = 100_000;
 
 /** Holds one action to its `concurrency` and `perSecond`. It reads them each time, because a reload may change them. */
@@ -46,7 +49,10 @@ export class Throttle {
     this.tenants.add(tenantId);
   }
 
-  /** Gives the first tenant its turn, if one is due. `lease` returns whether it was used, and the tenant then queues again. */
+  /**
+   * Gives the first tenant its turn, if one is due. `lease` returns whether it was used, and the tenant then queues
+   * again.
+   */
   turn(nowUs: number, lease: (tenantId: number) => boolean): boolean {
     const { dueUs, tenants } = this;
     const [tenantId] = tenants;

@@ -11,7 +11,9 @@ const lagUs = { from: 3_000_000, until: 1_000_000 } as const;
 /** A voter that has answered no heartbeat for this long counts as down. */
 const silenceUs = 3_000_000;
 
-/** Follows the voters through their answers to heartbeats, and gives the replica the limit that `PacePolicy` chooses. */
+/**
+ * Follows the voters through their answers to heartbeats, and gives the replica the limit that `PacePolicy` chooses.
+ */
 export class CatchUpPacer {
   /** The sizes and times of applied ops. A backup records them too, because it may become the primary. */
   private readonly growth = new LogGrowth();

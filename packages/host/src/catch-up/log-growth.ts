@@ -1,4 +1,7 @@
-/** The most samples that are kept, which span 17 minutes at the monitors' interval. Beyond that, the older ones are thinned out. */
+/**
+ * The most samples that are kept, which span 17 minutes at the monitors' interval. Beyond that, the older ones are
+ * thinned out.
+ */
 const samplesMax = 4096;
 
 interface Sample {
@@ -9,8 +12,8 @@ interface Sample {
 }
 
 /**
- * Remembers when this replica applied its ops, and how large they were. A peer reports its progress as an op, which alone says
- * little: an op holds one small request or a mebibyte of them, depending on the load.
+ * Remembers when this replica applied its ops, and how large they were. A peer reports its progress as an op, which
+ * alone says little: an op holds one small request or a mebibyte of them, depending on the load.
  */
 export class LogGrowth {
   private samples: Sample[] = [];

@@ -36,7 +36,9 @@ class Progress {
     this.points = [...(kept[0]?.bytes === bytes ? [] : kept), { atUs, bytes }];
   }
 
-  /** Bytes per second over the last `spanUs`, or over all points if they span less. Null until they span `measureUs`. */
+  /**
+   * Bytes per second over the last `spanUs`, or over all points if they span less. Null until they span `measureUs`.
+   */
   rate(spanUs = windowUs): number | null {
     const to = this.points.at(-1);
     const from = to && (this.points.findLast(({ atUs }) => to.atUs - atUs >= spanUs) ?? this.points[0]);

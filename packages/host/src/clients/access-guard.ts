@@ -50,7 +50,11 @@ const unchecked: CallDenial = {
   message: "this node cannot read the tenant's revocations now; try again shortly",
 };
 
-/** The identity to which a client's session belongs. It stays the same when the token is refreshed. Tokens without a subject are distinguished by what they allow. A tenant that the node has mapped from a provider's claims is left out: the client must know when its identity changes, and it cannot read the mapping. */
+/**
+ * The identity to which a client's session belongs. It stays the same when the token is refreshed. Tokens without a
+ * subject are distinguished by what they allow. A tenant that the node has mapped from a provider's claims is left out:
+ * the client must know when its identity changes, and it cannot read the mapping.
+ */
 const identityOf = ({ caller: { issuer, subject, tenantId, role, tables }, isMapped }: Credentials): string =>
   JSON.stringify([issuer, isMapped ? null : tenantId, subject ?? [role, tables?.toSorted()]]);
 
@@ -64,7 +68,10 @@ export class AccessGuard<State> {
   private readonly callers = new YoungMap<ConnectionId, Caller>();
   private readonly unverified = new YoungMap<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
-  /** For each unanswered request whose calls have their own tokens, the holders of those tokens. The keys are the connection, the request number and the index of the call. */
+  /**
+   * For each unanswered request whose calls have their own tokens, the holders of those tokens. The keys are the
+   * connection, the request number and the index of the call.
+   */
   private readonly awaiting = new Map<ConnectionId, Map<number, ReadonlyMap<number, Caller>>>();
   readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
@@ -86,7 +93,8 @@ export class AccessGuard<State> {
 
   /** Call it before the connection's first frame. */
   authenticated(connection: ConnectionId, credentials: Credentials): void {
-    // Earlier releases ignore an unverified token without a grant, and its client must keep its session through an upgrade.
+    // Earlier releases ignore an unverified token without a grant, and its client must keep its session through an
+    // upgrade.
     if (credentials.isVerified || credentials.isMapped !== true)
       this.identities.set(connection, identityOf(credentials));
     this.setCaller(connection, credentials);
@@ -112,7 +120,10 @@ export class AccessGuard<State> {
     return this.callers.get(connection);
   }
 
-  /** The holder of the connection's token, as functions see it. A node without authentication believes the token's subject. */
+  /**
+   * The holder of the connection's token, as functions see it. A node without authentication believes the token's
+   * subject.
+   */
   holderOf(connection: ConnectionId): Caller | undefined {
     return this.callers.get(connection) ?? this.unverified.get(connection);
   }
@@ -150,7 +161,9 @@ export class AccessGuard<State> {
     return null;
   }
 
-  /** Why a visitor, or the holder of a call's own token, may not make it. A null `call` stands for any other operation. */
+  /**
+   * Why a visitor, or the holder of a call's own token, may not make it. A null `call` stands for any other operation.
+   */
   authorizeCall(caller: Caller, call: FunctionCall | null): CallDenial | null {
     if (call === null || (caller.isVisitor === true && this.options.isPublic?.(call.tenantId, call.name) !== true)) {
       // Not logged, because anyone can cause it.
@@ -169,7 +182,8 @@ export class AccessGuard<State> {
 
   /** Remembers whose calls a request holds, because a server may show each user the error of its call. */
   expectReply(connection: ConnectionId, { number, floor, caller, callers }: ClientRequest): void {
-    // A connection with only the role `call` sees no more than any of its callers would, so its replies need no filtering per caller.
+    // A connection with only the role `call` sees no more than any of its callers would, so its replies need no
+    // filtering per caller.
     if (callers === undefined || (caller?.role === 'call' && caller.internalRole === undefined)) return;
     const requests = this.awaiting.get(connection) ?? new Map<number, ReadonlyMap<number, Caller>>();
     this.awaiting.set(connection, requests.set(number, callers));
@@ -226,8 +240,8 @@ export class AccessGuard<State> {
   }
 
   /**
-   * Logs a denial if the token is revoked. Null while the replica has no state, and so no data to serve. Sign-outs also end
-   * unverified tokens, so that an application behaves the same in development.
+   * Logs a denial if the token is revoked. Null while the replica has no state, and so no data to serve. Sign-outs also
+   * end unverified tokens, so that an application behaves the same in development.
    * @internal
    */
   revocationOf(caller: Caller, isVerified: boolean, isLogged = true): CallDenial | null {

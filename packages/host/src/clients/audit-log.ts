@@ -1,7 +1,8 @@
 import { type Caller, callerFields } from '@kimberlite/base';
 import type { Ports } from '../context/ports.ts';
 
-// The most denials that are logged per caller and second, so that one caller can neither flood the log nor hide another's entries.
+// The most denials that are logged per caller and second, so that one caller can neither flood the log nor hide
+// another's entries.
 const denialsMax = 20;
 /** The most commands that are logged per caller and second. An admin of all tenants has no limit. */
 const commandsMax = 200;

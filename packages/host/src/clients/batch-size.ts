@@ -8,7 +8,10 @@ const countedMax = 64;
 /** Each query of a batch is two JSON strings. */
 const quotesPerQuery = 4;
 
-/** The queries of a `_batch` beyond its first, or 0 for any other body. Only the sandbox parses the input, because that can take long. */
+/**
+ * The queries of a `_batch` beyond its first, or 0 for any other body. Only the sandbox parses the input, because that
+ * can take long.
+ */
 export function furtherQueries(body: Uint8Array): number {
   const call = body.lastIndexOf(underscore, nameOffsetMax) < 0 ? null : readQueryCall(body);
   if (call?.name !== '_batch') return 0;

@@ -2,8 +2,8 @@ import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import type { Refusal } from '@kimberlite/vsr';
 import { type ClientMessage, type FunctionCall, hasCallToken, readQueryCall } from '@kimberlite/wire';
 
-// A call may carry a token of its own. Checking a signature is asynchronous, so the host hands the tokens to the node between two
-// steps of a frame.
+// A call may carry a token of its own. Checking a signature is asynchronous, so the host hands the tokens to the node
+// between two steps of a frame.
 
 /** Why one call is not admitted. */
 export interface CallDenial extends Pick<Refusal, 'code'> {
@@ -42,8 +42,8 @@ const commonMessages = {
 } as const;
 
 /**
- * The callers by the index of their calls, or else the calls that are denied with the first denial's code. The client sends the
- * others again, so a request takes at most one round for each code.
+ * The callers by the index of their calls, or else the calls that are denied with the first denial's code. The client
+ * sends the others again, so a request takes at most one round for each code.
  */
 export function gatherVerdicts(
   verdicts: readonly (TokenVerdict | null)[],

@@ -69,7 +69,10 @@ export interface ClientIntakeOptions<State> extends HostContext<State> {
   readonly statusRow: () => StatusRow;
 }
 
-/** Receives and admits client messages. The requests of one event-loop iteration become one event, and so do its queries. */
+/**
+ * Receives and admits client messages. The requests of one event-loop iteration become one event, and so do its
+ * queries.
+ */
 export class ClientIntake<State> {
   readonly watches: Watches<State>;
   readonly checks: MessageChecks<State>;
@@ -82,7 +85,8 @@ export class ClientIntake<State> {
   private readonly connections: Connections;
   private readonly effects: AppliedEffectsOptions;
   private readonly longQueries = new LongQueries({
-    // The keep-alive is a `view` message, because every release of the client accepts a repeated view and counts it as a reply.
+    // The keep-alive is a `view` message, because every release of the client accepts a repeated view and counts it as
+    // a reply.
     keepAlive: (client) => {
       const connection = this.connections.connectionOf(client);
       if (connection !== undefined) this.responses.send(connection, { type: 'view', ...this.responses.currentView() });
@@ -92,7 +96,10 @@ export class ClientIntake<State> {
   });
   private arrived: Arrival[] = [];
   private queries: ClientQuery[] = [];
-  /** The status row, cached until the next flush. Building it costs more than a write, and all clients ask for it at once when the node is slow. */
+  /**
+   * The status row, cached until the next flush. Building it costs more than a write, and all clients ask for it at
+   * once when the node is slow.
+   */
   private statusRow: StatusRow | null = null;
 
   constructor(options: ClientIntakeOptions<State>) {
@@ -250,7 +257,8 @@ export class ClientIntake<State> {
         continue;
       }
       if (check === undefined || !covers(check, calls)) {
-        // Do not check a visitor's later tokens ahead of time: those messages have not yet counted against its rate limit.
+        // Do not check a visitor's later tokens ahead of time: those messages have not yet counted against its rate
+        // limit.
         const ahead = this.access.callerOf(connection)?.isVisitor === true ? 0 : queriesAheadMax;
         yield (check = tokenCheckOf(calls, messages.slice(next, next + ahead)));
         if (!this.connections.isOpen(connection)) return;
@@ -430,7 +438,8 @@ export class ClientIntake<State> {
       this.intake.post({ type: 'client-queries', queries });
     }
     this.longQueries.postCancelled();
-    // Close revoked connections before anything is sent, so that a token never sees data that committed after its revocation.
+    // Close revoked connections before anything is sent, so that a token never sees data that committed after its
+    // revocation.
     if (this.access.hasUncheckedRevocations) this.endNewlyRevoked();
     this.watches.runSlice();
     this.responses.flush();

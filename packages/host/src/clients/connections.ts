@@ -17,7 +17,10 @@ interface Connection {
   outcomes: Map<RequestNumber, SessionNumber> | null;
 }
 
-/** The default limit on a client's unread query results: a quarter of the default `clientQueueBytes`, at which a node disconnects the client. */
+/**
+ * The default limit on a client's unread query results: a quarter of the default `clientQueueBytes`, at which a node
+ * disconnects the client.
+ */
 const answerBytesMaxDefault = 16_777_216;
 
 /**

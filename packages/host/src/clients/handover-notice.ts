@@ -4,12 +4,16 @@ import type { ConnectionId } from '../context/ports.ts';
 import type { Connections } from './connections.ts';
 import type { Responses } from './responses.ts';
 
-/** The most clients that are notified. With more, the next primary would still be busy with their handshakes when its view starts. */
+/**
+ * The most clients that are notified. With more, the next primary would still be busy with their handshakes when its
+ * view starts.
+ */
 export const notifiedClientsMax = 64;
 
 /**
- * Names the next primary to the clients that wrote last, so that their handshakes with it happen while writes continue. A client
- * reports that it has connected by asking for the status. The notice is only a hint: no request moves before the view changes.
+ * Names the next primary to the clients that wrote last, so that their handshakes with it happen while writes continue.
+ * A client reports that it has connected by asking for the status. The notice is only a hint: no request moves before
+ * the view changes.
  */
 export class HandoverNotice<State> {
   private readonly connections: Connections;

@@ -84,13 +84,18 @@ export class MessageChecks<State> {
     );
   }
 
-  /** Returns the message's calls if any has a token of its own, and otherwise null. Call it after `refusal`. A message with such calls must also pass `callersOf`. */
+  /**
+   * Returns the message's calls if any has a token of its own, and otherwise null. Call it after `refusal`. A message
+   * with such calls must also pass `callersOf`.
+   */
   callsWithTokens(message: ClientMessage): readonly (FunctionCall | null)[] | null {
     const calls = this.options.host.stateMachine.access?.calls;
     return calls?.hasTokens(message) === true ? calls.of(message) : null;
   }
 
-  /** Admits calls by their own tokens. Each then counts towards the rate of its subject, in place of the connection's. */
+  /**
+   * Admits calls by their own tokens. Each then counts towards the rate of its subject, in place of the connection's.
+   */
   callersOf(
     connection: ConnectionId,
     message: ClientMessage,
@@ -105,7 +110,8 @@ export class MessageChecks<State> {
     // user over its limit would use up the rate that all share.
     const own = this.options.access.callerOf(connection);
     if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, holders.filter(Boolean).length);
-    // Refuse early if the replica is not serving. It would refuse the request anyway, and the checks below need the protocol version in force, which it may not know yet.
+    // Refuse early if the replica is not serving. It would refuse the request anyway, and the checks below need the
+    // protocol version in force, which it may not know yet.
     if (message.type === 'request' && this.options.replica()?.intake.serving !== true)
       return err({ reason: 'recovering', retryAfterMs: 5 });
     const callers = gatherVerdicts(
@@ -119,7 +125,10 @@ export class MessageChecks<State> {
     return callers.ok ? callers : err(denied(callers.error));
   }
 
-  /** Decides on one call that has its own token. A caller over its rate gets an error instead of a pause, which would hold up all users of the connection. */
+  /**
+   * Decides on one call that has its own token. A caller over its rate gets an error instead of a pause, which would
+   * hold up all users of the connection.
+   */
   private verdictOn(message: ClientMessage, call: FunctionCall, verdict: TokenVerdict): TokenVerdict {
     const replica = this.options.replica();
     if (replica === undefined) return unchecked;
@@ -165,7 +174,8 @@ export class MessageChecks<State> {
   private visitorDenial(visitor: Caller, message: ClientMessage): RefusalCause | null {
     const { access, host } = this.options;
     const verdicts = (host.stateMachine.access?.calls?.of(message) ?? [null]).map((call) => {
-      // A call with its own token is authorized by that token later. Here, check only that its tenant is open to visitors.
+      // A call with its own token is authorized by that token later. Here, check only that its tenant is open to
+      // visitors.
       const asked = call?.token === undefined ? call : { tenantId: call.tenantId, name: null, input: '' };
       const denial = access.authorizeCall(visitor, asked);
       return denial === null ? ok(visitor) : err(denial);
@@ -174,7 +184,10 @@ export class MessageChecks<State> {
     return gathered.ok ? null : denied(gathered.error);
   }
 
-  /** Call it with each admitted query and watch, so that every query of a batch counts as a call. `holder` has the call's own token. */
+  /**
+   * Call it with each admitted query and watch, so that every query of a batch counts as a call. `holder` has the
+   * call's own token.
+   */
   countBatch(connection: ConnectionId, body: Uint8Array, holder?: Caller): void {
     const own = this.options.access.callerOf(connection);
     const further = own === undefined ? 0 : furtherQueries(body);
@@ -182,7 +195,9 @@ export class MessageChecks<State> {
     this.rates.charge(holder === undefined || readQueryCall(body)?.token === '' ? own : holder, further);
   }
 
-  /** Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again. */
+  /**
+   * Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again.
+   */
   replied(connection: ConnectionId, body: Uint8Array): void {
     const caller = this.options.access.callerOf(connection);
     const notRun = caller !== undefined && isLimited(this.limits(), caller) ? countNotRun(body) : 0;
@@ -214,7 +229,8 @@ export class MessageChecks<State> {
     const { body, checksum, number } = request;
     const denial = access.screen(connection, body);
     if (denial !== null) return { reason: 'denied', retryAfterMs: 0, message: denial };
-    // Ask for a retry instead of rejecting the request: the client may have learned of an upgrade that this replica has yet to apply.
+    // Ask for a retry instead of rejecting the request: the client may have learned of an upgrade that this replica has
+    // yet to apply.
     if (this.premature.includes(body, replica))
       return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
     if (number === 0) return null;
@@ -233,7 +249,10 @@ export class MessageChecks<State> {
     return null;
   }
 
-  /** Why a new watch is refused, or null. Every watch counts towards the caller's rate, but only a live query in a set is refused for exceeding it, because released clients would not send the others again. */
+  /**
+   * Why a new watch is refused, or null. Every watch counts towards the caller's rate, but only a live query in a set
+   * is refused for exceeding it, because released clients would not send the others again.
+   */
   private watchRefusal({ body, set }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
     if (body.length > requestBodyBytesMax) {
       return invalid(
@@ -257,7 +276,8 @@ export class MessageChecks<State> {
   }
 
   private denial(connection: ConnectionId, message: ClientMessage, caller: Caller | undefined): RefusalCause | null {
-    // Check that the module is ready before checking permissions, because only the module tells which functions are public.
+    // Check that the module is ready before checking permissions, because only the module tells which functions are
+    // public.
     const { callsProblem, stateMachine } = this.options.host;
     const problem = callsProblem?.() ?? null;
     if (problem !== null && stateMachine.access?.calls?.of(message).some(Boolean) === true)

@@ -9,7 +9,9 @@ export const upgradeWaitUs = 10_000_000;
 /** Logged when that wait starts. */
 export const upgradeWaitMessage = 'a request waits for an upgrade, because a member has not reported its release';
 
-/** Finds the requests that the client must send again, because they need a protocol version that is not in force yet. */
+/**
+ * Finds the requests that the client must send again, because they need a protocol version that is not in force yet.
+ */
 export class PrematureRequests<State> {
   private readonly machine: HostOptions<State>['stateMachine'];
   private readonly logger: Logger;
@@ -25,7 +27,8 @@ export class PrematureRequests<State> {
     const { inForce, said } = versions;
     if (this.machine.isPremature?.(body, inForce) === true) return true;
     if (inForce >= offeredVersion(versions) || now >= (this.untilUs ?? Number.POSITIVE_INFINITY)) return false;
-    // Do not wait for an upgrade while a member runs an older release or has `protocolVersionMax` set, since none is coming.
+    // Do not wait for an upgrade while a member runs an older release or has `protocolVersionMax` set, since none is
+    // coming.
     for (const { newest } of said.values()) if (newest <= inForce) return false;
     if (this.machine.needsUpgrade?.(body, inForce) !== true) return false;
     if (this.untilUs === undefined) this.logger.write('info', upgradeWaitMessage, { version: inForce });

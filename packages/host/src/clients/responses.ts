@@ -21,7 +21,10 @@ export interface ResponsesOptions<State> extends Pick<HostContext<State>, 'host'
   readonly flush: () => void;
 }
 
-/** Sends replies, refusals and errors. A connection's messages of one event-loop iteration become one frame, or end its single call. */
+/**
+ * Sends replies, refusals and errors. A connection's messages of one event-loop iteration become one frame, or end its
+ * single call.
+ */
 export class Responses<State> {
   /** The connections that close with their reply. */
   readonly singleCalls = new YoungMap<ConnectionId, SingleCall>();
@@ -55,7 +58,8 @@ export class Responses<State> {
     } else if (message.type === 'query') {
       this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
     } else if (reason === 'recovering') {
-      // Close the connection instead of ending the watch. A client does not reopen an ended watch, but moves those of a closed connection to another node.
+      // Close the connection instead of ending the watch. A client does not reopen an ended watch, but moves those of a
+      // closed connection to another node.
       this.disconnect(connection, 'stopping', text);
     } else if (message.type === 'watch') {
       this.send(connection, {

@@ -42,7 +42,10 @@ export function withoutWaiting(refusal: RefusalCause, caller: Caller | undefined
   return fails ? { ...refusal, reason: 'denied', code: 'Overloaded' } : refusal;
 }
 
-/** Picks the messages that answer this call. Replies to other requests of the session are dropped, because they may belong to another caller. */
+/**
+ * Picks the messages that answer this call. Replies to other requests of the session are dropped, because they may
+ * belong to another caller.
+ */
 export function endOf({ message: asked }: SingleCall, messages: readonly ServerMessage[]): readonly ServerMessage[] {
   const own = messages.filter((message) => {
     if (asked.type === 'query') return message.type === 'reply';

@@ -1,6 +1,8 @@
-// One user must not be able to keep a node busy, but a page that has just opened makes many calls at once. Each subject therefore has a rate, and may get up to four seconds ahead of it. Beyond that, its calls are refused for a while.
+// One user must not be able to keep a node busy, but a page that has just opened makes many calls at once. Each subject
+// therefore has a rate, and may get up to four seconds ahead of it. Beyond that, its calls are refused for a while.
 //
-// For example, at 5,000 calls a second an idle subject may make 20,000 at once. It then waits for half a second, and may make 2,500 more.
+// For example, at 5,000 calls a second an idle subject may make 20,000 at once. It then waits for half a second, and
+// may make 2,500 more.
 
 import type { Caller } from '@kimberlite/base';
 import { subjectKey } from '@kimberlite/base/internal';
@@ -29,11 +31,19 @@ export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, live
 
 /** A subject that was idle may make the calls of this much time at once. */
 export const burstUs = 4_000_000;
-/** A subject that has used its burst waits this long. With shorter pauses, its resent calls would cost more than its calls. */
+/**
+ * A subject that has used its burst waits this long. With shorter pauses, its resent calls would cost more than its
+ * calls.
+ */
 const pauseUs = 500_000;
-/** When a soft limit on one address's rate is enforced: from the moment that all visitors together have used half of their burst, until they are back at a quarter. */
+/**
+ * When a soft limit on one address's rate is enforced: from the moment that all visitors together have used half of
+ * their burst, until they are back at a quarter.
+ */
 const pressureUs = { start: burstUs / 2, end: burstUs / 4 } as const;
-/** Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh. */
+/**
+ * Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh.
+ */
 export const ratedSubjectsMax = 16_384;
 
 export const isLimited = (limits: SubjectLimits, { role, subject, isVisitor, internalRole }: Caller): boolean =>
@@ -97,7 +107,8 @@ export class CallRates {
     if (!isLimited(limits, caller)) return;
     const [key, nowUs] = [subjectKey(caller), this.nowUs()];
     const use = this.uses.get(key) ?? { paidUs: 0, pausedUntilUs: 0 };
-    // Requests from an address that is already paused keep arriving. They do not count towards the total of all visitors, or one address could pause all the others.
+    // Requests from an address that is already paused keep arriving. They do not count towards the total of all
+    // visitors, or one address could pause all the others.
     const isShared = caller.isVisitor === true && this.pauseEndUs(caller, use) <= nowUs;
     spend(use, calls, limitsOf(limits, caller).callsPerSecond, nowUs);
     if (isShared) spend(this.allVisitors, calls, ofVisitors(limits).callsPerSecondTotal, nowUs);

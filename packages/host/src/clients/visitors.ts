@@ -1,9 +1,11 @@
 import { queryQueueBytesMax, queryQueueMax, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
 import type { Replica } from '@kimberlite/vsr';
 
-// Anyone can be a visitor, from any number of addresses, so limits per address cannot protect signed-in users. Visitors are therefore admitted only while a queue is less than a quarter full.
+// Anyone can be a visitor, from any number of addresses, so limits per address cannot protect signed-in users. Visitors
+// are therefore admitted only while a queue is less than a quarter full.
 //
-// For example, when a flood of visitors has filled a quarter of the request queue, further ones are refused, and the rest of the queue remains for callers with a token.
+// For example, when a flood of visitors has filled a quarter of the request queue, further ones are refused, and the
+// rest of the queue remains for callers with a token.
 
 export const notPublicMessage =
   "this call needs a token; without one, only public functions can be called, in the tenants of the nodes' publicTenants";

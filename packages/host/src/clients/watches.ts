@@ -19,7 +19,11 @@ import { WatchMemory } from '../watches/watch-memory.ts';
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
 const sliceWork = 6_144;
 const slotWork = 1_024;
-/** The most work in one iteration. When watches have a backlog, their next slice grows to half of the time that they had to wait, up to this limit. Otherwise long iterations of writes would starve the live queries that those writes wait for. Even after the slowest handler, the limit fits the heartbeat timeout. */
+/**
+ * The most work in one iteration. When watches have a backlog, their next slice grows to half of the time that they had
+ * to wait, up to this limit. Otherwise long iterations of writes would starve the live queries that those writes wait
+ * for. Even after the slowest handler, the limit fits the heartbeat timeout.
+ */
 const sliceWorkMax = 20_480;
 const waitedShare = 0.5;
 /** Work to end one watch. */
@@ -56,7 +60,9 @@ interface Watcher<State> {
   filterBytes: number;
 }
 
-/** The watches of all connections. Their work is bounded per event-loop iteration, and shared equally between topics. */
+/**
+ * The watches of all connections. Their work is bounded per event-loop iteration, and shared equally between topics.
+ */
 export class Watches<State> {
   private readonly options: WatchesOptions<State>;
   private readonly byConnection = new Map<ConnectionId, Watcher<State>>();
@@ -275,7 +281,8 @@ export class Watches<State> {
   }
 
   private continueSlot(name: string, state: State): number {
-    // No watch reads a state from after its topic has left, so none learns a position that the new cluster would refuse.
+    // No watch reads a state from after its topic has left, so none learns a position that the new cluster would
+    // refuse.
     const moved = this.options.feed.movedTo?.(state, name);
     const members = moved === undefined ? undefined : this.members.get(name);
     if (moved !== undefined && members !== undefined) return this.endMoved(members, moved);

@@ -32,6 +32,9 @@ export interface ActionPort {
   readonly limits?: (name: string) => ActionLimits | undefined;
   /** How many more attempts could begin now. It is called only when a tenant may have ready actions. */
   readonly free: () => number;
-  /** Begins an attempt, and returns a function that aborts it. Unless it is aborted, it must call `done` within a bounded time. */
+  /**
+   * Begins an attempt, and returns a function that aborts it. Unless it is aborted, it must call `done` within a
+   * bounded time.
+   */
   readonly run: (attempt: ActionAttempt, done: (end: ActionEnd) => void) => () => void;
 }

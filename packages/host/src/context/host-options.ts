@@ -59,7 +59,9 @@ export interface HostOptions<State> {
   readonly answerBytesMax?: number;
   /** Returns the current limits. Without it, subjects have none. */
   readonly subjectLimits?: () => SubjectLimits;
-  /** Whether visitors may call the function, or with a null name any of the tenant's. Without it, they may call none. */
+  /**
+   * Whether visitors may call the function, or with a null name any of the tenant's. Without it, they may call none.
+   */
   readonly isPublic?: (tenantId: number, name: string | null) => boolean;
   /** Whether clients may store releases. @default false */
   readonly allowsDeploys?: boolean;

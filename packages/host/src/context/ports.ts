@@ -111,7 +111,8 @@ export interface Heap {
   /** Includes garbage. */
   readonly usedBytes: () => number;
   /**
-   * Bytes of array buffers, which are outside the heap. Includes garbage. Without it, bulk writes never wait for memory.
+   * Bytes of array buffers, which are outside the heap. Includes garbage. Without it, bulk writes never wait for
+   * memory.
    */
   readonly bufferBytes?: () => number;
   /** Collects garbage and later reports what survived. The host asks for one collection at a time. */

@@ -1,8 +1,8 @@
 import type { LiveMember } from './live-member.ts';
 
 /**
- * The members of a set by the `basis` of their last run. Each round leaves all members valid for one state, so those with the same
- * basis become outdated together.
+ * The members of a set by the `basis` of their last run. Each round leaves all members valid for one state, so those
+ * with the same basis become outdated together.
  */
 export class LiveBases<State> {
   private readonly groups = new Map<unknown, Set<LiveMember<State>>>();

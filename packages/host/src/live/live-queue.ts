@@ -138,7 +138,8 @@ export class LiveQueue<State> {
     const position = this.ports.position(state);
     const [set] = lane.work;
     if (set === undefined) return checkWork;
-    // A repair can take the replica back to an earlier state. Abandon a round that is now ahead of it, because the sweeps would not reach its position soon.
+    // A repair can take the replica back to an earlier state. Abandon a round that is now ahead of it, because the
+    // sweeps would not reach its position soon.
     if (set.round !== null && set.round.position > position) set.abandonRound();
     if (!this.mayRun(lane.account, nowMs)) {
       this.queue.pause(lane);
@@ -179,7 +180,10 @@ export class LiveQueue<State> {
     return checkWork * sets.size;
   }
 
-  /** Starts the rounds of the sharing sets on one state. Otherwise writes between their turns would give each its own. Returns the work. */
+  /**
+   * Starts the rounds of the sharing sets on one state. Otherwise writes between their turns would give each its own.
+   * Returns the work.
+   */
   private startTogether(state: State, nowMs: number): number {
     const position = this.ports.position(state);
     let work = 0;

@@ -5,8 +5,8 @@ import { invalidate, type LiveMember } from './live-member.ts';
 const checkedMax = 2_048;
 
 /**
- * Brings the members of a set to one state. It first finds those whose last result may not hold there, which are then run in order.
- * Members that join the set later wait for the next round.
+ * Brings the members of a set to one state. It first finds those whose last result may not hold there, which are then
+ * run in order. Members that join the set later wait for the next round.
  */
 export class LiveRound<State> {
   readonly state: State;
@@ -40,7 +40,9 @@ export class LiveRound<State> {
     return this.checked === this.members.length;
   }
 
-  /** Checks further members, and returns their number. It stops at one whose sweep has not reached the round's position. */
+  /**
+   * Checks further members, and returns their number. It stops at one whose sweep has not reached the round's position.
+   */
   check(): number {
     const first = this.checked;
     for (; !this.isChecked && this.checked - first < checkedMax; this.checked++) {
@@ -48,7 +50,8 @@ export class LiveRound<State> {
       const { watch, call } = member;
       if (watch.status === 'closed') continue;
       if (!member.mustRun && call.isOutdated(this.state)) invalidate(member);
-      // Even a stale member's result may hold for this round, if the change that made it stale came after the round's position.
+      // Even a stale member's result may hold for this round, if the change that made it stale came after the round's
+      // position.
       const isKnown = (watch.sweep?.placeOf(watch) ?? watch.place).through >= this.position;
       if (!member.mustRun && (isKnown || watch.status === 'resting')) continue;
       if (watch.status !== 'stale') break;

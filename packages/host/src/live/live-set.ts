@@ -9,7 +9,10 @@ import { LiveRound } from './live-round.ts';
 
 /** The first and the longest delay before a failed call runs again without a change. */
 const retryMs = { first: 1_000, max: 30_000 } as const;
-/** A call that failed after this long ignores changes for a while, because each further failure would hold up its whole set. */
+/**
+ * A call that failed after this long ignores changes for a while, because each further failure would hold up its whole
+ * set.
+ */
 const costlyMs = 50;
 /** After such a costly failure, the call ignores changes for this multiple of the time that its run took. */
 const restFactor = 10;
@@ -92,7 +95,10 @@ export class LiveSet<State> {
     return this.round === null ? this.floor : 0;
   }
 
-  /** Whether the set can do work now. The pause between rounds does not apply while its client waits for a round or a first result. */
+  /**
+   * Whether the set can do work now. The pause between rounds does not apply while its client waits for a round or a
+   * first result.
+   */
   canStep(nowMs: number, position: number): boolean {
     if (nowMs < this.stalledUntilMs) return false;
     if (position < this.neededPosition || this.ports.isCongested(this.identity.connection)) return false;
@@ -129,8 +135,8 @@ export class LiveSet<State> {
   }
 
   /**
-   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep or for the run of an equal call.
-   * `others` gives the calls of other sets that will run on the round's state.
+   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep or for the run of an
+   * equal call. `others` gives the calls of other sets that will run on the round's state.
    */
   step(newest: State, nowMs: number, others: (countMax: number) => LiveCall<State>[]): number | null {
     const round = this.roundAt(newest, nowMs);

@@ -53,7 +53,10 @@ export class LiveSets<State> {
     return `set ${number} holds live queries of another tenant; use one set for each tenant`;
   }
 
-  /** Returns the function that records a live call's handler time, so that a slow handler delays its caller's next turn, as in other calls. */
+  /**
+   * Returns the function that records a live call's handler time, so that a slow handler delays its caller's next turn,
+   * as in other calls.
+   */
   handlerTimesOf(connection: ConnectionId, caller: Caller | undefined): RanHandler {
     const key = callerKey(caller, String(connection));
     return (tenantId, tookMs) => this.ports.shares()?.noteHandler(tenantId, key, tookMs, this.ports.nowMs());
@@ -125,7 +128,10 @@ export class LiveSets<State> {
     this.enqueue(membership.set);
   }
 
-  /** Schedules a live call to run again although no row has changed, if its retry is due or its code or schema is outdated. Returns the units of work done. */
+  /**
+   * Schedules a live call to run again although no row has changed, if its retry is due or its code or schema is
+   * outdated. Returns the units of work done.
+   */
   review(watch: Watch<State>, state: State): number {
     const member = this.byWatch.get(watch)?.member;
     if (member === undefined || watch.status === 'stale') return 0.1;

@@ -12,8 +12,8 @@ import type { HeapModel } from '@kimberlite/wire';
 import { isPaged, mebibyte } from './meter.ts';
 
 /**
- * The part of the sizing rule that buffers and heap objects may take: memory per byte of the budget, and a fixed amount. The
- * rest is for the runtime, gaps between allocations, and the last bulk write that was admitted.
+ * The part of the sizing rule that buffers and heap objects may take: memory per byte of the budget, and a fixed
+ * amount. The rest is for the runtime, gaps between allocations, and the last bulk write that was admitted.
  */
 const allocatedPerBudgetByte = 1.25;
 const allocatedBaseBytes = 56 * mebibyte;

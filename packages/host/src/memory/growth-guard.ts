@@ -126,7 +126,8 @@ export class GrowthGuard<State> {
     this.reservedBytes = 0;
     this.reservations = this.reservations.filter((reservation) => {
       const stage = requestStage(replica, reservation);
-      // Count only requests in flight. One that waits for an earlier request of its session could otherwise reserve the space which that request needs.
+      // Count only requests in flight. One that waits for an earlier request of its session could otherwise reserve the
+      // space which that request needs.
       if (stage === 'in-flight') this.reservedBytes += reservation.bytes;
       return stage !== null;
     });

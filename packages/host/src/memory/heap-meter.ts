@@ -34,14 +34,17 @@ const heapShares = {
 } as const;
 
 /**
- * Heap bytes needed per byte of data in memory. Rows and index entries are outside the heap, but the objects that manage
- * their pages are on it and must stay below the `full` share.
+ * Heap bytes needed per byte of data in memory. Rows and index entries are outside the heap, but the objects that
+ * manage their pages are on it and must stay below the `full` share.
  */
 export const heapPerBudgetByte = 0.25;
 
 /** How long a measurement is reused at least. */
 const reuseUs = 1_000_000;
-/** A measurement is reused for this multiple of the time it took, which bounds the CPU that a full node spends collecting. */
+/**
+ * A measurement is reused for this multiple of the time it took, which bounds the CPU that a full node spends
+ * collecting.
+ */
 const reusePerCollection = 5;
 /** How often a full heap is measured while no client asks for growth. */
 const idleMeasureUs = 30_000_000;
@@ -100,7 +103,8 @@ export class HeapMeter<State> implements Meter<State> {
   read(replica: Replica<State>): number {
     this.version = replica.versions.inForce;
     this.smallest = smallestLimit(replica, this.options.heap.limitBytes, this.options.peerLimits);
-    // Reuse the last measurement while no op has been applied, so that new garbage does not cause the refusal of a request that fits.
+    // Reuse the last measurement while no op has been applied, so that new garbage does not cause the refusal of a
+    // request that fits.
     const isUnchanged = replica.applied === this.last.applied && replica.now <= this.last.expiresUs;
     const usedBytes = isUnchanged ? this.last.liveBytes : this.options.heap.usedBytes() + this.pending.bytes(replica);
     if (usedBytes < this.fullBytes) this.isFull = false;

@@ -3,8 +3,8 @@ import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
 
 /**
- * Compares the state's use of one resource with the smallest limit in the group. All replicas hold the same state, so the
- * primary's own use also stands for a member that lags or is down.
+ * Compares the state's use of one resource with the smallest limit in the group. All replicas hold the same state, so
+ * the primary's own use also stands for a member that lags or is down.
  */
 export interface Meter<State> {
   /** The reason of its refusals. */

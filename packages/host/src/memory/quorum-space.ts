@@ -14,8 +14,8 @@ import type { SpareSpace } from './spare-space.ts';
 /** Samples of this replica's checkpoint bytes: about a minute of them while ops are applied. */
 const samplesMax = 256;
 /**
- * How long a voter may have far less space than the quorum before writes stop waiting for it. Its disk then fills, which the cluster
- * tolerates like any other failure.
+ * How long a voter may have far less space than the quorum before writes stop waiting for it. Its disk then fills,
+ * which the cluster tolerates like any other failure.
  */
 const lackingUsMax = { idle: 3_000_000, freeing: 20_000_000 } as const;
 /**
@@ -43,7 +43,10 @@ export class QuorumSpace<State> {
    * much has changed since then.
    */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
-  /** For each voter that is freeing space or lagging: its latest limit, and when it will count as stuck. Freeing takes space before it gives any back, so any change of the limit counts as progress. */
+  /**
+   * For each voter that is freeing space or lagging: its latest limit, and when it will count as stuck. Freeing takes
+   * space before it gives any back, so any change of the limit counts as progress.
+   */
   private readonly busy = new Map<number, Readonly<Record<'limitBytes' | 'firstUs' | 'stuckUs', number>>>();
   private readonly lackingSinceUs = new Map<number, number>();
 

@@ -25,13 +25,19 @@ export const besideCacheBytes = 400 * mebibyte;
 /** The sizing rule: memory per byte of the budget in use, and a fixed amount. */
 const residentPerBudgetByte = 1.5;
 const residentBaseBytes = 200 * mebibyte;
-/** Sustained updates need more memory while the budget is nearly full. These constants give the sizing rule for that case, and the share of the budget that counts as nearly full. */
+/**
+ * Sustained updates need more memory while the budget is nearly full. These constants give the sizing rule for that
+ * case, and the share of the budget that counts as nearly full.
+ */
 const updatedPerBudgetByte = 2;
 const updatedBaseBytes = 250 * mebibyte;
 const nearlyFullShare = 0.75;
 /** The share of a limit that data may always use, so that a node below the fixed amount still accepts a little. */
 const dataShareMin = 1 / 16;
-/** How far admitted requests may take the use, as a multiple of the capacity. `updateCeiling` applies instead while growth is stopped, so that updates that enlarge no row can continue. */
+/**
+ * How far admitted requests may take the use, as a multiple of the capacity. `updateCeiling` applies instead while
+ * growth is stopped, so that updates that enlarge no row can continue.
+ */
 const ceiling = 1.03;
 const updateCeiling = 1.06;
 
@@ -60,8 +66,9 @@ export interface ResidentMeterOptions<State> {
 }
 
 /**
- * Compares the budget in use with the largest budget that every member has memory for. It does not read the resident size,
- * which stays high after deletes and says nothing about the next checkpoint's needs. It does not limit a paged state.
+ * Compares the budget in use with the largest budget that every member has memory for. It does not read the resident
+ * size, which stays high after deletes and says nothing about the next checkpoint's needs. It does not limit a paged
+ * state.
  */
 export class ResidentMeter<State> implements Meter<State> {
   readonly reason = 'heap-full';
@@ -86,7 +93,8 @@ export class ResidentMeter<State> implements Meter<State> {
     this.smallest = smallestLimit(replica, limitBytes, peerLimits);
     this.fullBytes = capacityOf(this.smallest.bytes);
     const { usedBytes, budgetBytes } = model.budget(replica.state);
-    // If the whole budget fits in memory, the kernel's own check of the budget stops growth in time, and this meter is not needed.
+    // If the whole budget fits in memory, the kernel's own check of the budget stops growth in time, and this meter is
+    // not needed.
     const isNeeded = !isPaged(replica) && budgetBytes > this.fullBytes;
     this.usedBytes = usedBytes + (isNeeded ? this.pending.bytes(replica) : 0);
     this.isFull = isNeeded && this.usedBytes >= this.fullBytes;

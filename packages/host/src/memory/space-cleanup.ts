@@ -109,7 +109,8 @@ export class SpaceCleanup<State> {
     const { shrinking } = this;
     const oldest = oldestKept(replica);
     if (shrinking === null || shrinking.reclaimedFrom === oldest || replica.segments.retired.length > 0) return;
-    // Reclaim the packs again whenever the oldest kept checkpoint changes. A backup may notice the shrinking only after the primary's extra checkpoints, so any of them may already have freed the data.
+    // Reclaim the packs again whenever the oldest kept checkpoint changes. A backup may notice the shrinking only after
+    // the primary's extra checkpoints, so any of them may already have freed the data.
     shrinking.reclaimedFrom = oldest;
     own.packs?.reclaim();
     if (oldest >= shrinking.op) this.shrinking = null;

@@ -14,11 +14,17 @@ import {
 } from '@kimberlite/vsr';
 import { isPaged, mebibyte } from './meter.ts';
 
-/** The space left for deletes, which are logged and checkpointed before they free any: a share of the disk, up to a limit. */
+/**
+ * The space left for deletes, which are logged and checkpointed before they free any: a share of the disk, up to a
+ * limit.
+ */
 const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
 /** How often an idle replica with enough space reads it. */
 const idleIntervalUs = 5_000_000;
-/** This much may always wait for a checkpoint, so that small deletes continue when other programs have taken the reserve. */
+/**
+ * This much may always wait for a checkpoint, so that small deletes continue when other programs have taken the
+ * reserve.
+ */
 const unstoredBytesMin = mebibyte;
 
 export const copies = <State>({ group }: Replica<State>): number => (group.voters.length === 1 ? 2 : 1);
@@ -46,7 +52,10 @@ export class SpareSpace {
   bytes: number | undefined;
   /** The space left for further checkpoints. Its `bytes` are negative if even the changes so far may not fit. */
   forCheckpoints: CheckpointSpace | undefined;
-  /** Whether the disk is so full that the working space, which checkpoints must leave free, is over half of the free space. */
+  /**
+   * Whether the disk is so full that the working space, which checkpoints must leave free, is over half of the free
+   * space.
+   */
   isLogInTheWay = false;
   /** The spare space below which a disk of this size is about to run out. */
   lowBytes = 0;
@@ -74,7 +83,8 @@ export class SpareSpace {
     if (log === undefined || this.isReading || isCurrent) return;
     this.isReading = true;
     this.last = { applied, atUs: nowUs };
-    // Read the pending bytes before the free space. A checkpoint that ends in between lowers both, and this order errs towards less space.
+    // Read the pending bytes before the free space. A checkpoint that ends in between lowers both, and this order errs
+    // towards less space.
     const pendingBytes = checkpointBytes(replica) - storedCheckpointBytes(replica);
     const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
     log.packSpace.expect(isPaged(replica) ? pendingBytes * copies(replica) : Number.POSITIVE_INFINITY);
@@ -96,7 +106,8 @@ export class SpareSpace {
       const marginBytes = Math.min(margin.bytesMax, margin.share * (freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);
-      // The log's reserve grows with the size of the next checkpoint. The estimate of the changes counts repeated writes to one row each time, so cap it at the state's size.
+      // The log's reserve grows with the size of the next checkpoint. The estimate of the changes counts repeated
+      // writes to one row each time, so cap it at the state's size.
       const stateBytes = (replica.machine.sizeBytes?.(replica.state) ?? changedBytes) * copies(replica);
       const reservedBytes = log.reservedBytes(Math.min(changedBytes, stateBytes));
       this.bytes = Math.max(0, Math.floor(freeBytes - reservedBytes - changedBytes - marginBytes));

@@ -4,7 +4,8 @@ import type { HostContext } from '../context/host-context.ts';
 import { copies, type SpareSpace } from '../memory/spare-space.ts';
 
 /**
- * Keeps the trimmed log that archivers have yet to fetch. Without it, an archiver that was down would get a gap, but it must never cost the cluster a write. It therefore takes only disk space that nothing else needs.
+ * Keeps the trimmed log that archivers have yet to fetch. Without it, an archiver that was down would get a gap, but it
+ * must never cost the cluster a write. It therefore takes only disk space that nothing else needs.
  *
  * For example, with 3 GiB spare on a disk that counts as low at 512 MiB, at most 2 GiB are held.
  */

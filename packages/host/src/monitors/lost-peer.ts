@@ -4,8 +4,8 @@ import { membersOf, type Replica } from '@kimberlite/vsr';
 const lostPings = { from: 2.5, to: 12 } as const;
 
 /**
- * Whether a member has just stopped answering, while a majority still does. A client cannot tell a dead host from its own slow
- * network, so it asks another replica. The majority shows that this replica was not the one that stalled.
+ * Whether a member has just stopped answering, while a majority still does. A client cannot tell a dead host from its
+ * own slow network, so it asks another replica. The majority shows that this replica was not the one that stalled.
  */
 export function hasLostPeer<S>(r: Replica<S>, nowUs: number): boolean {
   const ages = membersOf(r.group).map((member) => {

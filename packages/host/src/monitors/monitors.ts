@@ -58,7 +58,8 @@ export class Monitors<State> {
     this.sync = new SyncProgress(ports.journal);
     this.scrub = new ScrubSchedule(options);
     this.packCheck = new PackCheck({ log, scrub: this.scrub, post });
-    // Update the guards as soon as the free space is known, even while the state is still loading. Until then, writes are not checked against it.
+    // Update the guards as soon as the free space is known, even while the state is still loading. Until then, writes
+    // are not checked against it.
     const onKnown = (): void => {
       const booted = replica();
       if (booted !== undefined) this.memory?.monitor(booted);
@@ -143,7 +144,10 @@ export class Monitors<State> {
     for (const code of before) if (!this.loggedCodes.includes(code)) logger.write('info', 'warning cleared', { code });
   }
 
-  /** Tells the replica when disk space runs short, so that it frees what it keeps for lagging peers. That happens well before the disk counts as nearly full, so those files cause no warning or refusal. */
+  /**
+   * Tells the replica when disk space runs short, so that it frees what it keeps for lagging peers. That happens well
+   * before the disk counts as nearly full, so those files cause no warning or refusal.
+   */
   private reportShortDisk({ checkpointing }: Replica<State>): void {
     const { bytes = Number.POSITIVE_INFINITY, lowBytes } = this.spareSpace;
     const isShort = bytes <= 2 * lowBytes || this.options.log()?.isLowOnSpace() === true;

@@ -18,7 +18,8 @@ export class LogHistorySaver {
   /** Call it after the replica has handled events. */
   check<State>({ recovery: { history }, now, shutdown, durable, logView }: Replica<State>): void {
     this.saved ??= history;
-    // Save only while the log view is durable, because the saved history must describe the log that a restart would find.
+    // Save only while the log view is durable, because the saved history must describe the log that a restart would
+    // find.
     if (history === this.saved || durable.logView !== logView) return;
     if (now < this.dueUs && !shutdown.stopped && history.isOldCopy === this.saved.isOldCopy) return;
     this.dueUs = now + saveIntervalUs;

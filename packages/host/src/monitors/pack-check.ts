@@ -22,12 +22,17 @@ const postponedUsMax = 3_000_000;
 const isStarting = <State>({ status, execution, applied, commit }: Replica<State>): boolean =>
   status !== 'normal' || !execution.stateLoaded || applied < commit;
 
-/** Looks for missing and short packs without waiting for the scrub, and tells whether the replica is a complete copy. */
+/**
+ * Looks for missing and short packs without waiting for the scrub, and tells whether the replica is a complete copy.
+ */
 export class PackCheck {
   private readonly options: PackCheckOptions;
   private isReadingSizes = false;
   private isWantedAgain = false;
-  /** Whether this is the first check since the boot. It has no earlier list of packs to compare with, so it always looks up the segments that the checkpoints need. */
+  /**
+   * Whether this is the first check since the boot. It has no earlier list of packs to compare with, so it always looks
+   * up the segments that the checkpoints need.
+   */
   private isFirst = true;
   /** A pack has vanished or shrunk while the replica ran, and the state has not been found complete since. */
   private isChanged = false;
@@ -39,8 +44,9 @@ export class PackCheck {
   }
 
   /**
-   * The first check waits for the replay and the view change: it reads every branch twice, and their disk calls would queue behind
-   * those reads. Meanwhile the replica counts as incomplete, and fetches a missing segment from a peer when it needs one.
+   * The first check waits for the replay and the view change: it reads every branch twice, and their disk calls would
+   * queue behind those reads. Meanwhile the replica counts as incomplete, and fetches a missing segment from a peer
+   * when it needs one.
    */
   request<State>(replica: Replica<State>): void {
     const mayWait = this.isFirst && replica.checkpoint > 0 && replica.group.voters.length > 1;
@@ -72,7 +78,10 @@ export class PackCheck {
     });
   }
 
-  /** Counts the missing segments of the replica's own checkpoint as damage, when an event lists them. Call it before the replica handles the event. */
+  /**
+   * Counts the missing segments of the replica's own checkpoint as damage, when an event lists them. Call it before the
+   * replica handles the event.
+   */
   observe<State>(replica: Replica<State>, event: Event): void {
     const { fetch } = replica.segments;
     if (this.postponedUntilUs !== null) this.startIfDue(replica, this.postponedUntilUs);
@@ -82,8 +91,8 @@ export class PackCheck {
   }
 
   /**
-   * Throws if a replica without peers has lost every copy of a segment. Its next checkpoints would lack the segment too, and replace
-   * the checkpoint and the log from which a restart may still rebuild it.
+   * Throws if a replica without peers has lost every copy of a segment. Its next checkpoints would lack the segment
+   * too, and replace the checkpoint and the log from which a restart may still rebuild it.
    */
   private stopIfLost<State>(replica: Replica<State>): void {
     const known = completenessOf(replica);

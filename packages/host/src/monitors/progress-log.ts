@@ -12,7 +12,8 @@ export interface Loading {
 
 export function loadingOf<State>(replica: Replica<State> | undefined): Loading | null {
   const loading = replica?.stateSync.loading ?? null;
-  // Fetching segments does not count as loading. It can take hours, and a startup probe would kill a node that loaded for so long.
+  // Fetching segments does not count as loading. It can take hours, and a startup probe would kill a node that loaded
+  // for so long.
   if (loading === null || loading.segments === 'fetching') return null;
   const { header, contentBytes } = loading.ref;
   return { op: header.op, done: loading.next, parts: checkpointParts(contentBytes) };

@@ -101,7 +101,8 @@ export class QuorumHealth<State> {
   report(r: Replica<State>, nowUs: number, growthProblem: string | null): ReplicaHealth {
     const contacts = this.contacts(r, nowUs);
     const completeness = this.completeness(r);
-    // Count as behind only while missing segments may still be fetched. If no peer has them, clients should stay, because no other replica could serve them better.
+    // Count as behind only while missing segments may still be fetched. If no peer has them, clients should stay,
+    // because no other replica could serve them better.
     const awaitsSegments =
       (completeness === 'checking' || completeness === 'fetching') && membersOf(r.group).length > 1;
     const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) && !awaitsSegments };

@@ -10,8 +10,8 @@ export const timedRequestsMax = requestQueueMax;
 type Arrivals = YoungMap<ConnectionId, Map<number, number>>;
 
 /**
- * Times requests from their arrival until their reply is sent. It reads the clock at most twice per event-loop iteration:
- * at the first arrival, and after the replies are sent.
+ * Times requests from their arrival until their reply is sent. It reads the clock at most twice per event-loop
+ * iteration: at the first arrival, and after the replies are sent.
  */
 export class RequestTimer {
   private readonly clock: Clock;

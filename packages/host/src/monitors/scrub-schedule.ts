@@ -30,7 +30,11 @@ const segmentsMax = 1_024;
 /** The pause before the first step, unless a whole pass is due sooner. */
 const firstPauseMs = 10_000;
 
-/** The op above which the scrub may treat log slots as unused. A normal replica whose log view is durable nacks every op above its head, whatever the slot holds. In any other state, damage up there may be the only sign of an op that it acknowledged. */
+/**
+ * The op above which the scrub may treat log slots as unused. A normal replica whose log view is durable nacks every op
+ * above its head, whatever the slot holds. In any other state, damage up there may be the only sign of an op that it
+ * acknowledged.
+ */
 function unusedAbove<State>(replica: Replica<State> | undefined): number {
   return replica?.status === 'normal' && replica.durable.logView === replica.view ? replica.head : Infinity;
 }

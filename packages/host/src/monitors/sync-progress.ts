@@ -4,7 +4,10 @@ import type { Ports } from '../context/ports.ts';
 
 const logIntervalUs = 10_000_000;
 
-/** Counts and logs what a replica fetches of a checkpoint. There is no total: a missing branch hides the segments below it. */
+/**
+ * Counts and logs what a replica fetches of a checkpoint. There is no total: a missing branch hides the segments below
+ * it.
+ */
 export class SyncProgress {
   /** Undefined unless a checkpoint is being fetched or installed. */
   current: StatusRow['stateSync'];

@@ -1,6 +1,6 @@
 /**
- * How many of the `working` voters may fail, whichever they are, while some remaining voter still reaches a `quorum` that
- * includes itself. A group has at most six voters, so trying every order of failures is cheap.
+ * How many of the `working` voters may fail, whichever they are, while some remaining voter still reaches a `quorum`
+ * that includes itself. A group has at most six voters, so trying every order of failures is cheap.
  */
 export function toleratedLosses(
   working: readonly number[],

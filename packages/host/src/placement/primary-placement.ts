@@ -43,7 +43,10 @@ interface Voter {
   isFit: boolean;
   /** When `isFit` last changed, or the voter last held or was offered the role. */
   sinceMs: number;
-  /** How often this replica has recently handed its role towards this voter. Each repeat means that the last one failed or did not last, and doubles the wait. */
+  /**
+   * How often this replica has recently handed its role towards this voter. Each repeat means that the last one failed
+   * or did not last, and doubles the wait.
+   */
   handOvers: number;
   handOverMs: number;
 }
@@ -107,7 +110,9 @@ export class PrimaryPlacement {
     return voter;
   }
 
-  /** Nodes repeat each other's holds. Ignoring a small extension keeps the network's delay from prolonging one forever. */
+  /**
+   * Nodes repeat each other's holds. Ignoring a small extension keeps the network's delay from prolonging one forever.
+   */
   private extendHold({ view, remainingMs }: PrimaryHold, nowMs: number): void {
     const untilMs = nowMs + Math.min(remainingMs, primaryHoldMs);
     const { held } = this;
@@ -160,10 +165,12 @@ export class PrimaryPlacement {
     const best = Math.min(...stable.map((replica) => this.rank(now, replica)));
     const target = stable.find((replica) => this.rank(now, replica) === best);
     if (target === undefined || best === Number.POSITIVE_INFINITY) return null;
-    // A primary that has been unfit for a while also yields to a voter of equal rank, because the role may only have been passing through on its way there.
+    // A primary that has been unfit for a while also yields to a voter of equal rank, because the role may only have
+    // been passing through on its way there.
     const own = this.rank(now, self);
     if (best > own || (best === own && !hasLasted(self, false))) return null;
-    // Views rotate in order, so the primary role passes through each voter before the target. Wait if one of those has only just failed, or ranks well enough to keep the role.
+    // Views rotate in order, so the primary role passes through each voter before the target. Wait if one of those has
+    // only just failed, or ranks well enough to keep the role.
     const letsPass = (replica: number): boolean =>
       hasLasted(replica, false) || (this.voter(replica, nowMs).isFit && this.rank(now, replica) > best);
     return order.slice(0, order.indexOf(target)).every(letsPass) ? target : null;

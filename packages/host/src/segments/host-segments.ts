@@ -10,11 +10,17 @@ const cacheBytesDefault = 268_435_456;
 const slowReadUs = 150;
 /** Reads count as slow once slow ones lead fast ones by this many. Fewer may only have met a garbage collection. */
 const slowLeadMin = 4;
-/** How much a fast read subtracts from the lead of slow reads. It is below 1, because a disk is slow even if the system's page cache answers most reads. */
+/**
+ * How much a fast read subtracts from the lead of slow reads. It is below 1, because a disk is slow even if the
+ * system's page cache answers most reads.
+ */
 const fastReadLead = 1 / 4;
 /** Background reads are not timed, so one read blocks this often to show whether the disk is still slow. */
 const sampleEveryUs = 100_000;
-/** How long the disk counts as slow after slow reads. It must last a while, because reading ahead then hides the very delay that triggered it. */
+/**
+ * How long the disk counts as slow after slow reads. It must last a while, because reading ahead then hides the very
+ * delay that triggered it.
+ */
 const slowForUs = 10_000_000;
 /** How long after a read further misses are expected. */
 const coldForUs = 10_000_000;
@@ -32,7 +38,9 @@ export interface HostSegmentsOptions<State> {
   readonly onLost: (name: Checksum) => void;
 }
 
-/** Supplies the state machine with segments from the log, and keeps the time that this takes from harming other work. */
+/**
+ * Supplies the state machine with segments from the log, and keeps the time that this takes from harming other work.
+ */
 export class HostSegments<State> implements SegmentSource {
   /** The total time and number of reads. */
   readUs = 0;
@@ -42,7 +50,10 @@ export class HostSegments<State> implements SegmentSource {
   private cacheBytes: number;
   private readBytes = 0;
   private counted = { readUs: 0, reads: 0, readBytes: 0 };
-  /** Since when the peers have had no sign of life: the first read or dry run of this event-loop iteration, or the last keep-alive after it. */
+  /**
+   * Since when the peers have had no sign of life: the first read or dry run of this event-loop iteration, or the last
+   * keep-alive after it.
+   */
   private silentSinceUs: number | null = null;
   private awaitsIterationEnd = false;
   private slowLead = 0;
@@ -105,7 +116,8 @@ export class HostSegments<State> implements SegmentSource {
       throw new SegmentUnavailable(name, 'slow');
     }
     const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
-    // Extend the time for which segments are kept. One that was read for an earlier write must now last until this write is applied.
+    // Extend the time for which segments are kept. One that was read for an earlier write must now last until this
+    // write is applied.
     if (this.isKeeping) this.slowUntilUs = Math.max(this.slowUntilUs, (this.options.replica()?.now ?? 0) + slowForUs);
     if (this.untilReadUs !== null) this.ahead.renew(name);
     this.reads += 1;
@@ -121,7 +133,10 @@ export class HostSegments<State> implements SegmentSource {
     if (!this.isConfined) this.ahead.start();
   }
 
-  /** Call it before code that V8 may terminate. Until `unlimitReads`, a read starts no other I/O, which could be left half done. */
+  /**
+   * Call it before code that V8 may terminate. Until `unlimitReads`, a read starts no other I/O, which could be left
+   * half done.
+   */
   limitReads(): void {
     this.isConfined = true;
   }
@@ -132,7 +147,9 @@ export class HostSegments<State> implements SegmentSource {
     this.afterReads();
   }
 
-  /** Whether this primary has prepared a bulk op after `head`, which may have to read thousands of uncached segments. */
+  /**
+   * Whether this primary has prepared a bulk op after `head`, which may have to read thousands of uncached segments.
+   */
   expectsLongOp({ now, intake }: ReplicaState<State>, head: number): boolean {
     return (
       now < this.lastReadUs + coldForUs &&
@@ -152,7 +169,10 @@ export class HostSegments<State> implements SegmentSource {
     return { cacheBytes: this.cacheBytes, cachedBytes: 0, changedBytes: 0, misses: 0, ...status };
   }
 
-  /** Updates the counters, which is too costly to do for each read, and frees the kept segments once reads are no longer slow. */
+  /**
+   * Updates the counters, which is too costly to do for each read, and frees the kept segments once reads are no longer
+   * slow.
+   */
   countReads(): void {
     const { readUs, reads, readBytes, counted } = this;
     const { metrics } = this.options.host.ports;

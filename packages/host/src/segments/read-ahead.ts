@@ -5,11 +5,16 @@ import type { SegmentReader } from '@kimberlite/log';
 const readingMax = 8;
 /** Announced reads that wait. Further ones are ignored. */
 const queuedMax = 4_096;
-/** Bytes of segments that are kept for the writes that will need them. The system's page cache still holds the ones that are dropped. */
+/**
+ * Bytes of segments that are kept for the writes that will need them. The system's page cache still holds the ones that
+ * are dropped.
+ */
 const keptBytesMax = 67_108_864;
 
 /**
- * Reads segments in the background before a command needs them, because a read during the command blocks the whole replica. For example, if 100 segments are announced, eight are read at a time, and each is kept until newer ones displace it.
+ * Reads segments in the background before a command needs them, because a read during the command blocks the whole
+ * replica. For example, if 100 segments are announced, eight are read at a time, and each is kept until newer ones
+ * displace it.
  *
  * `add`, `take` and `keep` stay correct if the sandbox terminates their caller.
  */

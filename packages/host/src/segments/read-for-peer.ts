@@ -2,7 +2,9 @@ import { type Checksum, checkpointPartBytes } from '@kimberlite/base';
 import type { SegmentReader } from '@kimberlite/log';
 import type { SegmentsMessage } from '@kimberlite/vsr';
 
-/** An answer ends with the segment that reaches this size, so it delays a heartbeat about as long as a checkpoint part. */
+/**
+ * An answer ends with the segment that reaches this size, so it delays a heartbeat about as long as a checkpoint part.
+ */
 const answerBytes = checkpointPartBytes;
 /** Segments read at once. Those that no longer fit were read in vain. */
 const atOnceMax = 8;

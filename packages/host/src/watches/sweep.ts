@@ -122,7 +122,8 @@ export class Sweep<State> implements WatchHolder<State> {
     if (isHeldBack ? through < watch.lastSent : more) return 0.1;
     this.unreported.delete(watch);
     if (watch.misfit !== null && !isHeldBack) {
-      // Report no progress for a filter that does not fit its table. The client would conclude that this replica can serve the watch, and would never give up.
+      // Report no progress for a filter that does not fit its table. The client would conclude that this replica can
+      // serve the watch, and would never give up.
       if (through >= watch.misfit.position) this.outlet.endUnfit(watch, watch.misfit.message);
       return sendWork;
     }

@@ -18,8 +18,9 @@ export interface TopicWatchesOptions<State> {
 }
 
 /**
- * The watches of one topic, which for tables is a tenant. Those that are current share one sweep. Those that catch up share
- * others, which merge into it when they arrive, so thousands of reconnecting watches read their backlog only a few times.
+ * The watches of one topic, which for tables is a tenant. Those that are current share one sweep. Those that catch up
+ * share others, which merge into it when they arrive, so thousands of reconnecting watches read their backlog only a
+ * few times.
  */
 export class TopicWatches<State> {
   private readonly options: TopicWatchesOptions<State>;
@@ -65,7 +66,9 @@ export class TopicWatches<State> {
     this.hasChanges = true;
   }
 
-  /** Works until it is idle or has done about `workMax`, and returns the work. Null: it must wait for a lost segment. */
+  /**
+   * Works until it is idle or has done about `workMax`, and returns the work. Null: it must wait for a lost segment.
+   */
   work(state: State, workMax: number): number | null {
     const { readUs } = this.options;
     const beforeUs = readUs();
@@ -118,7 +121,10 @@ export class TopicWatches<State> {
     if (sweep.watches.size === 0) this.remove(sweep);
   }
 
-  /** Puts a watch into a nearby sweep or a new one, unless its place is no longer in the history. Returns the units of work done. */
+  /**
+   * Puts a watch into a nearby sweep or a new one, unless its place is no longer in the history. Returns the units of
+   * work done.
+   */
   private join(state: State, watch: Watch<State>): number {
     const { feed, outlet, position } = this.options;
     const place = watch.reader.resume(state, watch.place);
@@ -128,7 +134,8 @@ export class TopicWatches<State> {
       return joinWork;
     }
     watch.place = place;
-    // Do not check the filter if the watcher is ahead of this replica, whose schema may be older than the one the watcher knows.
+    // Do not check the filter if the watcher is ahead of this replica, whose schema may be older than the one the
+    // watcher knows.
     const message = place.through > position(state) ? null : watch.reader.misfit(state);
     watch.misfit = message === null ? null : { position: position(state), message };
     const sweep = this.sweepFor(place, position(state)) ?? new Sweep(place, feed.routing(watch.reader), outlet);
@@ -139,8 +146,8 @@ export class TopicWatches<State> {
   }
 
   /**
-   * The nearest sweep that has not passed `place`, unless waiting for it would more than double the watch's backlog. A place
-   * that this replica has not reached cannot be validated yet, so only a sweep at that very place will do.
+   * The nearest sweep that has not passed `place`, unless waiting for it would more than double the watch's backlog. A
+   * place that this replica has not reached cannot be validated yet, so only a sweep at that very place will do.
    */
   private sweepFor(place: ChangePlace, end: number): Sweep<State> | undefined {
     const distanceMax = place.through > end ? 0 : Math.max(nearPositions, end - place.through);

@@ -67,8 +67,8 @@ async function ending(client: Database, command: Row, begun: ExecRow, options: A
 }
 
 /**
- * Submits an AlterTable that checks rows, and waits for its end. It skips the constraints that the table already has, so
- * that it can be repeated. If nothing is left, it fails with `ConstraintAlreadyExists`.
+ * Submits an AlterTable that checks rows, and waits for its end. It skips the constraints that the table already has,
+ * so that it can be repeated. If nothing is left, it fails with `ConstraintAlreadyExists`.
  */
 export async function alterTable(client: Database, given: Row, options: AlterOptions): Promise<ExecRow> {
   try {

@@ -16,7 +16,9 @@ export interface CommandProgress {
   readonly tenantsThere: readonly unknown[];
   /** Indexes and projections that may still be building. */
   readonly building: readonly Derived[];
-  /** Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array. */
+  /**
+   * Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array.
+   */
   readonly ahead: readonly string[];
   /** The tables that those lines define, by tenant and name, and whether each already existed. */
   readonly tables: Readonly<Record<string, boolean>>;

@@ -4,8 +4,8 @@ import type { Column, Command, CreateTable } from '@kimberlite/kernel';
 import { ask, type ColumnShape, type Reader } from '@kimberlite/tooling';
 import { toJson, validate } from '@kimberlite/wire';
 
-// An import skips a table, index or projection whose name is taken. That is right only if the existing one serves the same
-// purpose: under another primary key, for example, the imported rows would overwrite each other.
+// An import skips a table, index or projection whose name is taken. That is right only if the existing one serves the
+// same purpose: under another primary key, for example, the imported rows would overwrite each other.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -50,7 +50,10 @@ function comparable(where: unknown): unknown {
   return members.length === 1 && 'eq' in where ? members[0]?.[1] : Object.fromEntries(members);
 }
 
-/** How a table's references or checks differ from those that a file names. `isRequired` makes a missing one a difference. */
+/**
+ * How a table's references or checks differ from those that a file names. `isRequired` makes a missing one a
+ * difference.
+ */
 function namedConflict(existing: Row, kind: 'reference' | 'check', wanted: Row, isRequired: boolean): string | null {
   const present = new Map(Object.entries(existing[`${kind}s`] ?? {}));
   const table = `the existing table "${String(existing['table'])}"`;

@@ -7,8 +7,8 @@ import type { RowCommand } from '../references/waiting-rows.ts';
 const keyOf = (tenantId: unknown, table: unknown): string => `${String(tenantId)}/${String(table)}`;
 
 /**
- * The tables that a file of commands defines. An export adds references after the rows, but a table that existed before the
- * import may enforce them already. Its rows must then be allowed to wait for their parents.
+ * The tables that a file of commands defines. An export adds references after the rows, but a table that existed before
+ * the import may enforce them already. Its rows must then be allowed to wait for their parents.
  */
 export class FileTables {
   /** By tenant and name, whether the table existed. */

@@ -180,7 +180,10 @@ class Import {
   /** Hashes of the applied commands of the line after `done`. */
   private partOfLine: string[] = [];
   private keptAt = 0;
-  /** The last line whose commands have results. `done` stays behind it while rows wait for their parents, or timers for later ones. */
+  /**
+   * The last line whose commands have results. `done` stays behind it while rows wait for their parents, or timers for
+   * later ones.
+   */
   private settled = 0;
   /** Whether a row that may have to wait was submitted since the waiting rows were last written. */
   private mayHaveOrphans = false;

@@ -5,7 +5,10 @@ import { ask, type ExecRow, executeOne, counted, fail, type Reporter, reportOf }
 import { Spool } from '../spool.ts';
 import { impliedOrigin, mapVersions, mayStartActions, noVersion, type TimerBatch } from '../timer-batch.ts';
 
-/** A batch with a timer that is due within this time is set after the others, because that timer may cancel or replace them. */
+/**
+ * A batch with a timer that is due within this time is set after the others, because that timer may cancel or replace
+ * them.
+ */
 const dueSoonMs = 600_000;
 /** Keys to try for one batch. Each earlier import that the cluster rejected has used one up. */
 const keysMax = 100;
@@ -109,7 +112,8 @@ export class TimerImport {
    */
   private async requireFunctions(line: number, tenantId: number): Promise<void> {
     if (this.hasFunctions) return;
-    // Nodes do not list the mutations that only timers may call. No query has this name, and the refusal says if there is no module.
+    // Nodes do not list the mutations that only timers may call. No query has this name, and the refusal says if there
+    // is no module.
     const probe = { tenantId, name: '_schedule', input: null };
     const report = await callFunction(this.client, probe, { consistency: 'local', ...this.options });
     this.hasFunctions = report.ok || !report.error.message.includes('has no functions');
@@ -134,13 +138,14 @@ export class TimerImport {
       }),
     );
     const commands = await Promise.all(parts);
-    // Add a fingerprint if the commands can differ between imports, through other row versions or an upgraded cluster. The cluster then still recognises a repeated batch.
+    // Add a fingerprint if the commands can differ between imports, through other row versions or an upgraded cluster.
+    // The cluster then still recognises a repeated batch.
     return isChanged || commands.some(hasPast) ? { ...batch, commands, fingerprint: idempotencyId } : batch;
   }
 
   /**
-   * The cluster also remembers a rejection under its key, and would repeat it after the cause is gone. So every import tries the
-   * same series of keys, until one has a success or is new.
+   * The cluster also remembers a rejection under its key, and would repeat it after the cause is gone. So every import
+   * tries the same series of keys, until one has a success or is new.
    */
   private async send(batch: Prepared): Promise<ExecRow> {
     const row = await this.sendHeld(batch).catch((error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }));
@@ -184,7 +189,10 @@ export class TimerImport {
     return row;
   }
 
-  /** Falls back to the batch as it is, for an older cluster, and to recognise a batch that an earlier release has imported. */
+  /**
+   * Falls back to the batch as it is, for an older cluster, and to recognise a batch that an earlier release has
+   * imported.
+   */
   private async sendWithOrigins(batch: Prepared): Promise<ExecRow> {
     const lacksOrigin = (part: Part): boolean => !('origin' in part || 'scheduledAt' in part) && mayStartActions(part);
     if (batch.commands.some(lacksOrigin)) {
@@ -211,7 +219,8 @@ export class TimerImport {
       const isTaken = row.error.code === 'DuplicateIdempotencyId';
       if (isTaken && mayDiffer) return nothingSent;
       const isOld = row.position !== undefined && row.position <= before.position;
-      // Try the next key if this one holds an earlier import's rejection, or was used for the line before it was corrected.
+      // Try the next key if this one holds an earlier import's rejection, or was used for the line before it was
+      // corrected.
       if (!isOld && !isTaken) return row;
     }
   }

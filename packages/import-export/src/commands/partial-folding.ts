@@ -2,9 +2,9 @@ import { isObject } from '@kimberlite/base/internal';
 import type { Database, Derived } from '@kimberlite/client';
 import { type ExecRow, executeOne } from '@kimberlite/tooling';
 
-// Release 0.3.0 told apart some texts that `ignoreCase` now counts as equal, such as "µm" and "μm". An upgraded cluster keeps such
-// rows under its unique index, and an export does not show the index's age. So an index that finds duplicates is tried with that
-// release's folding, which gives it the state that an upgrade would.
+// Release 0.3.0 told apart some texts that `ignoreCase` now counts as equal, such as "µm" and "μm". An upgraded cluster
+// keeps such rows under its unique index, and an export does not show the index's age. So an index that finds
+// duplicates is tried with that release's folding, which gives it the state that an upgrade would.
 
 interface Options {
   readonly signal: AbortSignal;

@@ -1,8 +1,9 @@
 import type { Database } from '@kimberlite/client';
 import { CliFailure, executeOne, type Reporter, reportOf } from '@kimberlite/tooling';
 
-// An overdue timer runs as soon as its batch is set. If it cancels a timer of a later batch, it finds nothing, and that timer then runs
-// although it should not. So the import holds the work of a tenant with several due batches until it has set them all.
+// An overdue timer runs as soon as its batch is set. If it cancels a timer of a later batch, it finds nothing, and that
+// timer then runs although it should not. So the import holds the work of a tenant with several due batches until it
+// has set them all.
 
 interface Connection {
   readonly client: Database;

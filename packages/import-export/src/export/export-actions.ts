@@ -4,7 +4,10 @@ type Row = Readonly<Record<string, unknown>>;
 
 const pageActions = 1_000;
 
-/** The action as a part of a transaction. It keeps its id, so that a provider recognises an attempt that both clusters make. */
+/**
+ * The action as a part of a transaction. It keeps its id, so that a provider recognises an attempt that both clusters
+ * make.
+ */
 function startOf({ runId, action, input, caller, state, attempts, failures, backoffMs, dueAt, lastError }: Row): Row {
   const rest =
     state === 'failed' ? { attempts, error: lastError } : { attempts: Number(attempts) - Number(failures), at: dueAt };

@@ -14,7 +14,10 @@ interface Scope {
 
 const needsAdmin = "Only an admin token for all tenants reads the cluster's revocations, so any are left out.";
 
-/** The pages of a system table, with each row as a list of the selected cells. Calls `onUnknown` if the cluster's release lacks it. */
+/**
+ * The pages of a system table, with each row as a list of the selected cells. Calls `onUnknown` if the cluster's
+ * release lacks it.
+ */
 async function* pagesOf(
   reader: Reader,
   tenantId: number,
@@ -37,8 +40,8 @@ async function* pagesOf(
 }
 
 /**
- * The commands that keep revoked tokens revoked, and the ids of discarded tables issued. They come from the newest state instead
- * of the export's snapshot, because a later revocation must hold too.
+ * The commands that keep revoked tokens revoked, and the ids of discarded tables issued. They come from the newest
+ * state instead of the export's snapshot, because a later revocation must hold too.
  */
 async function* allCommands(
   reader: Reader,
@@ -87,7 +90,10 @@ async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise
   }
 }
 
-/** A cluster that holds an older version must be able to run its own export, also after going back to that version's release. */
+/**
+ * A cluster that holds an older version must be able to run its own export, also after going back to that version's
+ * release.
+ */
 export async function* carryOverCommands(reader: Reader, scope: Scope, reporter: Reporter): AsyncGenerator<Row> {
   let mayWrite = scope.isBackup;
   try {

@@ -10,7 +10,8 @@ import type { Schema } from './schema-commands.ts';
 import type { SpooledTimers } from './sink.ts';
 import { snapshotPage } from './snapshot.ts';
 
-// Timers and started actions end an export's file, but are read first: a node holds their snapshot only while it is being read.
+// Timers and started actions end an export's file, but are read first: a node holds their snapshot only while it is
+// being read.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -224,7 +225,8 @@ class TimerExport {
       table: '$timers',
       where: { or: [{ state: 'pending' }, { state: 'failed' }] },
       select: ['timer', 'dueAt', 'everyMs', 'lastRunAt', 'lastError', 'transaction'],
-      // Sort by due time only in a snapshot. Without one, a repeating timer would move to a later page and be read again.
+      // Sort by due time only in a snapshot. Without one, a repeating timer would move to a later page and be read
+      // again.
       ...(this.at !== undefined && { orderBy: ['dueAt'] }),
       limit: pageTimers,
     };

@@ -11,16 +11,19 @@ export interface ExportedTable {
   readonly table: string;
   readonly create: Row;
   /**
-   * The commands after the rows. Indexes and projections come there because building one once is cheaper than updating it.
-   * A tenant's references follow its last table, so that its rows can be in any order.
+   * The commands after the rows. Indexes and projections come there because building one once is cheaper than updating
+   * it. A tenant's references follow its last table, so that its rows can be in any order.
    */
   readonly behind: readonly Row[];
   /**
-   * Present if an exported table refers to this one. Its expiry times then follow the references, because a row that expired
-   * before them would leave its children behind.
+   * Present if an exported table refers to this one. Its expiry times then follow the references, because a row that
+   * expired before them would leave its children behind.
    */
   readonly holdsExpiries?: true;
-  /** Present for a tenant's last table: the commands after those expiry times. They set the quotas, which the rows may exceed. */
+  /**
+   * Present for a tenant's last table: the commands after those expiry times. They set the quotas, which the rows may
+   * exceed.
+   */
   readonly closing?: readonly Row[];
   /** The tables that it refers to and that the export leaves out, if any. */
   readonly missingParents?: readonly string[];
@@ -62,7 +65,9 @@ const parentsOf = (row: Row): readonly string[] => [
   ...new Set(Object.values(referencesOf(row)).map(({ table }) => table)),
 ];
 
-/** One tenant's tables, parents first. That is the order in which tables that already have their references accept rows. */
+/**
+ * One tenant's tables, parents first. That is the order in which tables that already have their references accept rows.
+ */
 function exportedTables(
   rows: readonly Row[],
   { commands, failed }: Derived,
@@ -118,8 +123,8 @@ const definitionsOf = ({ tenants, tables }: Schema): string =>
 const rereadsMax = 10;
 
 /**
- * The schema, and a position at which it was in force. Catalogues cannot be read at a past position, so the schema is read
- * until two readings agree. `between` runs between them and chooses the position.
+ * The schema, and a position at which it was in force. Catalogues cannot be read at a past position, so the schema is
+ * read until two readings agree. `between` runs between them and chooses the position.
  */
 export async function readStableSchema<T extends { readonly position: number }>(
   client: Reader,

@@ -36,7 +36,9 @@ export interface ExportProgress {
   readonly timers?: SpooledTimers;
   /** Rows whose expiry time was left out, because CSV has no place for it. */
   readonly expiring?: number;
-  /** Whether to continue without the snapshot if it is lost. Released scripts expect an export to finish under any load. */
+  /**
+   * Whether to continue without the snapshot if it is lost. Released scripts expect an export to finish under any load.
+   */
   readonly mayLeaveSnapshot?: boolean;
   /** Positions of the first and the last page. They differ only without a snapshot. */
   readonly from: number;

@@ -1,6 +1,9 @@
 import { ask, CliFailure, type QueryDocument, type Reader, reportOf } from '@kimberlite/tooling';
 
-/** Reads one page of a query as of `position`. Fails with `SnapshotLost` once the cluster can no longer go back that far. */
+/**
+ * Reads one page of a query as of `position`. Fails with `SnapshotLost` once the cluster can no longer go back that
+ * far.
+ */
 export async function snapshotPage(
   reader: Reader,
   query: object,

@@ -6,7 +6,9 @@ import { decodeQueryAnswer, encodeQuery } from '@kimberlite/wire';
 
 const failure = ({ code, message, retryable }: KernelError): CliFailure => new CliFailure({ code, message, retryable });
 
-/** Reads a state in this process, such as a replayed backup. `answer` takes and returns the encodings that a node uses. */
+/**
+ * Reads a state in this process, such as a replayed backup. `answer` takes and returns the encodings that a node uses.
+ */
 export function stateReader(answer: (query: Uint8Array) => Uint8Array): Reader {
   const query = async (asked: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<unknown> => {
     // Signals are handled only between iterations of the event loop.

@@ -30,7 +30,9 @@ function rowLikeName({ values: names }: CsvLine, rows: readonly CsvLine[]): stri
 
 const isCapitalized = (value: string): boolean => /^\p{Lu}/u.test(value);
 
-/** The first name, if nothing sets the header apart: it and all rows hold only words, capitalized alike in each column. */
+/**
+ * The first name, if nothing sets the header apart: it and all rows hold only words, capitalized alike in each column.
+ */
 function indistinctName({ values: names }: CsvLine, rows: readonly CsvLine[]): string | undefined {
   const isWord = (value: string): boolean => /^\p{L}{2}/u.test(value) && formOf(value) === null;
   const blendsIn = (name: string, i: number): boolean => {
@@ -40,7 +42,9 @@ function indistinctName({ values: names }: CsvLine, rows: readonly CsvLine[]): s
   return names.every(blendsIn) ? names[0] : undefined;
 }
 
-/** Reports the lines that a detected header leaves out, and signs that it is a row. `columns` are those of the table. */
+/**
+ * Reports the lines that a detected header leaves out, and signs that it is a row. `columns` are those of the table.
+ */
 export function headerNotes(header: CsvLine, lines: readonly CsvLine[], columns: readonly string[]): readonly string[] {
   const notes: string[] = [];
   const above = lines.filter((line) => line.line < header.line && filled(line) > 0);

@@ -21,7 +21,9 @@ export const dataIn = ({ values }: CsvLine): string | undefined => values.find(i
 
 const isEnclosedData = (value = ''): boolean => /^'.*'$/.test(value) && isData(value.slice(1, -1));
 
-/** The first value in apostrophes, such as `'40-49'`, that has others like it below. Without those it may name a column. */
+/**
+ * The first value in apostrophes, such as `'40-49'`, that has others like it below. Without those it may name a column.
+ */
 export const enclosedDataIn = ({ line, values }: CsvLine, lines: readonly CsvLine[]): string | undefined =>
   values.find(
     (value, i) => isEnclosedData(value) && lines.some((row) => row.line > line && isEnclosedData(row.values[i])),

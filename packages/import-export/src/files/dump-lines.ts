@@ -4,7 +4,8 @@ import { afterLines, type CsvDialect, type CsvLine, rowTooLarge, unclosedQuote }
 import { Bare, type Field } from './field.ts';
 import { recordBytesMax } from './limits.ts';
 
-// The text formats of PostgreSQL's COPY and MySQL's SELECT INTO OUTFILE. Both escape with a backslash, and write null as \N.
+// The text formats of PostgreSQL's COPY and MySQL's SELECT INTO OUTFILE. Both escape with a backslash, and write null
+// as \N.
 
 const letters: Readonly<Record<'postgres' | 'mysql', Readonly<Record<string, string>>>> = {
   postgres: { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },

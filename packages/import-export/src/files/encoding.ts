@@ -28,8 +28,8 @@ const heldBytesMax = 65_536;
 
 const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
 /**
- * Bytes that Windows-1252 does not define, more non-ASCII letters in a row than Western languages have, or one of `³¹¾Ÿ`
- * inside a word, where Central European encodings have letters.
+ * Bytes that Windows-1252 does not define, more non-ASCII letters in a row than Western languages have, or one of
+ * `³¹¾Ÿ` inside a word, where Central European encodings have letters.
  */
 const notWestern =
   /[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|[\x80-\xff]{6}|[a-z\xe0-\xff][\xb3\xb9\xbe\x9f][a-z\xe0-\xff]{2}/;

@@ -56,7 +56,9 @@ export function stringifyExact(value: unknown): string {
 /** Matches every member that `String` would spell differently: by exponent, last zero, length or leading zeros. */
 const mayBeRespelled = /:\s*(?:-0[\s,}]|-?(?:[\d.]+[eE]|\d+\.\d*0[\s,}]|[\d.]{16}|0\.0{6}))/;
 
-/** Replaces the numbers directly in `object`, which was parsed from `json`, with numerals where spelling would be lost. */
+/**
+ * Replaces the numbers directly in `object`, which was parsed from `json`, with numerals where spelling would be lost.
+ */
 export function keepSpellings(object: Record<string, unknown>, json: string): void {
   if (!mayBeRespelled.test(json)) return;
   let [depth, previous] = [0, ''];

@@ -8,7 +8,10 @@ import { recordBytesMax } from './limits.ts';
 export interface JsonItem {
   /** The line on which it starts. */
   readonly line: number;
-  /** A number directly inside it is a `Numeral` if its spelling would otherwise be lost, and a deeper one if its value would. */
+  /**
+   * A number directly inside it is a `Numeral` if its spelling would otherwise be lost, and a deeper one if its value
+   * would.
+   */
   readonly value: unknown;
 }
 

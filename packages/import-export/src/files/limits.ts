@@ -1,6 +1,9 @@
 import { rowBytesMax } from '@kimberlite/kernel';
 
-/** Bytes of one CSV row or JSON value. Fits the largest row in escaped form, and bounds what an unclosed quote can buffer. */
+/**
+ * Bytes of one CSV row or JSON value. Fits the largest row in escaped form, and bounds what an unclosed quote can
+ * buffer.
+ */
 export const recordBytesMax = 16 * rowBytesMax;
 
 /** Columns of a file. More than a table can hold, so that --ignore-columns can narrow a wide file. */

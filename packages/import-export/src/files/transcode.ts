@@ -12,8 +12,8 @@ export function wideEncodingOf(head: Uint8Array): string | null {
 }
 
 /**
- * Returns a check for each piece of decoded text, in order. A decoder gives U+FFFD for bytes that its encoding lacks. In a
- * Unicode encoding, that character may be the file's own.
+ * Returns a check for each piece of decoded text, in order. A decoder gives U+FFFD for bytes that its encoding lacks.
+ * In a Unicode encoding, that character may be the file's own.
  */
 export function decodingCheck(encoding: string): (text: string) => string {
   if (/^(utf|ucs|cesu|unicode|gb.?18030)/i.test(encoding)) return (text) => text;

@@ -1,6 +1,6 @@
 /**
- * Orders the items `0` to `count - 1` so that each follows its parents. Items that lie on a cycle form one group, and every
- * other item is a group of its own. Items without parents keep their order.
+ * Orders the items `0` to `count - 1` so that each follows its parents. Items that lie on a cycle form one group, and
+ * every other item is a group of its own. Items without parents keep their order.
  *
  * This is Tarjan's algorithm with an explicit stack, because a chain may be millions of rows long.
  */

@@ -7,8 +7,8 @@ import { Spool } from '../spool.ts';
 import { parentsFirst } from './parents-first.ts';
 import type { Link, TableLinks } from './table-links.ts';
 
-// The cluster rejects a row whose parent comes later in the file. Such rows wait here until the rest of the file is stored.
-// Their values stay on disk, and only their keys are in memory.
+// The cluster rejects a row whose parent comes later in the file. Such rows wait here until the rest of the file is
+// stored. Their values stay on disk, and only their keys are in memory.
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -137,8 +137,8 @@ export class Candidate {
   }
 
   /**
-   * A number that a float would round, if a decimal holds all of them. Whole numbers alone prove nothing: beyond 64 bits
-   * they are usually identifiers.
+   * A number that a float would round, if a decimal holds all of them. Whole numbers alone prove nothing: beyond 64
+   * bits they are usually identifiers.
    */
   proofOfDecimal(): Sample | null {
     return this.reading.type === 'float' && this.hasPoint && this.beyondDecimal === null && !this.isWhole()
@@ -146,7 +146,10 @@ export class Candidate {
       : null;
   }
 
-  /** Why a new column must not have this type although all its values fit, or null. `isExact` stores numbers as decimals. */
+  /**
+   * Why a new column must not have this type although all its values fit, or null. `isExact` stores numbers as
+   * decimals.
+   */
   doubt(header: string, file: FileNotation, isExact: boolean): Doubt | null {
     const { reading, flags, dotted } = this;
     const rounded = isExact || (reading.type === 'float' && this.isWhole()) ? null : this.rounded.first;

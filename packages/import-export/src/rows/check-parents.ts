@@ -36,8 +36,8 @@ function cycleAdvice(table: string, tables: ReadonlyMap<unknown, Row>, filled: R
 }
 
 /**
- * Fails before the first write if a row refers to another table that is empty, as when files are imported in the wrong order.
- * `filled` are the tables that this import fills.
+ * Fails before the first write if a row refers to another table that is empty, as when files are imported in the wrong
+ * order. `filled` are the tables that this import fills.
  */
 export async function checkParents(
   reader: Reader,

@@ -302,7 +302,8 @@ export class ColumnSurvey {
       return by === undefined ? [] : [{ candidate, by }];
     });
     const isPointAssumed = type === 'float' && usesPoint(file) && !spelling.isGrouped('.');
-    // The first candidate reads a point as the decimal mark. If the file's format implies that, use it unless other columns prove only the opposite.
+    // The first candidate reads a point as the decimal mark. If the file's format implies that, use it unless other
+    // columns prove only the opposite.
     if (isPointAssumed && (proven === undefined || proven.candidate === first)) return first;
     if (proven === undefined || contrary !== undefined) {
       throw this.failure(difference, type === 'float' ? twoNumbers : twoDates);

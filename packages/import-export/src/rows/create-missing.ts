@@ -3,7 +3,9 @@ import type { Database } from '@kimberlite/client';
 import type { ImportPlan } from './plan-import.ts';
 import type { Target } from './target.ts';
 
-/** Creates the tenant, the table or the columns that a plan needs. Returns the position at which the table was created. */
+/**
+ * Creates the tenant, the table or the columns that a plan needs. Returns the position at which the table was created.
+ */
 export async function createMissing(
   client: Database,
   target: Target,

@@ -26,7 +26,9 @@ export class DumpSigns {
     }
   }
 
-  /** Throws in place of a note if the signs are strong and the table is new, so that it is not created from wrong text. */
+  /**
+   * Throws in place of a note if the signs are strong and the table is new, so that it is not created from wrong text.
+   */
   notes(delimiter: string, isNewTable: boolean): readonly string[] {
     const sample = this.escape;
     if (sample === null || this.isRuledOut || !(this.hasNull || delimiter === '\t')) return [];

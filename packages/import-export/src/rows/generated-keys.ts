@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 /**
- * A random uuid (version 4) for a key column that the file leaves to the table. The import derives it from a saved seed,
- * because a resume could not recognize a row whose key the cluster had generated.
+ * A random uuid (version 4) for a key column that the file leaves to the table. The import derives it from a saved
+ * seed, because a resume could not recognize a row whose key the cluster had generated.
  */
 export function uuidOfRow(seed: string, column: string, row: number): string {
   const hex = createHash('sha256').update(`${seed} ${column} ${row}`).digest('hex');

@@ -49,8 +49,8 @@ interface Checking {
 }
 
 /**
- * Imports a CSV or JSON file of plain rows, and the files of --with. It checks them all before it writes anything. Returns a
- * result for each file.
+ * Imports a CSV or JSON file of plain rows, and the files of --with. It checks them all before it writes anything.
+ * Returns a result for each file.
  */
 export async function importRows(file: ImportFile, options: ImportRowsOptions): Promise<readonly RowsResult[]> {
   const named = [[options.flags.table, file.name] as const, ...(options.flags.with ?? [])];

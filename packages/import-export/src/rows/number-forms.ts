@@ -6,7 +6,10 @@ import type { FileNotation } from './notation.ts';
 import { cite, type Doubt, type Sample } from './value-failure.ts';
 
 const address = /^(?:(?:25[0-5]|2[0-4]\d|[01]?\d?\d)(?:\.|$)){4}$/;
-/** Items of similar length, as in `101,102,103` or `10,20,300`. Most amounts have a shorter first group or a `0` after a mark. */
+/**
+ * Items of similar length, as in `101,102,103` or `10,20,300`. Most amounts have a shorter first group or a `0` after a
+ * mark.
+ */
 const evenGroups = /^(?:\d{3}(?:[.,][1-9]\d\d)+|\d\d(?:,[1-9]\d)+,[1-9]\d\d)$/;
 /** Identity and account numbers, such as `19.582.027`, are often written like this. */
 const severalGroups = /[.,]\d+[.,]/;
@@ -24,7 +27,10 @@ export class NumberForms {
   private grouped: Sample | null = null;
   private mayBeGroupedList = true;
   private mayBeAddress = true;
-  /** The first number with several thousands separators, and whether any number has a fraction, which no identifier does. */
+  /**
+   * The first number with several thousands separators, and whether any number has a fraction, which no identifier
+   * does.
+   */
   private identifier: (Sample & { readonly plain: string }) | null = null;
   private hasFraction = false;
   /** The first number with a decimal comma, and the lengths of the fractions. */

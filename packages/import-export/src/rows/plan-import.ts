@@ -114,7 +114,9 @@ function existingKey(file: File, table: string, { columns, primaryKey }: TableSc
     : { ...key, note: `Not in the file, and left null or default${also}: ${others.join(', ')}.` };
 }
 
-/** Finds the first value that is missing although it is needed, or that is not allowed. The survey only counted values. */
+/**
+ * Finds the first value that is missing although it is needed, or that is not allowed. The survey only counted values.
+ */
 async function checkValues(file: File, plans: readonly ColumnPlan[]): Promise<void> {
   const suspects = plans.filter(
     (plan, i) =>

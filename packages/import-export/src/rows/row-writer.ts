@@ -52,10 +52,15 @@ export function rejection(line: number | undefined, report: ErrorReport, file?: 
   });
 }
 
-/** What an Insert that met a stored row means: the row counts as there, lacks references that were to follow, or conflicts. */
+/**
+ * What an Insert that met a stored row means: the row counts as there, lacks references that were to follow, or
+ * conflicts.
+ */
 type Duplicate = 'there' | 'unlinked' | 'conflict';
 
-/** Writes batches of rows in order, with several in flight. A row that comes before its parent is written at the end. */
+/**
+ * Writes batches of rows in order, with several in flight. A row that comes before its parent is written at the end.
+ */
 export class RowWriter {
   imported = 0;
   /** Rows that were not written because their key exists. */
@@ -165,7 +170,8 @@ export class RowWriter {
     const { rows } = await ask(reader, { tenantId, table, where, select: Object.keys(row), limit: 1 });
     const [stored] = rows;
     if (isDeepStrictEqual(stored, row)) return 'there';
-    // The stored row may still lack its optional references, because the rows of a long cycle are first written without them.
+    // The stored row may still lack its optional references, because the rows of a long cycle are first written without
+    // them.
     const nulls = optional.filter((name) => stored?.[name] === null).map((name) => [name, null]);
     return isDeepStrictEqual(stored, { ...row, ...Object.fromEntries(nulls) }) ? 'unlinked' : otherwise;
   }

@@ -130,7 +130,9 @@ function withClock(dayMs: number, rest: string, flags: TimeFlags): Micros | Prob
   return ms instanceof Problem ? ms : micros(ms, Number(fraction.slice(0, 6).padEnd(6, '0')));
 }
 
-/** Reads a written date or time. A date alone is midnight UTC, as in commands. `order` applies to dates like 1/2/2024. */
+/**
+ * Reads a written date or time. A date alone is midnight UTC, as in commands. `order` applies to dates like 1/2/2024.
+ */
 export function readDate(text: string, order: DateOrder, flags: TimeFlags): Micros | Problem {
   const date = numericDate(text, order, flags) ?? namedDate(text);
   if (date === null) return notATime;

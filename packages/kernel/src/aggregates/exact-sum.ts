@@ -24,7 +24,10 @@ function trailingZeros(value: bigint): number {
 
 const bitLength = (value: bigint): number => value.toString(2).length;
 
-/** `numerator / denominator`, both above 0, rounded once to the nearest double, ties to even; Infinity beyond the largest. */
+/**
+ * `numerator / denominator`, both above 0, rounded once to the nearest double, ties to even; Infinity beyond the
+ * largest.
+ */
 function nearest(numerator: bigint, denominator: bigint): number {
   assert(numerator > 0n && denominator > 0n, 'the numerator and denominator are positive');
   let exponent = bitLength(numerator) - bitLength(denominator) - precision;
@@ -99,8 +102,8 @@ export class ExactSum {
   }
 
   /**
-   * The sum in canonical form: the nearest double and the rest, if that is a double too. Otherwise its units as text, and their
-   * exponent.
+   * The sum in canonical form: the nearest double and the rest, if that is a double too. Otherwise its units as text,
+   * and their exponent.
    */
   cells(): readonly [number | string, number] {
     const near = this.high + this.low;

@@ -25,7 +25,9 @@ export const valuesPrefix = (groupKey: string, index: number): string => groupKe
 export class GroupRows implements SortedMap<StoredRow> {
   /** By the key parts of the `by` columns. */
   groups: CellMap;
-  /** By `valuesPrefix` and a value's key part: the number of rows with that value and, for `min` and `max`, the value. */
+  /**
+   * By `valuesPrefix` and a value's key part: the number of rows with that value and, for `min` and `max`, the value.
+   */
   frequencies: CellMap;
   private readonly grouping: Grouping;
   /** The version of every group. It cannot be a member row's version, because that row may be removed. */

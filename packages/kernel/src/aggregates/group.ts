@@ -9,8 +9,8 @@ import type { Fold, Grouping } from './aggregate.ts';
 import { DecimalSum } from './decimal-sum.ts';
 import { ExactSum } from './exact-sum.ts';
 
-// A group is stored as packed cells: its number of rows, three cells for each aggregate, then the values that its rows share.
-// An aggregate's first cell counts its non-null values. The other two are null unless they hold:
+// A group is stored as packed cells: its number of rows, three cells for each aggregate, then the values that its rows
+// share. An aggregate's first cell counts its non-null values. The other two are null unless they hold:
 //   sum, avg: the exact sum, as `ExactSum.cells` or as a decimal · min, max: the result · countDistinct: the result
 // The cells depend only on the group's current rows, not on the order of writes, so they are equal on all replicas.
 
@@ -30,7 +30,9 @@ export function readCells(memory: Memory, at: number): Cell[] {
   return cells;
 }
 
-/** The cells of a record that is about to be replaced. They are checked, because the new checksum would hide any damage. */
+/**
+ * The cells of a record that is about to be replaced. They are checked, because the new checksum would hide any damage.
+ */
 export function cellsToChange(map: CellMap, key: string): Cell[] | undefined {
   const records = map.records(key, key);
   const memory = records.find(key);
@@ -69,7 +71,10 @@ const decimalSumAt = (group: readonly Cell[], at: number): DecimalSum =>
 export const exactSumAt = (group: readonly Cell[], at: number): ExactSum =>
   ExactSum.fromCells((group[at + 1] ?? 0) as number | string, (group[at + 2] ?? 0) as number);
 
-/** Adds a row to the group's counts and sums, or removes it. The caller updates the results of aggregates that keep values. */
+/**
+ * Adds a row to the group's counts and sums, or removes it. The caller updates the results of aggregates that keep
+ * values.
+ */
 export function changeTotals({ folds }: Grouping, group: Cell[], row: readonly Cell[], by: 1 | -1): void {
   group[0] = (group[0] as number) + by;
   for (let i = 0; i < folds.length; i++) {

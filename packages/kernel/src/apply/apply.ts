@@ -144,7 +144,8 @@ function runOnce(
       const { position, op, timestamp } = draft;
       return { ok: true, position, op, timestamp, isReplay: false, result: { skipped: true } };
     }
-    // Check the owner before the command's hash. Otherwise the error would tell another caller whether it has guessed the fingerprint.
+    // Check the owner before the command's hash. Otherwise the error would tell another caller whether it has guessed
+    // the fingerprint.
     if (owner !== undefined && !mayReplay(owner, known.owner)) {
       return { ok: false, error: foreignIdempotencyId(id, known.position), position: draft.position };
     }
@@ -175,7 +176,8 @@ function runOnce(
 }
 
 function run(draft: Draft, { command, idempotencyId, owner, share }: CommittedCommand<Parsed>): Outcome {
-  // Check for a move before replaying a remembered outcome, because only the cluster that serves the tenant knows all of its idempotency keys.
+  // Check for a move before replaying a remembered outcome, because only the cluster that serves the tenant knows all
+  // of its idempotency keys.
   if (draft.moves.size > 0 && 'tenantId' in command && command.type !== 'MoveTenant') {
     const moved = draft.tenant(command.tenantId)?.move === null ? undefined : movedProblem(draft, command.tenantId);
     if (moved !== undefined) return reject(draft, moved);
@@ -209,7 +211,10 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   return outcome;
 }
 
-/** Applies commands in order without modifying `state`. The result equals applying them one by one, but records are copied less often. */
+/**
+ * Applies commands in order without modifying `state`. The result equals applying them one by one, but records are
+ * copied less often.
+ */
 export class Batch {
   protected draft: Draft;
   protected previous: Outcome | undefined;

@@ -8,9 +8,12 @@ import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
 import type { Draft } from '../draft/draft.ts';
 import type { BuildTurns, Unfinished } from '../state/derived.ts';
 
-// Decides which background build advances after a command, and how far. Building a large index at once would stall every replica, yet the build must end under any write load. So each command earns a few rows of building, and from protocol version 5 the tenants take turns at slices of one size.
+// Decides which background build advances after a command, and how far. Building a large index at once would stall
+// every replica, yet the build must end under any write load. So each command earns a few rows of building, and from
+// protocol version 5 the tenants take turns at slices of one size.
 //
-// For example, 256 single-row writes earn one slice of 1,024 rows. If two tenants are building, each gets every other slice.
+// For example, 256 single-row writes earn one slice of 1,024 rows. If two tenants are building, each gets every other
+// slice.
 
 /** The rows of background work that a command earns: more than it wrote, so that builds end under any write load. */
 function earnedRows(command: LoggedCommand, outcome: Outcome): number {
@@ -27,13 +30,20 @@ function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void
   });
 }
 
-/** The oldest build of the next tenant that has any. A tenant's builds keep their order, because an alteration relies on it. */
+/**
+ * The oldest build of the next tenant that has any. A tenant's builds keep their order, because an alteration relies on
+ * it.
+ */
 export function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
   const after = queue.ascend(`${tenantKey(tenantId)}\u00ff`);
   return (after.key === undefined ? queue.ascend() : after).value;
 }
 
-/** The first build from `first` on that can advance in this op. A text index is skipped once the op has reached its limit for text. It stays first in line for the next op, or another tenant's text index could use up the limit of every op. */
+/**
+ * The first build from `first` on that can advance in this op. A text index is skipped once the op has reached its
+ * limit for text. It stays first in line for the next op, or another tenant's text index could use up the limit of
+ * every op.
+ */
 function readyBuild({ buildTurns: { withoutText }, spentInOp }: Draft, first: Unfinished): Unfinished | undefined {
   if (!first.search || spentInOp.filled < textBuild.opRowsMax) return first;
   return withoutText.size === 0 ? undefined : nextBuild(withoutText, intOfKey(first.key));
@@ -61,7 +71,10 @@ function takeTurns(draft: Draft, rows: number): void {
   draft.buildTurns = { ...draft.buildTurns, tenantId, dueRows: Math.min(dueRows, workRowsMax) };
 }
 
-/** Advances the background builds after a command, even a rejected one. If disk space is short (`isLimited`), only a ContinueWork advances them. Otherwise a slice that does not fit on disk would block every write. */
+/**
+ * Advances the background builds after a command, even a rejected one. If disk space is short (`isLimited`), only a
+ * ContinueWork advances them. Otherwise a slice that does not fit on disk would block every write.
+ */
 export function continueWork(draft: Draft, command: LoggedCommand, outcome: Outcome, isLimited: boolean): void {
   const rows = earnedRows(command, outcome);
   if (!draft.rules.buildsInTurns) advance(draft, draft.work.ascend().value, rows);

@@ -96,7 +96,10 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   ReclaimHistory: (draft, { limitBytes }) => reclaimHistoryTo(draft, limitBytes),
 };
 
-/** Lowers the `limit` of an UpdateWhere or a DeleteWhere to the op's `rowsMax`. Parts of a transaction are not limited, because a mutation that is logged as a transaction has already seen their results. */
+/**
+ * Lowers the `limit` of an UpdateWhere or a DeleteWhere to the op's `rowsMax`. Parts of a transaction are not limited,
+ * because a mutation that is logged as a transaction has already seen their results.
+ */
 function withinOpLimit(
   { rowsMax }: CommandContext,
   command: Parsed<TransactionPart['type']>,

@@ -18,12 +18,16 @@ export interface Caution {
   transactions: number;
 }
 
-/** After a rejected or repeated transaction, `Caution.transactions` is at least `base`, plus `perCommand` for each command that restarting the batch would apply again. */
+/**
+ * After a rejected or repeated transaction, `Caution.transactions` is at least `base`, plus `perCommand` for each
+ * command that restarting the batch would apply again.
+ */
 const cautious = { base: 256, perCommand: 32 } as const;
 
 /**
- * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the cluster's
- * budget can reject it. The batch then starts again as an ordinary one, so the results are always equal. Read its effects last.
+ * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the
+ * cluster's budget can reject it. The batch then starts again as an ordinary one, so the results are always equal. Read
+ * its effects last.
  *
  * Transactions that write single rows do the same while none has been rejected lately.
  */
@@ -32,7 +36,10 @@ export class OptimisticBatch extends Batch {
   private readonly firstPrevious: Outcome | undefined;
   private readonly sealed: SealedRuns | undefined;
   private readonly caution: Caution | undefined;
-  /** The draft's first edit token, while the batch is cheap to restart. Only that edit can be undone cheaply. Null after a command that may be costly to repeat. */
+  /**
+   * The draft's first edit token, while the batch is cheap to restart. Only that edit can be undone cheaply. Null after
+   * a command that may be costly to repeat.
+   */
   private cheapEdit: Edit | null;
   /** The commands so far, each followed by its denial. Null once the batch has started again. */
   private applied: (CommittedCommand<Parsed> | KernelError | undefined)[] | null = [];
@@ -79,7 +86,8 @@ export class OptimisticBatch extends Batch {
       : isRowWrite(command);
     // Each command also takes a step of any background work.
     if (!isCheap || draft.work.size > 0) this.cheapEdit = null;
-    // A restart is no longer cheap after half of `repeatedBytesMax`, since the other half is left for this transaction. Nor is it after a rejected command, which may have done much work without changing a byte.
+    // A restart is no longer cheap after half of `repeatedBytesMax`, since the other half is left for this transaction.
+    // Nor is it after a rejected command, which may have done much work without changing a byte.
     if (2 * this.changedBytes > repeatedBytesMax || this.previous?.ok === false) this.cheapEdit = null;
     if (!isCheap || !isTransaction || caution === undefined) return super.applyParsed(entry, denial);
     if (caution.transactions === 0 && draft.edit === this.cheapEdit) draft.context.inPlaceOfRollback = misfit;

@@ -111,7 +111,9 @@ function afterRun(
   return [{ dueAt: next, missed: timer.missed + missed, ...outcome }, next];
 }
 
-/** Stores a run's columns, and its failure in place of the timer's earlier one. A timer with a failure keeps its work. */
+/**
+ * Stores a run's columns, and its failure in place of the timer's earlier one. A timer with a failure keeps its work.
+ */
 function recordRun(
   draft: Draft,
   tenantId: number,
@@ -130,20 +132,27 @@ function recordRun(
   if (updateTimer(draft, tenantId, key, noted, expiresAt)) countFailure(draft, tenantId, before, failure);
 }
 
-/** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */
+/**
+ * Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether
+ * it did.
+ */
 function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: number): boolean {
   const { timestamp } = draft;
   const isShared = draft.rules.hasFairShares;
   const waitUs = isShared ? timerWaitUs(draft, tenantId, dueAt) : rateWaitUs(draft, tenantId);
   if (waitUs === 0) return false;
   if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
-  // Protocol version 2 postpones each timer separately. The delay doubles, or a long backlog would be rewritten every second.
+  // Protocol version 2 postpones each timer separately. The delay doubles, or a long backlog would be rewritten every
+  // second.
   else
     updateTimer(draft, tenantId, key, {}, timestamp + Math.max(waitUs, Math.min(timestamp - dueAt, timerBackoffUsMax)));
   return true;
 }
 
-/** Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs little. */
+/**
+ * Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs
+ * little.
+ */
 export function waitForSpace(
   draft: Draft,
   tenantId: number,
@@ -160,8 +169,9 @@ export function waitForSpace(
 }
 
 /**
- * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A `finished`
- * timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this state.
+ * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A
+ * `finished` timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this
+ * state.
  */
 export function runScheduled(
   draft: Draft,

@@ -81,12 +81,16 @@ function fireInOrder(draft: Draft): void {
 /** The op's work so far, including that of rejected transactions. */
 function workDone(draft: Draft): number {
   const { opWork, opSurcharge } = draft.spentInOp.writes;
-  // Count changed rows rather than stored history where mutations are logged as changes. A fork keeps no history, yet must end each tenant's turn at the same point as the replicas that apply the log.
+  // Count changed rows rather than stored history where mutations are logged as changes. A fork keeps no history, yet
+  // must end each tenant's turn at the same point as the replicas that apply the log.
   const bytes = draft.rules.logsMutationChanges ? draft.counters.changedRowBytes : draft.counters.storedChangeBytes;
   return opWork + opSurcharge + Math.ceil(bytes * bulkWork.byte);
 }
 
-/** Handles a few due rows in the tables that the turn has not `served`, so that a backlog in one table does not keep the tenant's locks from expiring. Timers come last, because one timer can cost any amount. */
+/**
+ * Handles a few due rows in the tables that the turn has not `served`, so that a backlog in one table does not keep the
+ * tenant's locks from expiring. Timers come last, because one timer can cost any amount.
+ */
 function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, firing: Firing): void {
   const serve = (key: string, workMax: number): void => {
     if (served.has(key)) return;
@@ -118,7 +122,9 @@ function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing)
   spend(draft, dueWork.turn);
 }
 
-/** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
+/**
+ * The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left.
+ */
 export function fireInTurns(draft: Draft, firing: Firing): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   const shareMax = draft.turns.size > 1 && draft.rules.shortensCrowdedTurns ? crowdedTurnWorkMax : timersWorkMax;
@@ -132,9 +138,9 @@ export function fireInTurns(draft: Draft, firing: Firing): void {
 }
 
 /**
- * Takes the place of a turn that the disks cannot store, even at its shortest. The likely cause is the tenant's first due
- * timer, which then waits behind the others. Without one, the cause is an expiry that cascades. A row's expiry must not
- * move, so the whole tenant waits.
+ * Takes the place of a turn that the disks cannot store, even at its shortest. The likely cause is the tenant's first
+ * due timer, which then waits behind the others. Without one, the cause is an expiry that cascades. A row's expiry must
+ * not move, so the whole tenant waits.
  */
 function postponeFirst(draft: Draft): void {
   const [tenantId] = dueTenants(draft, draft.timestamp, 1);

@@ -31,8 +31,8 @@ import type { ByteMap } from '../storage/pages/byte-map.ts';
 import type { Page } from '../storage/pages/page.ts';
 
 // Finds corrupted memory by hashing it again, slice by slice. Rows, outcomes and changes are checked in the current
-// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state. Data that is only in
-// segments is left to the scrubber.
+// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state. Data that is
+// only in segments is left to the scrubber.
 
 export type AuditStep =
   | { readonly type: 'more' }
@@ -214,7 +214,9 @@ function tableProblem(state: KernelState, key: string, table: TableState): strin
 /** Where an audit continues in its next slice, or how it ended. */
 type Progress = { readonly from: string } | { readonly problem: string | null };
 
-/** Runs `check` once per slice. A suspended generator keeps its variables alive, so only `check` may refer to the state. */
+/**
+ * Runs `check` once per slice. A suspended generator keeps its variables alive, so only `check` may refer to the state.
+ */
 function* inSlices(check: (from: string) => Progress): Audit {
   let progress = check('');
   for (; 'from' in progress; progress = check(progress.from)) yield;
@@ -321,10 +323,13 @@ function* auditChangeLog(current: () => KernelState, key: string, slice: Slice):
   return null;
 }
 
-// Reads what a map has in memory, for the audit. Nothing here loads a page or counts as a use of one, because the audit would
-// otherwise decide what is cached.
+// Reads what a map has in memory, for the audit. Nothing here loads a page or counts as a use of one, because the audit
+// would otherwise decide what is cached.
 
-/** Visits the records in memory from a key on, until `visit` returns a result. Those that a later version has changed are left out. */
+/**
+ * Visits the records in memory from a key on, until `visit` returns a result. Those that a later version has changed
+ * are left out.
+ */
 function visitResident<R>(
   map: ByteMap<unknown>,
   from: string,

@@ -17,8 +17,8 @@ import { type Comparable, comparableAt, compareValues } from './comparable.ts';
 const repacked = new PackedWriter();
 
 /**
- * Locates some packed cells of one row at a time, so that a scan creates no object per row. They are valid until the next
- * row is loaded by any instance, or the table is written.
+ * Locates some packed cells of one row at a time, so that a scan creates no object per row. They are valid until the
+ * next row is loaded by any instance, or the table is written.
  */
 export class Cells {
   memory: Packed = repacked;

@@ -14,7 +14,9 @@ export interface DecodedTest {
   readonly steps: readonly Step[];
   /** An `equality` test passes equal values, whatever its operator accepts. */
   readonly rules: OperatorRules;
-  /** The test passes if it does for any operand. Text is folded for `ignoreCase`, and is a byte string for an ordering. */
+  /**
+   * The test passes if it does for any operand. Text is folded for `ignoreCase`, and is a byte string for an ordering.
+   */
   readonly operands: readonly Scalar[];
   /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
   readonly composites: readonly string[];

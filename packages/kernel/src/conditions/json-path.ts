@@ -1,8 +1,8 @@
 import { type Column, type JsonValue, nameLengthMax, renameConditions, type Where } from '@kimberlite/language';
 import { isRecord } from '@kimberlite/language/values';
 
-// A path is the name of a json column followed by steps: `.name`, `["any name"]` or `[3]`. Column names may contain dots,
-// so the longest name that the table has is the column.
+// A path is the name of a json column followed by steps: `.name`, `["any name"]` or `[3]`. Column names may contain
+// dots, so the longest name that the table has is the column.
 
 export type Step = string | number;
 
@@ -61,8 +61,8 @@ function pinnedSpelling(table: Named, name: string): string {
 }
 
 /**
- * Respells each path with its first step in brackets. A projection's condition is compiled again whenever a checkpoint is
- * read, and a column named `meta.city` that was added in between must not change its meaning.
+ * Respells each path with its first step in brackets. A projection's condition is compiled again whenever a checkpoint
+ * is read, and a column named `meta.city` that was added in between must not change its meaning.
  */
 export const withPinnedPaths = (table: Named, where: Where): Where =>
   renameConditions(where, (name) => pinnedSpelling(table, name));

@@ -27,7 +27,10 @@ export interface OneOf {
   readonly isSorted?: boolean;
 }
 
-/** A condition on related rows or computed columns, which the query evaluates itself. It reads the stored cells at `places`. */
+/**
+ * A condition on related rows or computed columns, which the query evaluates itself. It reads the stored cells at
+ * `places`.
+ */
 export interface ProbedTest<Kind = 'related' | 'computed'> {
   readonly kind: Kind;
   /** The first column of the relation, or -1. */

@@ -32,7 +32,9 @@ function keyPart(cell: Cell, lengthMax: number): string {
   return /[\u0080-\uffff]/.test(head) ? head.padEnd(Math.min(lengthMax, 3 * head.length)) : head;
 }
 
-/** A stand-in for a row's key. Encoding real keys would stall the primary on long values, which no key can hold anyway. */
+/**
+ * A stand-in for a row's key. Encoding real keys would stall the primary on long values, which no key can hold anyway.
+ */
 function keyOf(table: TableState, places: readonly number[], row: StoredRow): string {
   if (places.length === 0) return '';
   let key = '';
@@ -106,7 +108,10 @@ function pendingProjectionBytes(state: KernelState, key: string): number {
   );
 }
 
-/** Budget that the state will use without any further write: the indexes, projections and copies that are still building. */
+/**
+ * Budget that the state will use without any further write: the indexes, projections and copies that are still
+ * building.
+ */
 export function pendingBudgetBytes(state: KernelState): number {
   let bytes = 0;
   for (const at = state.work.ascend(); at.key !== undefined; at.next()) {
@@ -124,7 +129,10 @@ export const pendingHeapBytes = (_state: KernelState): number => 0;
 /** Enough for an estimate of a table that is not cached, at the cost of a few reads. */
 const loadsMax = 8;
 
-/** Draws up to `count` different rows, roughly uniformly from the cached ones. The sample depends on the cache: never replicate it. */
+/**
+ * Draws up to `count` different rows, roughly uniformly from the cached ones. The sample depends on the cache: never
+ * replicate it.
+ */
 function sampleRows({ rows }: TableState, count: number): ReadonlyMap<string, StoredRow> {
   const sample = new Map<string, StoredRow>();
   if (rows.size <= count) {
@@ -149,7 +157,10 @@ function sampleRows({ rows }: TableState, count: number): ReadonlyMap<string, St
   return sample;
 }
 
-/** Estimates the distinct values among `total` from a sample: the lower of the Good-Turing and the doubled Chao1 estimate. */
+/**
+ * Estimates the distinct values among `total` from a sample: the lower of the Good-Turing and the doubled Chao1
+ * estimate.
+ */
 function estimateDistinct(sample: readonly string[], total: number): number {
   const counts = new Map<string, number>();
   for (const value of sample) counts.set(value, (counts.get(value) ?? 0) + 1);

@@ -41,7 +41,9 @@ const trialsMax = 4;
 const prefetchedWorkMin = fewRowsMax * bulkWork.row;
 const fewWordsBytesMax = 1_024;
 
-/** The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row. */
+/**
+ * The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row.
+ */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
   const predicate = compileWhere(table, where);
   // A condition on related rows does not compile here.
@@ -66,7 +68,10 @@ const writeWork = (table: TableState, rows: number): number =>
 /** Sums the estimated work of writes and searches, in the units of `bulkWorkMax`. */
 class WorkSum {
   work = 0;
-  /** Whether a command inserts a large table's worth of rows, or searches one and so may cost far more than its estimate. */
+  /**
+   * Whether a command inserts a large table's worth of rows, or searches one and so may cost far more than its
+   * estimate.
+   */
   isBulk = false;
   /** Whether a write may have many misses while it finds its rows. */
   needsSearch = false;
@@ -148,7 +153,10 @@ class WorkSum {
 
 /** A cell's tag with its number or length. */
 const cellBytes = 9;
-/** The most bytes that a decimal or uuid cell takes as stored text. The request's size does not cover them if the decimal is sent as a number or the uuid is generated. */
+/**
+ * The most bytes that a decimal or uuid cell takes as stored text. The request's size does not cover them if the
+ * decimal is sent as a number or the uuid is generated.
+ */
 const expandedCellBytes = 41;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;

@@ -19,8 +19,8 @@ import { findOutcome } from '../state/idempotency-window.ts';
 import type { KernelState } from '../state/state.ts';
 
 /**
- * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does, and so
- * does an update to values that are no larger, such as a lock renewal.
+ * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does,
+ * and so does an update to values that are no larger, such as a lock renewal.
  */
 export function keepsSize(state: KernelState, command: ClientCommand): boolean {
   if (command.type === 'Query' || !addsData(command)) return true;
@@ -54,7 +54,10 @@ function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<
 
 const sizedTypes: readonly ColumnType[] = ['text', 'bytes', 'json', 'decimal'];
 
-/** Judges by the columns alone, because finding the rows could take long. Returned rows are stored with an idempotency key. */
+/**
+ * Judges by the columns alone, because finding the rows could take long. Returned rows are stored with an idempotency
+ * key.
+ */
 function keepsAllSizes(state: KernelState, update: UpdateWhere<Fields>): boolean {
   const table = state.tables.get(namedKey(update.tenantId, update.table));
   const isSized = (name: string): boolean =>

@@ -55,7 +55,8 @@ function announceRows(
   for (const row of rows) {
     const key = keyCells.keyOf(table, row, protocolVersion, true);
     if (typeof key === 'string') table.rows.readAhead(key);
-    // This row's key is generated or invalid, and the other rows' keys probably are too. Without indexes, there is then nothing to read ahead.
+    // This row's key is generated or invalid, and the other rows' keys probably are too. Without indexes, there is then
+    // nothing to read ahead.
     else if (table.indexes.length === 0) return;
     fields.open(table, set ?? row);
     // A generated id sorts after all existing keys.
@@ -95,7 +96,10 @@ function announceWrites(state: KernelState, command: Parsed | TransactionPart<Pa
   }
 }
 
-/** Announces the segments of a command's idempotency key, the rows that it writes by key and their new index entries. It reads none. */
+/**
+ * Announces the segments of a command's idempotency key, the rows that it writes by key and their new index entries. It
+ * reads none.
+ */
 export function readAhead(state: KernelState, command: Parsed): void {
   const id = (command as { readonly idempotencyId?: string }).idempotencyId;
   if (id !== undefined) state.idempotency.get(tenantKey(windowTenant(command)))?.ids.readAhead(utf8Key(id));

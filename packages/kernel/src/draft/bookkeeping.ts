@@ -7,15 +7,18 @@ import type { KeyPlace } from '../storage/pages/page-tree.ts';
 
 /** The work that a draft has done. A rollback leaves it counted. */
 export class WorkCounters {
-  /** The work of the latest op that counted any, which may be an earlier op. `Draft.spentInOp` gives that of the current one. */
+  /**
+   * The work of the latest op that counted any, which may be an earlier op. `Draft.spentInOp` gives that of the current
+   * one.
+   */
   spent: Spent;
   /** Bytes of the changes that the current op has stored. It is apart from `spent` because every write adds to it. */
   storedChangeBytes = 0;
   /** Bytes of the old and new rows that the draft has changed. A fork counts them exactly as the log does. */
   changedRowBytes = 0;
   /**
-   * About the bytes of the records that the draft has written or removed, also where a rollback undid that. It decides when a
-   * checkpoint is due, so it must be equal on every replica.
+   * About the bytes of the records that the draft has written or removed, also where a rollback undid that. It decides
+   * when a checkpoint is due, so it must be equal on every replica.
    */
   changedBytes = 0;
 
@@ -29,7 +32,10 @@ interface RunWriter extends MutationWriter {
   put(table: string, key: string, row: RowView, old: RowView | null, moves?: unknown, words?: unknown): RowView;
 }
 
-/** The `changedBytes` up to which a draft does without savepoints for transactions. It bounds the work that starting again repeats. */
+/**
+ * The `changedBytes` up to which a draft does without savepoints for transactions. It bounds the work that starting
+ * again repeats.
+ */
 export const repeatedBytesMax = 2_097_152;
 
 /** A row that a later command names by these fields, with the schema by which its key was encoded. */
@@ -43,9 +49,15 @@ export class CommandContext {
   rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
   mutationWriter: RunWriter | null = null;
-  /** Stores the changes of the command's logged mutation without a savepoint. `OptimisticBatch` sets it, and restarts if it throws. */
+  /**
+   * Stores the changes of the command's logged mutation without a savepoint. `OptimisticBatch` sets it, and restarts if
+   * it throws.
+   */
   storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
-  /** If set, the command's savepoint keeps nothing for a rollback. A rejection throws this error instead, and so does a change beyond `repeatedBytesMax`. `OptimisticBatch` sets it, and then restarts. */
+  /**
+   * If set, the command's savepoint keeps nothing for a rollback. A rejection throws this error instead, and so does a
+   * change beyond `repeatedBytesMax`. `OptimisticBatch` sets it, and then restarts.
+   */
   inPlaceOfRollback: Error | undefined = undefined;
   /** The prefetched rows in the order of their commands, and the first that no command has passed. */
   upcomingRows: readonly UpcomingRow[] | null = null;

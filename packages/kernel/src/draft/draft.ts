@@ -166,8 +166,8 @@ export class Draft {
   }
 
   /**
-   * Counts a stored change, and returns whether the op has become bulky. A small request can rewrite a large row thousands of
-   * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
+   * Counts a stored change, and returns whether the op has become bulky. A small request can rewrite a large row
+   * thousands of times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
     const { inPlaceOfRollback } = this.context;
@@ -274,8 +274,9 @@ export class Draft {
   }
 
   /**
-   * Runs `apply`, and undoes all that it changed if it returns a rejection. The work that it did still counts. The savepoint
-   * is a new edit token, so that records and maps keep their earlier versions, and no command needs code to undo itself.
+   * Runs `apply`, and undoes all that it changed if it returns a rejection. The work that it did still counts. The
+   * savepoint is a new edit token, so that records and maps keep their earlier versions, and no command needs code to
+   * undo itself.
    */
   atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
     const { edit, savepoint, counters, context, effects } = this;
@@ -349,7 +350,10 @@ export class Draft {
     }
   }
 
-  /** Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to change. */
+  /**
+   * Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to
+   * change.
+   */
   takesOver<R extends { edit: Edit | null }>(record: R, copy: (record: R, edit: Edit) => R): boolean {
     const { savepoint } = this;
     if (savepoint === null || record.edit !== savepoint.edit) return false;

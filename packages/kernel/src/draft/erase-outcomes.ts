@@ -46,7 +46,9 @@ function withoutRows(result: CommandResult): CommandResult {
 
 type Tenants = Pick<KernelState, 'tenants' | 'moves' | 'timestamp'>;
 
-/** How long after a release the tenant's replies are spared. A call in flight may still ask for its reply: ten minutes. */
+/**
+ * How long after a release the tenant's replies are spared. A call in flight may still ask for its reply: ten minutes.
+ */
 const movedRepliesKeptUs = 600_000_000;
 
 function isMoving(state: Tenants, tenantId: number): boolean {
@@ -62,9 +64,9 @@ function existsSince(state: Tenants, tenantId: number | null | undefined, positi
 }
 
 /**
- * Removes what may belong to a deleted tenant, or returns the same object. Writes stay successes and rejections keep their
- * codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned rows. An
- * outcome of an unknown tenant may belong to any.
+ * Removes what may belong to a deleted tenant, or returns the same object. Writes stay successes and rejections keep
+ * their codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned
+ * rows. An outcome of an unknown tenant may belong to any.
  */
 export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): Outcome {
   const { position } = outcome;
@@ -86,7 +88,9 @@ export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): 
   return { ok: false, error: erasedRejection(blankFields(error)), position };
 }
 
-/** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
+/**
+ * Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them.
+ */
 export function eraseTenantNames(draft: Draft): void {
   const found = draft.idempotency.get(tenantKey(0));
   if (found === undefined || !draft.rules.erasesOutcomes) return;

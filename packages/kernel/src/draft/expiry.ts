@@ -54,7 +54,10 @@ export function firstTable(state: Tables, tenantId: number): DueTable | undefine
   return second !== undefined && second.dueAt <= timersUntil ? second : { key: first.key, dueAt: timersUntil };
 }
 
-/** The keys of up to `countMax` of a tenant's tables with a row that has expired by `timestamp`, the least overdue first. */
+/**
+ * The keys of up to `countMax` of a tenant's tables with a row that has expired by `timestamp`, the least overdue
+ * first.
+ */
 export function overdueTables(state: Tables, tenantId: number, timestamp: number, countMax: number): string[] {
   const prefix = tenantKey(tenantId);
   const keys: string[] = [];
@@ -63,7 +66,9 @@ export function overdueTables(state: Tables, tenantId: number, timestamp: number
   return keys;
 }
 
-/** Orders the tenants by their next turn. Undefined if none of the tenant's rows expires, or if it is frozen or away. */
+/**
+ * Orders the tenants by their next turn. Undefined if none of the tenant's rows expires, or if it is frozen or away.
+ */
 export function turnKey(state: Tables, tenantId: number): string | undefined {
   const first = firstTable(state, tenantId);
   if (first === undefined) return undefined;

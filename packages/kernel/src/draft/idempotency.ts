@@ -84,8 +84,8 @@ export function changeWindow(draft: Draft, tenantId: number, change: (window: Id
 const unnamedShare = '0'.repeat(shareLength);
 
 /**
- * The share for a new outcome, given the one that the log names. Callers without one, as in a cluster without tokens, pay for no
- * share while they are alone in the window. The outcomes without a share are thus always a window's oldest.
+ * The share for a new outcome, given the one that the log names. Callers without one, as in a cluster without tokens,
+ * pay for no share while they are alone in the window. The outcomes without a share are thus always a window's oldest.
  */
 export function shareIn(draft: Draft, tenantId: number, logged: string | undefined): string | undefined {
   if (tenantId === 0 || !draft.rules.hasKeyShares) return undefined;

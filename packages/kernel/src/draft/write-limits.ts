@@ -4,9 +4,12 @@ import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../r
 import { type KernelState, noWrites, type TableState, type WritesSpent } from '../state/state.ts';
 import type { Draft } from './draft.ts';
 
-// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for commands that are then rejected. A command that exceeds a limit alone is rejected permanently; otherwise it may be sent again.
+// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for
+// commands that are then rejected. A command that exceeds a limit alone is rejected permanently; otherwise it may be
+// sent again.
 //
-// For example, if two writes of one request each return 600 KiB of rows, the second exceeds the request's 1 MiB and can be sent again. A single write that returns 2 MiB never succeeds.
+// For example, if two writes of one request each return 600 KiB of rows, the second exceeds the request's 1 MiB and can
+// be sent again. A single write that returns 2 MiB never succeeds.
 
 /** What has been spent, with the counts of an earlier session or command reset. */
 export function spentNow(draft: Draft): WritesSpent {
@@ -45,22 +48,27 @@ function setWrites(draft: Draft, writes: WritesSpent): void {
   };
 }
 
-/** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */
+/**
+ * The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op.
+ */
 export function beforeRequest(state: KernelState): KernelState {
   const { spent } = state;
   if (spent.writes.sessionBytes === 0) return state;
   return { ...state, spent: { ...spent, writes: { ...spent.writes, sessionBytes: 0 } } };
 }
 
-/** Resets the counts of a command and its reply. Timers that fire together share a position, but each has its own limits. */
+/**
+ * Resets the counts of a command and its reply. Timers that fire together share a position, but each has its own
+ * limits.
+ */
 export function beginCommand(draft: Draft): void {
   const writes = { ...spentNow(draft), sessionBytes: 0, commandWork: 0, commandBytes: 0, commandSurcharge: 0 };
   setWrites(draft, writes);
 }
 
 /**
- * Starts a command of a tenant, from protocol version 3. If other tenants have used much of the op's limits, the counts start
- * again, so that this one is not rejected for their work. That happens once per op, which keeps the op bounded.
+ * Starts a command of a tenant, from protocol version 3. If other tenants have used much of the op's limits, the counts
+ * start again, so that this one is not rejected for their work. That happens once per op, which keeps the op bounded.
  */
 export function beginTenant(draft: Draft, tenantId: number): void {
   if (draft.counters.spent.op === draft.op && draft.counters.spent.tenantId === tenantId) return;
@@ -82,7 +90,10 @@ export const rowsWork = (table: TableState, rows: number, bytes: number): number
     (bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length) + constraintsWork(table)) +
   Math.ceil(bytes * bulkWork.byte);
 
-/** Counts the work of searches and text indexes. It is outside `bulkWorkMax`, so it leaves a transaction's allowance alone. */
+/**
+ * Counts the work of searches and text indexes. It is outside `bulkWorkMax`, so it leaves a transaction's allowance
+ * alone.
+ */
 export function surcharge(draft: Draft, work: number): void {
   const before = spentNow(draft);
   const writes = {
@@ -111,7 +122,10 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
 
 export const isCommandSpent = (draft: Draft): boolean => spentNow(draft).commandWork > bulkWorkMax;
 
-/** Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot use. */
+/**
+ * Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot
+ * use.
+ */
 export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): KernelError | undefined {
   const { opWork, commandWork, opSurcharge, commandSurcharge } = spentNow(draft);
   if (commandWork > bulkWorkMax) return transactionTooExpensive();
@@ -128,7 +142,10 @@ export function returnedProblem(draft: Draft, bytes: number): KernelError | unde
   return undefined;
 }
 
-/** Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the reply. */
+/**
+ * Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the
+ * reply.
+ */
 export function reserveReturned(draft: Draft, bytes: number): KernelError | undefined {
   const problem = returnedProblem(draft, bytes);
   if (problem === undefined) spend(draft, 0, bytes);

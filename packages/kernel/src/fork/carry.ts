@@ -4,8 +4,8 @@ import { replaceExpiries } from '../draft/expiry.ts';
 import type { TableState, TenantState } from '../state/state.ts';
 import { type Edit, forkBranch } from '../storage/collections/ordered-map.ts';
 
-// A fork reads the pages of its state, which later commits change in place. So it is never read again as it is: its writes and
-// totals are moved onto the applied state. That takes time for each changed table, but none for a row.
+// A fork reads the pages of its state, which later commits change in place. So it is never read again as it is: its
+// writes and totals are moved onto the applied state. That takes time for each changed table, but none for a row.
 
 const isWritten = ({ edit }: { readonly edit: Edit | null }): boolean => edit?.branch === forkBranch;
 
@@ -31,8 +31,8 @@ function carryTable(from: Draft, table: TableState, into: Draft): void {
 }
 
 /**
- * Gives `into` the rows that the last op of `from` has written, with all that follows from them. The tenant must be in `into` as
- * that op found it. `from` is unusable afterwards.
+ * Gives `into` the rows that the last op of `from` has written, with all that follows from them. The tenant must be in
+ * `into` as that op found it. `from` is unusable afterwards.
  */
 export function carryWrites(from: Draft, into: Draft, tenantId: number): void {
   const prefix = tenantKey(tenantId);

@@ -23,7 +23,10 @@ const noNames: readonly string[] = [];
 /** A text's tag and length. */
 const textHeaderBytes = 5;
 
-/** Holds the arguments of a usual op. A buffer with less than `freeBytesMin` is replaced, and larger values make it grow. */
+/**
+ * Holds the arguments of a usual op. A buffer with less than `freeBytesMin` is replaced, and larger values make it
+ * grow.
+ */
 const argumentsBytes = 65_536;
 const freeBytesMin = 1_024;
 let packedArguments = /* @__PURE__ */ new PackedWriter(argumentsBytes);
@@ -35,7 +38,10 @@ function argumentsBuffer(): PackedWriter {
   return packedArguments;
 }
 
-/** Lets later calls overwrite all that packers have returned. A buffer that has grown is left to fill up and be replaced. */
+/**
+ * Lets later calls overwrite all that packers have returned. A buffer that has grown is left to fill up and be
+ * replaced.
+ */
 export function releaseArguments(): void {
   if (packedArguments.data.byteLength === argumentsBytes) packedArguments.reset();
 }
@@ -55,8 +61,8 @@ export function packValue(slab: PackedWriter, value: unknown): boolean {
 }
 
 /**
- * Checks and packs one argument of the calls on a table, such as the key. Its names are validated once, and are usually those of
- * the call before.
+ * Checks and packs one argument of the calls on a table, such as the key. Its names are validated once, and are usually
+ * those of the call before.
  */
 export class FieldPacker {
   private readonly rules: ArgumentRules;
@@ -96,7 +102,8 @@ export class FieldPacker {
       }
       count++;
     }
-    // Reading the argument can run a getter or a proxy. If that made another call, the shared buffer has changed and the packed values are unusable.
+    // Reading the argument can run a getter or a proxy. If that made another call, the shared buffer has changed and
+    // the packed values are unusable.
     if (slab.stamp !== stamp) return null;
     if (step === null && last !== null && count === expected.length)
       return new PackedFields(expected, slab.bytes, slab.data, from, last);

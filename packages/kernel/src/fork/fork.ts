@@ -32,7 +32,10 @@ export interface ForkedOp {
   readonly version: number;
 }
 
-/** A savepoint rolls back when it gets a rejection. These two placeholders roll back a run that has failed, and a run that has succeeded but must not be kept. */
+/**
+ * A savepoint rolls back when it gets a rejection. These two placeholders roll back a run that has failed, and a run
+ * that has succeeded but must not be kept.
+ */
 const failed = callNotRun();
 const undone = callNotRun();
 
@@ -57,11 +60,12 @@ function entriesBuffer(): PackedWriter {
 }
 
 /**
- * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones before it. The
- * fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid until the state is written;
- * after that, only `continueFrom` and its sealed runs are of use.
+ * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones
+ * before it. The fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid
+ * until the state is written; after that, only `continueFrom` and its sealed runs are of use.
  *
- * A fork keeps no history, and may lack commands. The log therefore checks each run: by its guard, or else read by read.
+ * A fork keeps no history, and may lack commands. The log therefore checks each run: by its guard, or else read by
+ * read.
  */
 export class Fork {
   /** @internal */
@@ -114,10 +118,11 @@ export class Fork {
   }
 
   /**
-   * Takes the writes of the op that it has just entered from the fork that ran it. Returns false if the op must be applied instead.
+   * Takes the writes of the op that it has just entered from the fork that ran it. Returns false if the op must be
+   * applied instead.
    *
-   * The op's guard must hold here. The rows and their digests are then those that the other fork ended with, and belong together.
-   * So if the log does anything else with the op, the guards of later runs fail.
+   * The op's guard must hold here. The rows and their digests are then those that the other fork ended with, and belong
+   * together. So if the log does anything else with the op, the guards of later runs fail.
    * @internal
    */
   continueFrom(earlier: Fork): boolean {
@@ -142,8 +147,8 @@ export class Fork {
   }
 
   /**
-   * Lets the next fork overwrite the entries and arguments of recordings, whose memory is still in the processor's cache. The op must
-   * have been encoded, and no recording of any fork may be read afterwards.
+   * Lets the next fork overwrite the entries and arguments of recordings, whose memory is still in the processor's
+   * cache. The op must have been encoded, and no recording of any fork may be read afterwards.
    * @internal
    */
   releaseRecordings(): void {
@@ -151,7 +156,10 @@ export class Fork {
     releaseArguments();
   }
 
-  /** Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have read. */
+  /**
+   * Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have
+   * read.
+   */
   checkReadsOf(tenantId: number): void {
     this.unguarded.add(tenantId);
   }
@@ -163,8 +171,8 @@ export class Fork {
   }
 
   /**
-   * Runs `work`, and compares each row that it reads with its hash. The records that it writes go to `slab`. The sandbox must be
-   * inside, so that this always ends.
+   * Runs `work`, and compares each row that it reads with its hash. The records that it writes go to `slab`. The
+   * sandbox must be inside, so that this always ends.
    */
   checkingRows<T>(work: () => T): T {
     rowChecks.isOn = this.draft.rules.logsMutationChanges;
@@ -205,7 +213,10 @@ export class Fork {
     this.draft.position += commands;
   }
 
-  /** Whether the log would answer a call without its run: the tenant is missing, frozen, away or over its rate, or the key has an outcome. */
+  /**
+   * Whether the log would answer a call without its run: the tenant is missing, frozen, away or over its rate, or the
+   * key has an outcome.
+   */
   needsNoRun(tenantId: number, idempotencyId: string | undefined): boolean {
     const { draft } = this;
     const tenant = draft.tenant(tenantId);
@@ -221,7 +232,10 @@ export class Fork {
     return known.commandHash === markedHash(hash).hex();
   }
 
-  /** Records one transaction. Its writes stay in the fork if `handler` returns true, which it must not do after a rejected write. */
+  /**
+   * Records one transaction. Its writes stay in the fork if `handler` returns true, which it must not do after a
+   * rejected write.
+   */
   record(tenantId: number, handler: (recording: Recording) => boolean): void {
     const { draft, last } = this;
     draft.position += 1;
@@ -245,7 +259,9 @@ export class Fork {
     this.last.tenantId = 0;
   }
 
-  /** Does the work of a TimerFired. `handler` records each due mutation, or returns undefined to leave its timer due. */
+  /**
+   * Does the work of a TimerFired. `handler` records each due mutation, or returns undefined to leave its timer due.
+   */
   fireTimers(handler: (due: DueCall, recording: Recording) => TimerRun | undefined, mayGrow = true): void {
     const { draft } = this;
     draft.position += 1;

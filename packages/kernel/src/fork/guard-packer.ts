@@ -20,11 +20,15 @@ const conditionsMax = 16;
 let packers = 0;
 
 /**
- * Parses the `where` of a handler's increments. The usual one only compares columns with scalars other than null. Its conversion
- * and validity then do not depend on the operands, and are found once, with each operand's index in its place.
+ * Parses the `where` of a handler's increments. The usual one only compares columns with scalars other than null. Its
+ * conversion and validity then do not depend on the operands, and are found once, with each operand's index in its
+ * place.
  */
 export class GuardPacker {
-  /** The key under which this packer's forms start in the shared cache. It is a string so that a form can be written as JSON, and the `#` keeps it apart from table names. */
+  /**
+   * The key under which this packer's forms start in the shared cache. It is a string so that a form can be written as
+   * JSON, and the `#` keeps it apart from table names.
+   */
   private readonly root = `#${++packers}`;
   private readonly table: string;
   private readonly rules: ArgumentRules;
@@ -56,7 +60,8 @@ export class GuardPacker {
     try {
       where = this.convert(JSON.parse(step.json())[this.root]);
     } catch {
-      // The operands were replaced by their indexes, and a typed table refuses a number for a timestamp. Such a guard takes the full validation.
+      // The operands were replaced by their indexes, and a typed table refuses a number for a timestamp. Such a guard
+      // takes the full validation.
       return false;
     }
     if (where === null || where.shape.arities === null) return false;

@@ -24,8 +24,8 @@ const opsMax = 2;
 const writtenBytesMax = 2_097_152;
 
 /**
- * What a primary keeps of its forks until their ops are applied: the sealed runs of each, and the whole of the latest. This only
- * saves work. It may be dropped at any time, and is compared with the log and the state before it is used.
+ * What a primary keeps of its forks until their ops are applied: the sealed runs of each, and the whole of the latest.
+ * This only saves work. It may be dropped at any time, and is compared with the log and the state before it is used.
  */
 export class KeptForks {
   private sealed: SealedOp[] = [];
@@ -39,7 +39,10 @@ export class KeptForks {
     return latest;
   }
 
-  /** Takes over a fork whose op has been encoded. `mayContinue` tells whether the bodies hold exactly what the fork has done. */
+  /**
+   * Takes over a fork whose op has been encoded. `mayContinue` tells whether the bodies hold exactly what the fork has
+   * done.
+   */
   keep(kept: KeptFork, mayContinue: boolean): void {
     const { op, position, sealedRuns, slab, writtenBytes } = kept.fork;
     kept.fork.releaseRecordings();

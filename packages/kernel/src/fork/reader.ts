@@ -62,8 +62,8 @@ function catchUp(map: RecordMap<unknown> | undefined): void {
 }
 
 /**
- * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state extends overlays that other readers
- * share, and a termination could leave them half written.
+ * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state extends overlays that other
+ * readers share, and a termination could leave them half written.
  */
 export function catchUpTenant(state: KernelState, tenantId: number): void {
   const prefix = tenantKey(tenantId);
@@ -78,7 +78,9 @@ export function catchUpTenant(state: KernelState, tenantId: number): void {
   catchUp(state.idempotency.get(prefix)?.outcomes);
 }
 
-/** A function's query, which is answered in slices. Its state must be one that later commands leave valid, not a draft. */
+/**
+ * A function's query, which is answered in slices. Its state must be one that later commands leave valid, not a draft.
+ */
 export class PresentQuery {
   readonly source: Extract<Source, { readonly query: Query }>;
   /** Undefined until it has finished. */

@@ -48,7 +48,9 @@ function commandOf(form: Part, tenantId: number, fields: PackedFields, changes: 
   return { ...form, tenantId, [isWhole ? 'row' : 'key']: fields, [form.type === 'Update' ? 'set' : 'add']: changes };
 }
 
-/** Runs a mutation's reads and writes on a fork, and records what the log needs of them. It must end at the first error. */
+/**
+ * Runs a mutation's reads and writes on a fork, and records what the log needs of them. It must end at the first error.
+ */
 export class Recording implements Reader {
   readonly tenantId: number;
   /** With a `run`, only the results that its guard does not determine. */
@@ -58,7 +60,10 @@ export class Recording implements Reader {
    * @internal
    */
   readonly writes: Part[] = [];
-  /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
+  /**
+   * Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come
+   * first.
+   */
   run: LoggedMutation | undefined;
   /** The rejection of a write. */
   rejection: KernelError | undefined = undefined;
@@ -92,7 +97,10 @@ export class Recording implements Reader {
     return this.run === staleRun;
   }
 
-  /** Builds the commands, which most runs never need. A rejected write is included, so that the log decides whether it is. */
+  /**
+   * Builds the commands, which most runs never need. A rejected write is included, so that the log decides whether it
+   * is.
+   */
   get parts(): Part[] {
     return this.writes.map((write, i) => {
       const fields = this.given[2 * i];

@@ -16,13 +16,17 @@ export interface RowMethod {
 }
 
 /**
- * Parses a handler's calls on single rows of one table. The names in a call are its form, which is validated once. Each call then
- * only checks and packs its values. Null means that the call needs the full validation, which words any error.
+ * Parses a handler's calls on single rows of one table. The names in a call are its form, which is validated once. Each
+ * call then only checks and packs its values. Null means that the call needs the full validation, which words any
+ * error.
  */
 export class TableCalls {
   private readonly table: string;
   private readonly rules: ArgumentRules;
-  /** Calls on a table with an invalid name are never cached. Such a name can be of any size, and the cache of forms would keep it in memory without counting it. */
+  /**
+   * Calls on a table with an invalid name are never cached. Such a name can be of any size, and the cache of forms
+   * would keep it in memory without counting it.
+   */
   private readonly hasValidName: boolean;
   private readonly packers: Readonly<Record<FieldsMember, FieldPacker>>;
   private readonly guards: GuardPacker;

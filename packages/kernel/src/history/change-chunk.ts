@@ -192,7 +192,10 @@ export function fitChunk(chunk: ChangeChunk): void {
   if (chunk.block.bytes.length > length + (length >> 3)) resizeChunk(chunk, length);
 }
 
-/** A block grows up to `logBlockBytes`, or to the size of its only change. That bounds what a rejected transaction copies. */
+/**
+ * A block grows up to `logBlockBytes`, or to the size of its only change. That bounds what a rejected transaction
+ * copies.
+ */
 function reserve(chunk: ChangeChunk, bytes: number): void {
   const { length } = chunk;
   const sizeBytes = chunk.block.bytes.length;
@@ -250,7 +253,8 @@ export function writeChange(chunk: ChangeChunk, origin: Origin, shape: number, c
   return at;
 }
 
-// The parts of the change at `at`. The row before starts at the end of the key, and the row after at the end of that row.
+// The parts of the change at `at`. The row before starts at the end of the key, and the row after at the end of that
+// row.
 export const positionAt = (data: DataView, at: number): number => data.getFloat64(at, true);
 export const opAt = (data: DataView, at: number): number => data.getFloat64(at + 8, true);
 export const timestampAt = (data: DataView, at: number): number => data.getFloat64(at + 16, true);

@@ -26,8 +26,8 @@ import { appendChange, type ChangeLog, emptyChangeLog } from './change-log.ts';
 import { readTrimmed } from './trimmed-channels.ts';
 
 // A change in an encoded state is the packed list [op, timestamp, session, shape, key, before, after].
-// - The shape is `{ table, columns }` in the first change of a log that has it, and its number in later ones. A change can
-//   therefore be read after its table is gone.
+// - The shape is `{ table, columns }` in the first change of a log that has it, and its number in later ones. A change
+//   can therefore be read after its table is gone.
 // - A row is null, [version, ...cells] or, if it expires, [-version, expiresAt, ...cells].
 
 const changeItems = 7;
@@ -105,7 +105,9 @@ export class MutationWriter {
     return this.numbers.size;
   }
 
-  /** Writes the part of a change's key after the log's: its position, then its place among the changes of that position. */
+  /**
+   * Writes the part of a change's key after the log's: its position, then its place among the changes of that position.
+   */
   key(writer: PackedWriter, data: DataView, at: number): void {
     const position = positionAt(data, at);
     this.place = position === this.position ? this.place + 1 : 0;

@@ -19,7 +19,10 @@ import {
 
 // The hashes of a log's changes form a chain, so the newest link stands for all of them in the state hash.
 
-/** What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's slack. */
+/**
+ * What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's
+ * slack.
+ */
 const linked = new DataView(new ArrayBuffer(96 + nameLengthMax + 16));
 /** The name that is in `linked`. */
 let linkedTable = '';

@@ -108,8 +108,8 @@ function equalShapeIndex(chunk: ChangeChunk, table: string, columns: readonly Co
 }
 
 /**
- * Whether a change at this position starts a new chunk. A position is never split. The rule uses only the changes since the
- * last trim, so a log that was read from a checkpoint has the same chunks.
+ * Whether a change at this position starts a new chunk. A position is never split. The rule uses only the changes since
+ * the last trim, so a log that was read from a checkpoint has the same chunks.
  */
 export const startsChunk = ({ open }: ChangeLog, position: number): boolean =>
   open.version1Bytes >= changeChunkBytes && position > open.lastPosition;

@@ -51,7 +51,10 @@ function* checkResident(tenantId: number, before: Lanes, node: ChunkNode): Check
   return isSameHash(relinker.link, node.link);
 }
 
-/** The check of the log's next part above a position, and where that part ends. It reads no segment. Null after the last. */
+/**
+ * The check of the log's next part above a position, and where that part ends. It reads no segment. Null after the
+ * last.
+ */
 export function nextResidentCheck(log: ChangeLog, position: number): { through: number; steps: Checking } | null {
   let before = log.floorLink;
   let found: ChunkNode | undefined;

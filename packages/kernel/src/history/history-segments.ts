@@ -14,8 +14,8 @@ import { channelsOf, needsExamining } from './trimmed-channels.ts';
 // History has three kinds of segments:
 // - A block of changes, as it is in memory.
 // - A table's columns, as a linked value.
-// - The children of a node of the chunk tree, as a linked value of `nodePlain`s. In their order, a subtree takes one branch, and a
-//   chunk a branch for each shape's columns and a leaf for each block.
+// - The children of a node of the chunk tree, as a linked value of `nodePlain`s. In their order, a subtree takes one
+//   branch, and a chunk a branch for each shape's columns and a leaf for each block.
 
 const noLinks = /* @__PURE__ */ encodeLinks({ branches: [], leaves: [] });
 
@@ -54,8 +54,8 @@ export function readNode(value: Plain, unread: Unread, loaders: HistoryLoaders):
   const [head, tables, counts, positions, channels]: readonly unknown[] = Array.isArray(value) ? value : [];
   if (!areNaturals(head)) return undefined;
   const [height = 0, firstTimestamp = 0, position = 0, a = 0, b = 0, c = 0, d = 0, ...ofChunk] = head;
-  // Beside timestamps, V8 holds small integers as floats. Without `trunc`, they would turn the state's counts into floats too, and
-  // V8 would compile the kernel again.
+  // Beside timestamps, V8 holds small integers as floats. Without `trunc`, they would turn the state's counts into
+  // floats too, and V8 would compile the kernel again.
   const lastPosition = Math.trunc(position);
   const link = new Digest(a | 0, b | 0, c | 0, d | 0);
   if (height > 0) {

@@ -11,7 +11,9 @@ export interface Loader<T> {
 
 const sized = <T>(value: T, loader: Loader<T>): Sized<T> => ({ value, bytes: loader.bytesOf(value) });
 
-/** An immutable part of a change log. All states that have it share this object, so they release its memory together. */
+/**
+ * An immutable part of a change log. All states that have it share this object, so they release its memory together.
+ */
 export class Pageable<T extends object> {
   private value: T | null;
   private stored: { readonly name: Checksum; readonly loader: Loader<T> } | null = null;

@@ -128,7 +128,8 @@ export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = f
   if (full !== null) branches.push(yield* writer.tree(full, floorLink));
   if (open !== null) {
     branches.push(yield* writer.tree(open, full?.link ?? floorLink));
-    // Free the open chunk by changing the captured log in place. That reaches the current state only if the tenant has been idle. Otherwise the state has a newer log, whose open chunk is in use.
+    // Free the open chunk by changing the captured log in place. That reaches the current state only if the tenant has
+    // been idle. Otherwise the state has a newer log, whose open chunk is in use.
     writer.releases.push(() => {
       [log.storedOpen, log.open] = [open, noChanges];
     });

@@ -5,8 +5,8 @@ import type { Block } from '../storage/pages/block.ts';
 import { rowEnd } from '../storage/pages/row-difference.ts';
 import { changeEnd, type FullChunk, keyEnd, positionAt, shapeAt } from './change-chunk.ts';
 
-// From protocol version 3, a change log records how far trimming has reached into each table, topic and inbox. A reader that
-// resumes below the log's floor can then continue if none of the trimmed changes was meant for it.
+// From protocol version 3, a change log records how far trimming has reached into each table, topic and inbox. A reader
+// that resumes below the log's floor can then continue if none of the trimmed changes was meant for it.
 
 /** A 32-bit hash of a table, topic or inbox. A collision can only report a loss where there was none. */
 export type Channel = number;

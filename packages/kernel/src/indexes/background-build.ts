@@ -61,7 +61,10 @@ const workKey = ({ kind, key, created }: Build): string => intKey(created) + (ki
 /** A build's key in the queue. It starts with the tenant's key, which is taken from the start of the build's own. */
 const queueKey = (build: Build): string => tenantKey(intOfKey(build.key)) + workKey(build);
 
-/** Installs a queue to which this build was added or from which it was removed, and updates its tenant's entry in `withoutText`. */
+/**
+ * Installs a queue to which this build was added or from which it was removed, and updates its tenant's entry in
+ * `withoutText`.
+ */
 function setQueue(into: Listing, { key }: Build, queue: BuildTurns['queue']): void {
   const { buildTurns, edit } = into;
   const tenant = tenantKey(intOfKey(key));

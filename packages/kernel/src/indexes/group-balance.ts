@@ -22,8 +22,8 @@ function unitsAt({ type }: Fold, group: readonly Cell[], at: number): bigint {
 }
 
 /**
- * Compares a projection with its table in constant memory. Each count and sum is multiplied by a hash of its place. Rows add
- * these products and the stored records subtract them, so a correct projection leaves zero.
+ * Compares a projection with its table in constant memory. Each count and sum is multiplied by a hash of its place.
+ * Rows add these products and the stored records subtract them, so a correct projection leaves zero.
  */
 export class GroupBalance {
   readonly projection: ProjectionState;

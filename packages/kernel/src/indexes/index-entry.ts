@@ -89,7 +89,10 @@ export function entryProblem(
   return violation(table, index, row);
 }
 
-/** Checks uniqueness by the full case folding, in an older index whose keys are only partially folded. Existing rows may already be duplicates by the full folding, so a row may always keep its value. */
+/**
+ * Checks uniqueness by the full case folding, in an older index whose keys are only partially folded. Existing rows may
+ * already be duplicates by the full folding, so a row may always keep its value.
+ */
 export function spellingProblem(
   table: TableState,
   index: IndexState,

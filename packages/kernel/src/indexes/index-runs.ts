@@ -43,7 +43,10 @@ export function deleteEntry(own: IndexState, run: number, entry: string, edit: E
   if (!isInIndex) own.runs.unmerged -= 1;
 }
 
-/** Decides where the next slice goes. The last one added `addedBytes`, and `lastKey` is at least the last key that it read. */
+/**
+ * Decides where the next slice goes. The last one added `addedBytes`, and `lastKey` is at least the last key that it
+ * read.
+ */
 export function planRuns(own: IndexState, addedBytes: number, lastKey: string): void {
   const isScanned = own.filled === null;
   const bytes = own.runs === null ? own.entryBytes : (own.runs.bytes += addedBytes);

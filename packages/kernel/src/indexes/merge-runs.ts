@@ -12,7 +12,9 @@ import { violation } from './index-entry.ts';
 
 // Merges the runs of a build into its index in key order, so that each page of either is read once.
 
-/** If the index is this many times larger than its runs, an entry can cost a cache miss, so it counts as a whole row. */
+/**
+ * If the index is this many times larger than its runs, an entry can cost a cache miss, so it counts as a whole row.
+ */
 const sparseRatio = 32;
 
 interface Head extends RecordAt {

@@ -15,7 +15,10 @@ import { type EntryDifference, entryDifference, lengthOf, textsOf } from './word
 type Editing = Pick<Draft, 'edit' | 'accounting'>;
 
 const none: readonly never[] = [];
-/** Caches the result of `textIndexKeys`. The key is the table's list of indexes, which is replaced whenever an index is created or dropped. */
+/**
+ * Caches the result of `textIndexKeys`. The key is the table's list of indexes, which is replaced whenever an index is
+ * created or dropped.
+ */
 const knownKeys = new WeakMap<readonly string[], readonly string[]>();
 
 /** The keys of a table's text indexes. */
@@ -51,7 +54,10 @@ export function addWords(into: Editing, table: TableState, own: IndexState, key:
   return difference?.work ?? 0;
 }
 
-/** Replaces all of a row's entries, as needed when a write moves the row out of a build's sorted run. Only the costlier of removing and adding counts as work, so that any row can still be written. */
+/**
+ * Replaces all of a row's entries, as needed when a write moves the row out of a build's sorted run. Only the costlier
+ * of removing and adding counts as work, so that any row can still be written.
+ */
 function replacement(key: string, from: readonly string[], to: readonly string[]): EntryDifference {
   const blank = from.map(() => '');
   const [old, fresh] = [entryDifference(key, from, blank), entryDifference(key, blank, to)];
@@ -106,7 +112,10 @@ export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, gro
   draft.count(tenantId, growthBytes);
 }
 
-/** Removes a row's entries, and returns the work. No row is too large for that, so it holds those of one index at a time. */
+/**
+ * Removes a row's entries, and returns the work. No row is too large for that, so it holds those of one index at a
+ * time.
+ */
 export function removeWords(draft: Draft, table: TableState, key: string, old: StoredRow): number {
   let work = 0;
   for (const indexKey of textIndexKeys(draft, table)) {
@@ -129,7 +138,9 @@ interface Slice {
   readonly isSliceFull?: () => boolean;
 }
 
-/** One slice of a build. It ends after the work of `rowsMax` short rows, or once the op has done that of `opRowsMax`. */
+/**
+ * One slice of a build. It ends after the work of `rowsMax` short rows, or once the op has done that of `opRowsMax`.
+ */
 export function textSlice(draft: Draft, table: TableState, own: IndexState, rowsMax: number, opRowsMax: number): Slice {
   const filled = (): number => draft.spentInOp.filled;
   const end = Math.min(filled() + rowsMax, opRowsMax);

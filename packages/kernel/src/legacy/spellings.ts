@@ -2,8 +2,9 @@ import { afterPrefix, utf8Key } from '@kimberlite/language/packed';
 import { foldCase, foldingTable } from '@kimberlite/language/values';
 import type { IndexState } from '../state/state.ts';
 
-// An index from protocol version 3 holds partially folded text, so one fully folded key can have several spellings in it: `fi` is
-// also `ﬁ`. They are found by trying each such letter at each offset, and following only the prefixes that have entries.
+// An index from protocol version 3 holds partially folded text, so one fully folded key can have several spellings in
+// it: `fi` is also `ﬁ`. They are found by trying each such letter at each offset, and following only the prefixes that
+// have entries.
 
 /** A letter that only the full folding changes, and the result. Both are UTF-8 byte strings. */
 type Variant = readonly [letter: string, folded: string];
@@ -38,8 +39,9 @@ export class SpellingSearch {
   }
 
   /**
-   * Prefixes that cover every entry whose fully folded key starts with `key`, except those that start with it as they are. They can
-   * cover further entries: bytes of a number may look like a letter, and a search that is out of steps returns shorter prefixes.
+   * Prefixes that cover every entry whose fully folded key starts with `key`, except those that start with it as they
+   * are. They can cover further entries: bytes of a number may look like a letter, and a search that is out of steps
+   * returns shorter prefixes.
    */
   otherSpellings(key: string): readonly string[] {
     const found: string[] = [];

@@ -17,7 +17,8 @@ import type { MoveRecord } from '../state/state.ts';
 import { moveDigest } from './move-digest.ts';
 import { finishCopy, storePart } from './store-part.ts';
 
-// Each step compares the tenant's record with what it expects, so it is safe to repeat, to delay or to race with another mover.
+// Each step compares the tenant's record with what it expects, so it is safe to repeat, to delay or to race with
+// another mover.
 
 type Failure = KernelError | undefined;
 type StepName = MoveTenant['step'];
@@ -145,7 +146,8 @@ const activate: Step<'activate'> = (draft, command, record) => {
   if (!isIn(record, command, 'arriving') || record?.copy !== copy) return conflict(command, record);
   const problem = digestProblem(tenantId, record.digest, digest);
   if (problem !== undefined) return problem;
-  // This cluster's time must have reached that of the tenant's newest remembered outcome. The command's `timestamp` alone cannot ensure that, because an operator may have typed it.
+  // This cluster's time must have reached that of the tenant's newest remembered outcome. The command's `timestamp`
+  // alone cannot ensure that, because an operator may have typed it.
   const earliestUs = Math.max(timestamp, newestOutcomeUs(draft, tenantId));
   if (draft.timestamp < earliestUs) {
     const behindMs = Math.ceil((earliestUs - draft.timestamp) / 1000);

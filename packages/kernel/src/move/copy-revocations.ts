@@ -15,12 +15,16 @@ import {
 } from '../state/revocations.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
 
-// A revocation that names no tenant may cover a token of the moving one, so it must travel. Its subject may also be another
-// tenant's user, or a different user at the target. It therefore travels as a hash, and applies there only to the moved tenant.
+// A revocation that names no tenant may cover a token of the moving one, so it must travel. Its subject may also be
+// another tenant's user, or a different user at the target. It therefore travels as a hash, and applies there only to
+// the moved tenant.
 
 type Cells = Revocation['cells'];
 
-/** Each arriving tenant brings its own entry for every subject that its source has revoked. Once the list has this many entries, tenants share one entry per subject, so that the list does not fill. */
+/**
+ * Each arriving tenant brings its own entry for every subject that its source has revoked. Once the list has this many
+ * entries, tenants share one entry per subject, so that the list does not fill.
+ */
 const scopedEntriesMax = revocationsMax / 2;
 
 /**
@@ -47,8 +51,8 @@ export function revocationForTenant(cells: Cells, tenantId: number, hidesSubject
 }
 
 /**
- * Adds the revocations that the copy lacks, and returns whether all fitted. They are not ordered by position, so each pass looks
- * through all for those that are newer than the pass before.
+ * Adds the revocations that the copy lacks, and returns whether all fitted. They are not ordered by position, so each
+ * pass looks through all for those that are newer than the pass before.
  */
 export function readRevocations(
   out: PartWriter,
@@ -98,7 +102,10 @@ export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): b
   return true;
 }
 
-/** The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never end. */
+/**
+ * The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never
+ * end.
+ */
 export function mergeRevocation(draft: Draft, [kind, value, givenAt, givenExpiry]: Cells): void {
   const name = [kind, value] as const;
   const [, , ownAt = -1, ownExpiry = 0] = draft.revocations.entries.get(revocationKey(...name))?.cells ?? [];

@@ -38,8 +38,8 @@ export function tablesOf({ tables }: Pick<KernelState, 'tables'>, tenantId: numb
 }
 
 /**
- * A hash of all that moves with a tenant, from the sums that the state maintains. Revocations belong to the whole cluster, so a copy
- * gives the source's position up to which it has merged them.
+ * A hash of all that moves with a tenant, from the sums that the state maintains. Revocations belong to the whole
+ * cluster, so a copy gives the source's position up to which it has merged them.
  */
 export function moveDigest(state: Holder, tenantId: number, revokedThrough = state.revocations.position): string {
   const [input, digest] = [new PackedWriter(), new Digest()];

@@ -1,7 +1,8 @@
 import { Digest, PackedWriter, type Plain, zeroDigest } from '@kimberlite/language/packed';
 import { formatCursor, type PartCursor } from '../schema/part-cursor.ts';
 
-// A part starts with three packed cells: the cursor that it continues, the next cursor, and whether it is current. Items follow,
+// A part starts with three packed cells: the cursor that it continues, the next cursor, and whether it is current.
+// Items follow,
 // each as kind u8 · length u32 · body. A body is as in the flat encoding, except where its kind says otherwise.
 
 export const itemKinds = {
@@ -30,7 +31,10 @@ export const itemKinds = {
   fragment: 13,
 } as const;
 
-/** Bytes of items after which a part ends, by default and at most. With one more item and its headers, it fits a request. */
+/**
+ * Bytes of items after which a part ends, by default and at most. With one more item and its headers, it fits a
+ * request.
+ */
 export const partBytesDefault = 524_288;
 /**
  * A larger item is sent in fragments of this size. Every row fits in one, because a row that kept changing between its
@@ -47,7 +51,10 @@ export const partWork = {
   row: 3,
   index: 3,
   projection: 8,
-  /** `textByte` counts per byte of a scanned row for each text index. `textWork` counts per unit of text work that the journal records. */
+  /**
+   * `textByte` counts per byte of a scanned row for each text index. `textWork` counts per unit of text work that the
+   * journal records.
+   */
   textByte: 1 / 2,
   textWork: 2,
   definition: 100,
@@ -95,7 +102,10 @@ export class PartWriter {
     return items;
   }
 
-  /** Returns false if the part has taken only a fragment. The caller must then end the part, and write the item again in the next. */
+  /**
+   * Returns false if the part has taken only a fragment. The caller must then end the part, and write the item again in
+   * the next.
+   */
   end(work: number): boolean {
     const { items } = this;
     items.endLength(this.bodyAt);

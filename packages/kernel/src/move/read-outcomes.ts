@@ -4,7 +4,8 @@ import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-wind
 import { buildOutcome, type OutcomeView, withoutShare } from '../state/outcome-record.ts';
 import { evictedOutcomesMax, type PartWriter, partWork } from './part-writer.ts';
 
-// A window gains outcomes only at its end. It loses its oldest, those whose ids a newer one reuses, and those that the journal lists.
+// A window gains outcomes only at its end. It loses its oldest, those whose ids a newer one reuses, and those that the
+// journal lists.
 
 /** Returns false if the part has taken only a fragment. */
 function writeOutcome(out: PartWriter, outcome: OutcomeView): boolean {
@@ -22,7 +23,10 @@ function writeEviction(out: PartWriter, below: number, count: number): void {
   out.cursor.outcomes -= count;
 }
 
-/** Evicts the copy's outcomes below a position, of which it has at most as many as exceed `size`. Returns whether all fitted. */
+/**
+ * Evicts the copy's outcomes below a position, of which it has at most as many as exceed `size`. Returns whether all
+ * fitted.
+ */
 function shrinkCopy(out: PartWriter, size: number, below: number): boolean {
   while (out.cursor.outcomes > size) {
     if (out.isFull) return false;
@@ -36,8 +40,8 @@ const unusedPosition = 1;
 const positionKeyBytes = 8;
 
 /**
- * Removes the outcome that an entry of the journal names. A target of an earlier release can only evict its oldest outcomes, so this
- * one is first replaced by a placeholder with the same id, which is older than all others.
+ * Removes the outcome that an entry of the journal names. A target of an earlier release can only evict its oldest
+ * outcomes, so this one is first replaced by a placeholder with the same id, which is older than all others.
  */
 export function removeEvicted(out: PartWriter, entry: string): void {
   if (intOfKey(entry) > out.cursor.outcomePosition) return;

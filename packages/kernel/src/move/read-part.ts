@@ -15,7 +15,8 @@ import { partBytesDefault, PartWriter, partWork } from './part-writer.ts';
 import { readOutcomes } from './read-outcomes.ts';
 import { TablesReader } from './read-tables.ts';
 
-// Each function that takes a `PartWriter` adds what the copy lacks of one kind of data, and returns whether all of that fitted.
+// Each function that takes a `PartWriter` adds what the copy lacks of one kind of data, and returns whether all of that
+// fitted.
 
 export interface PartRead {
   readonly part: Uint8Array;
@@ -77,9 +78,10 @@ function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
 }
 
 /**
- * Reads the next part of a leaving tenant's copy, from any state that is not behind the cursor. The part ends after about `bytesMax`,
- * and always fits a request. With `hidesSubjects` it has no revoked subject's name, which needs protocol version 5 at the target.
- * With `keepsShares` its outcomes name their shares, which needs version 6. It throws only `SegmentUnavailable`.
+ * Reads the next part of a leaving tenant's copy, from any state that is not behind the cursor. The part ends after
+ * about `bytesMax`, and always fits a request. With `hidesSubjects` it has no revoked subject's name, which needs
+ * protocol version 5 at the target. With `keepsShares` its outcomes name their shares, which needs version 6. It throws
+ * only `SegmentUnavailable`.
  */
 export function readPart(
   state: KernelState,
@@ -105,7 +107,8 @@ export function readPart(
   const out = new PartWriter(cursor, bytesMax);
   const tables = new TablesReader(state, tenantId, out);
   out.header('tenant', carriedTenant(state, tenant));
-  // The journal comes first, so that it stays short. Outcomes and history follow the rows, because the source keeps trimming them.
+  // The journal comes first, so that it stays short. Outcomes and history follow the rows, because the source keeps
+  // trimming them.
   const hasAll =
     tables.readJournal(journal) &&
     tables.readScan() &&

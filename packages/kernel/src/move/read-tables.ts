@@ -9,8 +9,8 @@ import { dependentsPlain, tablesOf } from './move-digest.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
 import { removeEvicted } from './read-outcomes.ts';
 
-// Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the cursor, and
-// the table is copied again.
+// Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the
+// cursor, and the table is copied again.
 
 interface Listed {
   readonly name: string;

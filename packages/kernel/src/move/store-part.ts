@@ -65,7 +65,10 @@ function readDefinition(into: PartialState, tenantId: number, reader: PackedRead
   return isRead && into.work.size === 0 ? into.tables.get(bare.key) : undefined;
 }
 
-/** Adds an empty table. One that holds any of its names is out of date, so a later part brings it again if it still exists. */
+/**
+ * Adds an empty table. One that holds any of its names is out of date, so a later part brings it again if it still
+ * exists.
+ */
 function storeDefinition(draft: Draft, tenantId: number, reader: PackedReader): boolean {
   const read = newPartialState();
   read.tenants = read.tenants.set(tenantKey(tenantId), copyTenant(draft.ownTenant(tenantId), read.edit), read.edit);
@@ -88,7 +91,10 @@ function storeDefinition(draft: Draft, tenantId: number, reader: PackedReader): 
   return true;
 }
 
-/** Stores a row's value, which ends at `end`. Rows of different ages need not satisfy constraints, so only sizes are tested. */
+/**
+ * Stores a row's value, which ends at `end`. Rows of different ages need not satisfy constraints, so only sizes are
+ * tested.
+ */
 function storeCopiedRow(draft: Draft, own: TableState, reader: PackedReader, end: number): boolean {
   const first = reader.i64();
   const version = Math.abs(first);
@@ -250,7 +256,10 @@ class ItemStore {
   }
 }
 
-/** The budget in use that cannot be reclaimed. That includes a copy's history and outcomes, which must stay equal to the source's. */
+/**
+ * The budget in use that cannot be reclaimed. That includes a copy's history and outcomes, which must stay equal to the
+ * source's.
+ */
 function heldBytes({ usedBytes, changes, idempotency }: Draft, tenantId: number): number {
   const window = idempotency.get(tenantKey(tenantId));
   const historyBytes = changes.get(tenantKey(tenantId))?.version2Bytes ?? 0;
@@ -272,8 +281,8 @@ function storeItems(draft: Draft, tenantId: number, reader: PackedReader): Kerne
 }
 
 /**
- * Adds a part to the copy of an arriving tenant, if it continues `from`. Returns the next cursor and, if the part was current, the
- * copy's own digest. Call it under a savepoint. Whatever the bytes, it throws only `SegmentUnavailable`.
+ * Adds a part to the copy of an arriving tenant, if it continues `from`. Returns the next cursor and, if the part was
+ * current, the copy's own digest. Call it under a savepoint. Whatever the bytes, it throws only `SegmentUnavailable`.
  */
 export function storePart(
   draft: Draft,
@@ -304,7 +313,10 @@ export function finishCopy(draft: Draft, tenantId: number): KernelError | undefi
 
 const lastPosition = (log: ChangeLog): number => (openTree(log) ?? log.full)?.lastPosition ?? log.floor;
 
-/** Gives an empty log the changes of `own` above its floor. The same changes form the same chunks, so one must end there. */
+/**
+ * Gives an empty log the changes of `own` above its floor. The same changes form the same chunks, so one must end
+ * there.
+ */
 function takeChanges(log: ChangeLog, own: ChangeLog): ChangeLog | undefined {
   let { floor, floorLink, version1Bytes, version2Bytes } = own;
   for (const chunk of chunksAbove(floor < log.floor ? own.full : null, -1)) {
@@ -318,7 +330,10 @@ function takeChanges(log: ChangeLog, own: ChangeLog): ChangeLog | undefined {
   return Object.assign(log, { full, open: own.open, link: own.link, version1Bytes, version2Bytes });
 }
 
-/** Takes over the source's floor and retention, and returns the reader for the changes that follow. Undefined if they do not fit. */
+/**
+ * Takes over the source's floor and retention, and returns the reader for the changes that follow. Undefined if they do
+ * not fit.
+ */
 function storeLogHeader(draft: Draft, tenantId: number, header: Plain): ChangeLogReader | undefined {
   const empty = ChangeLogReader.begin(tenantId, header, draft.edit)?.log;
   if (empty === undefined || empty.floor > draft.position) return undefined;

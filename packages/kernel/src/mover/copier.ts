@@ -29,7 +29,10 @@ const buildPollMs = 250;
 /** The records have changed or an answer is missing, so the mover must read them again. */
 export interface Setback {
   readonly type: 'setback';
-  /** The outcome of the move if this setback keeps happening. Null for a missing answer, because the driver limits that wait. */
+  /**
+   * The outcome of the move if this setback keeps happening. Null for a missing answer, because the driver limits that
+   * wait.
+   */
   readonly lasting: MoveOutcome | null;
 }
 
@@ -58,7 +61,9 @@ export class Copier {
     this.cursor = arriving.cursor;
   }
 
-  /** Returns null once the copy is close to the primary's state. A backup may lag, so it serves only the first round. */
+  /**
+   * Returns null once the copy is close to the primary's state. A backup may lag, so it serves only the first round.
+   */
   *catchUp(): Moving<Setback | MoveOutcome | null> {
     for (let isFirst = true; ; isFirst = false) {
       const round = yield* this.round(isFirst ? 'copying' : 'following');
@@ -89,7 +94,11 @@ export class Copier {
     return result;
   }
 
-  /** Checks that the first part belongs to this move. A lagging replica may have served it from an earlier move of the tenant, whose cursor no other replica would continue. The check is a `confirm` that trims nothing, which the source rejects for such a cursor. */
+  /**
+   * Checks that the first part belongs to this move. A lagging replica may have served it from an earlier move of the
+   * tenant, whose cursor no other replica would continue. The check is a `confirm` that trims nothing, which the source
+   * rejects for such a cursor.
+   */
   private *checkFirstPart(cursor: string): Moving<Setback | MoveOutcome | null> {
     const start = formatCursor({ ...firstCursor(), since: parseCursor(cursor)?.since ?? 0 });
     const answer = yield* send('source', this.arriving, { step: 'confirm', cursor: start });

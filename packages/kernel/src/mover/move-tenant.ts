@@ -16,7 +16,10 @@ import {
 } from './requests.ts';
 import { discardCopy, settle } from './settle.ts';
 
-/** How long the tenant's writes are held during a switch. A held call then still has time to reach the target within two seconds. */
+/**
+ * How long the tenant's writes are held during a switch. A held call then still has time to reach the target within two
+ * seconds.
+ */
 const fenceMsDefault = 1200;
 /** Each fence delays the tenant's writes, so the mover gives up after this many. */
 const fencesMax = 8;
@@ -90,10 +93,12 @@ function* join(plan: MovePlan): Moving<string | MoveOutcome> {
 
 /** Takes one step towards an empty copy at the target. */
 function* prepareTarget(plan: MovePlan, leaving: MoveStatus, target: MoveStatus | null): Moving<Setback | MoveOutcome> {
-  // The target's copy for this move is discarded or came from another cluster, so cancel the move. If another mover has activated the copy instead, the source refuses to cancel.
+  // The target's copy for this move is discarded or came from another cluster, so cancel the move. If another mover has
+  // activated the copy instead, the source refuses to cancel.
   if (target?.move === leaving.move) return setbackOf('source', yield* send('source', leaving, { step: 'cancel' }));
   if (target?.phase === 'arriving' && target.cluster === plan.source.cluster) {
-    // The target holds a copy from another move of the same source. A source runs one move of a tenant at a time, so if it accepts a harmless step of this move, the other was cancelled and its copy can be discarded.
+    // The target holds a copy from another move of the same source. A source runs one move of a tenant at a time, so if
+    // it accepts a harmless step of this move, the other was cancelled and its copy can be discarded.
     const probe = yield* send('source', leaving, { step: 'fence', forMs: 0 });
     if (probe.type !== 'applied') return setbackOf('source', probe);
     return setbackOf('target', yield* send('target', target, { step: 'discard' }));

@@ -14,7 +14,9 @@ export interface MovePlan extends Readonly<Record<MoveSide, MovePeer>> {
   readonly fenceMs?: number;
 }
 
-/** While `switching`, the tenant may be served nowhere, so a driver should not stop until the next stage or the outcome. */
+/**
+ * While `switching`, the tenant may be served nowhere, so a driver should not stop until the next stage or the outcome.
+ */
 export type MoveStage = 'copying' | 'following' | 'building' | 'switching';
 
 export type MoveRequest =

@@ -15,8 +15,9 @@ import {
 } from './requests.ts';
 
 /**
- * Ends a move that the source has released. The target either activates the copy or has discarded it, and both are final.
- * The source follows only on proof of one of them: a missing record proves nothing, because the tenant may have moved on.
+ * Ends a move that the source has released. The target either activates the copy or has discarded it, and both are
+ * final. The source follows only on proof of one of them: a missing record proves nothing, because the tenant may have
+ * moved on.
  */
 export function* settle(released: MoveStatus, sourceCluster: string | null): Mover {
   const { tenantId, move, copy, digest, position, timestamp } = released;
@@ -37,7 +38,8 @@ export function* settle(released: MoveStatus, sourceCluster: string | null): Mov
   const source = yield* recordAt('source');
   if (source?.move !== move) return failed('other-move', `another command has ended this move of tenant ${tenantId}`);
   if (source.phase === 'moved') return { type: 'moved' };
-  // A delayed `receive` may have overwritten the record that proves the copy was discarded. Ask the target for that proof again, which it gives if it has activated no copy since.
+  // A delayed `receive` may have overwritten the record that proves the copy was discarded. Ask the target for that
+  // proof again, which it gives if it has activated no copy since.
   if (target?.phase === 'discarded' || (target?.phase === 'arriving' && target.cluster === sourceCluster)) {
     yield* decide('target', target, { step: 'discard' });
     const proof = yield* decide('target', released, { step: 'discard', copy });

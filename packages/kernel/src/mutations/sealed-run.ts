@@ -9,8 +9,8 @@ import { readRow, recordAt } from '../rows/row-record.ts';
 import type { KeyPlace } from '../storage/pages/page-tree.ts';
 import { slabs } from '../storage/pages/record-slab.ts';
 
-// The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary has done
-// that already on its fork, so it keeps the results until the run commits.
+// The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary
+// has done that already on its fork, so it keeps the results until the run commits.
 
 /** An entry of a run, with all that the fork has derived from it. */
 export class SealedChange implements KeyPlace {
@@ -118,8 +118,8 @@ function holdsRow(entry: MutationReader, row: RowView, { head, tail }: SealedCha
 }
 
 /**
- * Whether the logged entries describe these changes. A comparison with the fork's own entries would miss damage to them, and the
- * primary would then acknowledge a run that every backup rejects.
+ * Whether the logged entries describe these changes. A comparison with the fork's own entries would miss damage to
+ * them, and the primary would then acknowledge a run that every backup rejects.
  */
 function describes({ memory, from, to }: MutationChanges, changes: readonly SealedChange[]): boolean {
   const entry = new MutationReader(memory, from, to);
@@ -147,7 +147,10 @@ export class SealedRun {
     this.changes = changes;
   }
 
-  /** Whether the logged run at its position has the same guard and entries. Both then give the same records. Call it in log order. */
+  /**
+   * Whether the logged run at its position has the same guard and entries. Both then give the same records. Call it in
+   * log order.
+   */
   compareWith(tenantId: number, { digest, changes }: LoggedMutation): boolean {
     const { basis } = this;
     const hasSameGuard =

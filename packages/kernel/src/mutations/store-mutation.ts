@@ -70,7 +70,10 @@ function ownTable(draft: Draft, tenantId: number, name: string): TableState | un
   return found && draft.ownTable(found);
 }
 
-/** Stores the changes of a run that `isCurrent`. If they do not fit, returns false, and the caller must roll back the draft. */
+/**
+ * Stores the changes of a run that `isCurrent`. If they do not fit, returns false, and the caller must roll back the
+ * draft.
+ */
 export function storeChanges(draft: Draft, tenantId: number, { memory, from, to }: MutationChanges): boolean {
   const { usedBytes } = draft;
   const tables: (TableState | undefined)[] = [];

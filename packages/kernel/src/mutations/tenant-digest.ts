@@ -34,7 +34,8 @@ function addTable(draft: Draft, table: TableState): void {
   input.i64(table.created);
   input.cell(table.lastId);
   input.cell(table.alteration !== null);
-  // Hash each column's nullability and the key's places afresh. They decide how keys are encoded, and the cached hash of the columns would hide memory corruption in them.
+  // Hash each column's nullability and the key's places afresh. They decide how keys are encoded, and the cached hash
+  // of the columns would hide memory corruption in them.
   let at = input.length;
   input.skip(columns.length + keyPlaces.length);
   const { bytes } = input;
@@ -60,8 +61,9 @@ function addTable(draft: Draft, table: TableState): void {
 }
 
 /**
- * A hash of all that a mutation of this tenant can depend on: its rows with their versions, its schema, quotas and counters, and the
- * op. Tables keep the sums of their rows' hashes, so it reads no row. It leaves out how far a build has come.
+ * A hash of all that a mutation of this tenant can depend on: its rows with their versions, its schema, quotas and
+ * counters, and the op. Tables keep the sums of their rows' hashes, so it reads no row. It leaves out how far a build
+ * has come.
  */
 export function tenantDigest(draft: Draft, tenantId: number): Digest {
   const tenant = draft.tenant(tenantId);

@@ -10,8 +10,9 @@ import type { StoredReference } from '../state/schema-records.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
 
-// A row's write is rehearsed with the real code on a fork of its own, so it reads what the command will: index entries, parents,
-// groups and expiries. A miss repeats only that row. The state may change between steps, so they keep keys, and look them up again.
+// A row's write is rehearsed with the real code on a fork of its own, so it reads what the command will: index entries,
+// parents, groups and expiries. A miss repeats only that row. The state may change between steps, so they keep keys,
+// and look them up again.
 
 export type Step = PrefetchStep<KernelState>;
 

@@ -127,7 +127,8 @@ function* answerRows(
   yield* sink.finish(fetch);
   const problem = withRows && (yield* withRows.value.addTo(sink));
   if (problem !== undefined) return err(problem);
-  // Finish counting the last row's related rows now. The cursor is built from that row's computed columns, and building it cannot pause.
+  // Finish counting the last row's related rows now. The cursor is built from that row's computed columns, and building
+  // it cannot pause.
   const lastKey = asked.computed && sink.hasMore ? sink.keys.at(-1) : undefined;
   if (lastKey !== undefined) yield* awaitRow(fetch, lastKey, effort);
   const plan = { sorted: route.orderedColumns < order.length, examined: effort.examined };
@@ -283,7 +284,9 @@ export function queryWith(effort: Effort, state: QueryState, asked: Query, lates
   return answered;
 }
 
-/** Runs a query on the present state, whatever its `at`. Its cursor may come from a page that was read with that `at`. */
+/**
+ * Runs a query on the present state, whatever its `at`. Its cursor may come from a page that was read with that `at`.
+ */
 export const presentSteps = (effort: Effort, state: QueryState, asked: Query): Steps<Answered> =>
   steps(state, asked, null, effort);
 
@@ -394,7 +397,10 @@ function* aggregateDirectly(
   return route === undefined ? null : { cells, route };
 }
 
-/** Whether a system table is built row by row for each query. `$revocations` is not, but released versions count it so in the log. */
+/**
+ * Whether a system table is built row by row for each query. `$revocations` is not, but released versions count it so
+ * in the log.
+ */
 function countsAsBuilt(name: string, { isInLog }: Effort): boolean {
   return name === '$revocations' ? isInLog : !['$moves', '$releases', '$signOuts', '$issuedIds'].includes(name);
 }

@@ -28,8 +28,8 @@ export const diskFull = defineRejection('diskFull', () => ({
 }));
 
 /**
- * Needs protocol version 6. Clients know this error from a refusal at admission. `KernelError` omits its scope, because a
- * new member would break a released program's `switch`. It is retryable, and so never stored.
+ * Needs protocol version 6. Clients know this error from a refusal at admission. `KernelError` omits its scope, because
+ * a new member would break a released program's `switch`. It is retryable, and so never stored.
  * Returns undefined unless the logged `result` describes a heap.
  */
 export function heapFull(result: string): KernelError | undefined {

@@ -4,7 +4,8 @@ import type { TableName } from '@kimberlite/language/rejections';
 import { defineInTable, invalidCommand, stateTransitionFailed, typeMismatch } from '@kimberlite/language/rejections';
 import { columnRules, decimalDigitsMax } from '@kimberlite/language/values';
 
-// Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol version 1.
+// Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol
+// version 1.
 
 const overflow = (at: TableName, column: string, problem: string): KernelError => ({
   code: 'NumericOverflow',

@@ -45,8 +45,8 @@ export const keyNames = ({ keyPlaces, columns }: Pick<TableColumns, 'keyPlaces' 
 export type Layout = Pick<TableColumns, 'columns' | 'defaults'>;
 
 /**
- * A row's cell. In a column that was added after the row was written, it is the default or null. Text and bytes may be cut
- * anywhere after `lengthMin` units.
+ * A row's cell. In a column that was added after the row was written, it is the default or null. Text and bytes may be
+ * cut anywhere after `lengthMin` units.
  */
 export function cellAt({ defaults }: Layout, row: StoredRow, place: number, lengthMin?: number): Cell {
   const stored = row instanceof RowView ? row.cell(place, lengthMin) : row.cells[place];

@@ -1,11 +1,14 @@
 import type { Column, ColumnType } from '@kimberlite/language';
 
-// Timers, actions and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure cover them.
-// No command can name these tables, because a valid name does not start with "$". Their columns are a stored format.
+// Timers, actions and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure
+// cover them. No command can name these tables, because a valid name does not start with "$". Their columns are a
+// stored format.
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
-/** A tenant's timers, created by its first Schedule. A row's expiry is the time at which the timer next needs attention. */
+/**
+ * A tenant's timers, created by its first Schedule. A row's expiry is the time at which the timer next needs attention.
+ */
 export const timersTable = '$timers';
 
 export const timerColumns: readonly Column[] = [
@@ -77,7 +80,9 @@ export const signOutColumns: readonly Column[] = [column('kind', 'text'), column
 export const issuedIdsTable = '$issuedIds';
 export const issuedIdColumns: readonly Column[] = [column('table', 'text'), column('lastId', 'int')];
 
-/** The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables. */
+/**
+ * The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables.
+ */
 export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
   [timersTable, timerColumns],
   [retriesTable, retryColumns],
@@ -93,7 +98,10 @@ export const isInternalTable = (name: string): boolean => name[0] === '$' && int
 /** The internal tables that queries read, and that a node can hold at one position for an export. */
 export const heldTables: readonly string[] = [timersTable, actionsTable];
 
-/** The working data of a move (see `move-tables.ts`). Tenant 0 holds these, each with the moving tenant's id after its name. */
+/**
+ * The working data of a move (see `move-tables.ts`). Tenant 0 holds these, each with the moving tenant's id after its
+ * name.
+ */
 export const moveTableKinds = ['$journal', '$redefined', '$fragments'] as const;
 export type MoveTableKind = (typeof moveTableKinds)[number];
 
@@ -107,11 +115,16 @@ export const moveTableColumns: readonly Column[] = [
 const isMoveTable = (name: string): boolean =>
   moveTableKinds.some((kind) => name.startsWith(kind) && /^\d+$/.test(name.slice(kind.length)));
 
-/** What `kimberlite deploy` has stored. Tenant 0 holds it, so no handler, import or move reaches it. The name is the key. */
+/**
+ * What `kimberlite deploy` has stored. Tenant 0 holds it, so no handler, import or move reaches it. The name is the
+ * key.
+ */
 export const releasesTable = '$releases';
 export const releaseColumns: readonly Column[] = [column('name', 'text'), column('data', 'bytes')];
 
-/** The tenants that were created after a restore's target. Tenant 0 holds it. `lastIds` is JSON text. No query reads it. */
+/**
+ * The tenants that were created after a restore's target. Tenant 0 holds it. `lastIds` is JSON text. No query reads it.
+ */
 export const lostTenantsTable = '$lostTenants';
 export const lostTenantColumns: readonly Column[] = [
   column('tenantId', 'int'),

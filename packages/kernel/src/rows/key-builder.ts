@@ -4,7 +4,10 @@ import { columnRules } from '@kimberlite/language/values';
 
 const pendingBytesMax = 128;
 
-/** Joins key parts. Adjacent integers and short texts become one flat string, because V8 must copy a joined one before a search can read it. */
+/**
+ * Joins key parts. Adjacent integers and short texts become one flat string, because V8 must copy a joined one before a
+ * search can read it.
+ */
 export class KeyBuilder {
   private key = '';
   private readonly pending = new DataView(new ArrayBuffer(pendingBytesMax + writeSlackBytes));

@@ -3,8 +3,8 @@ import { isJsonTag, type Packed, tags } from '@kimberlite/language/packed';
 import { columnRules } from '@kimberlite/language/values';
 import { isDropped } from './columns.ts';
 
-// A column's packing is what a write needs to know of it, resolved once and held in one number. Bit `tag` is set if a packed value
-// with that tag can be stored without being decoded. The bits below describe the column.
+// A column's packing is what a write needs to know of it, resolved once and held in one number. Bit `tag` is set if a
+// packed value with that tag can be stored without being decoded. The bits below describe the column.
 
 export const jsonBit = 1 << 16;
 export const droppedBit = 1 << 17;

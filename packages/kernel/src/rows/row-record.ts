@@ -16,8 +16,8 @@ import {
 } from '@kimberlite/language/packed';
 import { ByteMap } from '../storage/pages/byte-map.ts';
 
-// A table stores each row as a record followed by its hash, so that replacing or deleting the row needs no rehash and the
-// audit can check the row by itself.
+// A table stores each row as a record followed by its hash, so that replacing or deleting the row needs no rehash and
+// the audit can check the row by itself.
 
 export type RowMap = ByteMap<RowView>;
 
@@ -28,8 +28,9 @@ export const readRow = (memory: Memory, at: number): RowView =>
 export const recordAt = ({ from, keyLength }: RowView): number => from - valueLengthBytes - keyLength - keyOffset;
 
 /**
- * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged run, so
- * damage to the primary's memory would otherwise spread to them. Once `bytesLeft` is negative, rows go unchecked.
+ * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged
+ * run, so damage to the primary's memory would otherwise spread to them. Once `bytesLeft` is negative, rows go
+ * unchecked.
  */
 export const rowChecks = { isOn: false, foundDamage: false, bytesLeft: 0 };
 
@@ -75,7 +76,10 @@ export class RowRecord {
     return new RowView(this.writer, valueFrom, keyLength);
   }
 
-  /** Adds the key and the hash. If `source` has the key's bytes at `keyAt`, they are copied, which is faster than reading the string. */
+  /**
+   * Adds the key and the hash. If `source` has the key's bytes at `keyAt`, they are copied, which is faster than
+   * reading the string.
+   */
   seal(seed: Digest, key: string, source?: DataView, keyAt = 0): RowView {
     assert(key.length <= keyBytesMax, 'a key is measured before its row is written');
     const { writer } = this;

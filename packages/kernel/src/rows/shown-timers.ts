@@ -5,7 +5,8 @@ import type { Cursor, SortedMap } from '../storage/collections/sorted-map.ts';
 import { timerColumns } from './internal-tables.ts';
 import { notesOf, withNotes } from './timer-notes.ts';
 
-// `$timers` as queries see it from protocol version 6: the stored columns, and others that are taken from a timer's notes.
+// `$timers` as queries see it from protocol version 6: the stored columns, and others that are taken from a timer's
+// notes.
 
 const placeOf = (name: string): number => timerColumns.findIndex((column) => column.name === name);
 const [statePlace, failuresPlace, workPlace] = [placeOf('state'), placeOf('failures'), placeOf('transaction')];
@@ -18,7 +19,9 @@ const listedColumns = [
   optional('input', 'text'),
 ];
 
-/** For exports. Earlier releases take any `transaction` for pending work, so that of a failed timer has its own column. */
+/**
+ * For exports. Earlier releases take any `transaction` for pending work, so that of a failed timer has its own column.
+ */
 const allColumns = [
   ...listedColumns,
   optional('transaction', 'bytes'),
@@ -28,7 +31,10 @@ const allColumns = [
 
 const derivedNames: ReadonlySet<unknown> = new Set(allColumns.slice(workPlace).map(({ name }) => name));
 
-/** Whether a part of a valid query may name a column that only `ShownTimers` has. An operand with such a name counts too. */
+/**
+ * Whether a part of a valid query may name a column that only `ShownTimers` has. An operand with such a name counts
+ * too.
+ */
 export function namesDerivedColumn(part: unknown): boolean {
   if (Array.isArray(part)) return part.some(namesDerivedColumn);
   return isRecord(part) ? Object.entries(part).some(namesDerivedColumn) : derivedNames.has(part);

@@ -1,13 +1,17 @@
 import { pack, type Plain, unpack } from '@kimberlite/language/packed';
 import { isRecord } from '@kimberlite/language/values';
 
-// The columns of `$timers` are fixed, so what protocol version 6 adds to a timer is the member `notes` of its packed `transaction`.
-// In a call it goes inside the call. Earlier versions ignore it there, so a tenant can still move to a cluster that runs one.
+// The columns of `$timers` are fixed, so what protocol version 6 adds to a timer is the member `notes` of its packed
+// `transaction`. In a call it goes inside the call. Earlier versions ignore it there, so a tenant can still move to a
+// cluster that runs one.
 
 /** A due time whose last run has failed. */
 export type TimerFailure = {
   readonly dueAt: number;
-  /** `declined` is for a precondition that did not hold. That is how such a timer is meant to end, so no warning counts it. */
+  /**
+   * `declined` is for a precondition that did not hold. That is how such a timer is meant to end, so no warning counts
+   * it.
+   */
   readonly status: 'failed' | 'retrying' | 'declined';
   /** The time of the first failed try, while it is `retrying`. */
   readonly since?: number;

@@ -133,7 +133,9 @@ const respell = (table: TableState, columns: readonly Column[], where: Where): W
     return (columns[place] as Column).name + name.slice((table.columns[place] as Column).name.length);
   });
 
-/** The check for columns that have been added or renamed. A new name with a dot must not take the place of a JSON path. */
+/**
+ * The check for columns that have been added or renamed. A new name with a dot must not take the place of a JSON path.
+ */
 export function respelledCheck(table: TableState, columns: readonly Column[], check: StoredCheck): StoredCheck {
   const newNames = columns.filter(({ name }, place) => name !== table.columns[place]?.name);
   if (newNames.length === 0) return check;

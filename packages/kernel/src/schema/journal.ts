@@ -9,8 +9,9 @@ import { removeClusterRow } from './cluster-tables.ts';
 import { dropMoveTables, ownMoveTable, putMoveRow } from './move-tables.ts';
 import { parseCursor } from './part-cursor.ts';
 
-// While a tenant is leaving, `$journal` numbers the keys of its changed rows. The first entry only marks how far the journal has
-// been trimmed. `$redefined` names each table whose definition has changed, and its rows' versions say when.
+// While a tenant is leaving, `$journal` numbers the keys of its changed rows. The first entry only marks how far the
+// journal has been trimmed. `$redefined` names each table whose definition has changed, and its rows' versions say
+// when.
 
 /** Entries that one command removes one by one. */
 const trimmedEntriesMax = 4_096;
@@ -29,7 +30,9 @@ export function beginJournal(draft: Draft, tenantId: number, sequence = 0): void
   putMoveRow(draft, ownMoveTable(draft, '$journal', tenantId), sequence, '', '');
 }
 
-/** Restarts a journal that has grown too large. Every cursor then lies before its start, so the tables are copied again. */
+/**
+ * Restarts a journal that has grown too large. Every cursor then lies before its start, so the tables are copied again.
+ */
 function overflow(draft: Draft, tenantId: number): void {
   dropMoveTables(draft, tenantId, ['$redefined']);
   beginJournal(draft, tenantId, lastSequence(ownMoveTable(draft, '$journal', tenantId)) + 1);
@@ -58,7 +61,10 @@ export function noteChangedRow(
 /** Stands in the journal in place of a table's name. Such an entry has an outcome's position and then its id. */
 export const evictedOutcomes = '$evicted';
 
-/** Call it for an outcome that may leave older ones behind. A copy can find all other evictions from the window's oldest. */
+/**
+ * Call it for an outcome that may leave older ones behind. A copy can find all other evictions from the window's
+ * oldest.
+ */
 export function noteEvictedOutcome(draft: Draft, tenantId: number, outcome: OutcomeView): void {
   if (keepsJournal(draft, tenantId))
     noteChangedRow(draft, { tenantId, name: evictedOutcomes }, outcome.positionKey + outcome.idKey);

@@ -7,8 +7,9 @@ import type { KernelState, TableState } from '../state/state.ts';
 import { addClusterTable, putClusterRow } from './cluster-tables.ts';
 import { newTable } from './schema.ts';
 
-// A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it, and the tenant's
-// quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is a reason to move a tenant.
+// A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it,
+// and the tenant's quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is
+// a reason to move a tenant.
 
 /** The places of `moveTableColumns`. */
 export const movePlaces = { sequence: 0, table: 1, textWork: 2, data: 3 } as const;
@@ -21,7 +22,10 @@ export const findMoveTable = (
   tenantId: number,
 ): TableState | undefined => tables.get(namedKey(0, kind + tenantId));
 
-/** The tenants in the phase `leaving`. It finds them by their journals, because a cluster can have very many finished moves. */
+/**
+ * The tenants in the phase `leaving`. It finds them by their journals, because a cluster can have very many finished
+ * moves.
+ */
 export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[] {
   const prefix = `${tenantKey(0)}$journal`;
   const found: number[] = [];
@@ -31,8 +35,8 @@ export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[
 }
 
 /**
- * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of fragments, which
- * a decoder reads before that data.
+ * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of
+ * fragments, which a decoder reads before that data.
  */
 export const isUnfinishedCopy = (state: Pick<KernelState, 'tables'>, tenantId: number): boolean =>
   findMoveTable(state, '$fragments', tenantId) !== undefined;

@@ -24,7 +24,10 @@ export const firstCursor = () => ({
   changes: 0,
   /** The copy has all revocations up to this position. */
   revokedThrough: 0,
-  /** The key or bookmark from which a pass over the revocations continues, or empty, and the position that the pass will cover. */
+  /**
+   * The key or bookmark from which a pass over the revocations continues, or empty, and the position that the pass will
+   * cover.
+   */
   revocationKey: '',
   revokingThrough: 0,
   /** The hash of an item that is sent in fragments, or empty, and the number of those that were sent. */

@@ -6,8 +6,8 @@ import { ambiguousRelation } from '../rejections/reject-constraint.ts';
 import type { StoredReference } from '../state/schema-records.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
 
-// Follows references in both directions. A parent is found by its primary key. Its children are found by the start of their own
-// primary key, or else in an index that the kernel keeps for the reference's columns.
+// Follows references in both directions. A parent is found by its primary key. Its children are found by the start of
+// their own primary key, or else in an index that the kernel keeps for the reference's columns.
 
 type Tables = Pick<KernelState, 'tables'>;
 type Named = Pick<TableState, 'tenantId' | 'name' | 'references' | 'referrers'>;
@@ -25,7 +25,10 @@ export const parentOf = (
   { table }: StoredReference,
 ): TableState => linkedTable(state, namedKey(tenantId, table));
 
-/** The name of the index for a reference's columns, or null if the primary key starts with them. No client can use such a name. */
+/**
+ * The name of the index for a reference's columns, or null if the primary key starts with them. No client can use such
+ * a name.
+ */
 export function referenceIndexName(
   { name, keyPlaces }: Pick<TableState, 'name' | 'keyPlaces'>,
   places: readonly number[],
@@ -70,8 +73,8 @@ export interface Child {
 }
 
 /**
- * The first row that refers to the parent with these key parts, or the first from an earlier child on. A fork only hides deleted
- * entries, so a search passes over all of them within its bounds.
+ * The first row that refers to the parent with these key parts, or the first from an earlier child on. A fork only
+ * hides deleted entries, so a search passes over all of them within its bounds.
  */
 export function firstChild(
   { indexes }: Pick<KernelState, 'indexes'>,
@@ -101,7 +104,10 @@ export interface Relation {
   readonly table: TableState;
 }
 
-/** The references to a table, each with the name that the table knows it by. Those that are still being added are left out. */
+/**
+ * The references to a table, each with the name that the table knows it by. Those that are still being added are left
+ * out.
+ */
 export function inverseRelations(state: Tables, parent: Named): (Relation & { readonly name: string })[] {
   const relations = [];
   for (const key of parent.referrers) {
@@ -144,7 +150,10 @@ export function cascadeTables(state: Tables, tenantId: number, name: string): re
   return [...touched];
 }
 
-/** The names of the tables that references connect to these, in either direction and over any number of steps. It includes them. */
+/**
+ * The names of the tables that references connect to these, in either direction and over any number of steps. It
+ * includes them.
+ */
 export function connectedTables(state: Tables, tenantId: number, names: readonly string[]): readonly string[] {
   const connected = new Set(names);
   for (const name of connected) {

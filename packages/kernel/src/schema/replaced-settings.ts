@@ -5,7 +5,8 @@ import { isDropped } from '../rows/columns.ts';
 import type { ReplacedSetting, Schema } from '../state/schema-records.ts';
 import type { TableState } from '../state/state.ts';
 
-// A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer one.
+// A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer
+// one.
 
 /** The setting id of a column's place. If it is among the replaced settings, the drop of that column was recorded. */
 const placeId = (place: number): number => digestOf(['place', place]);
@@ -35,8 +36,8 @@ export function replacedAfter(table: TableState, next: Schema, position: number)
 }
 
 /**
- * The `replaced` of `$tables`: positions by id. A column that was dropped before protocol version 4 has left only its type, and any
- * column after it may have taken its name.
+ * The `replaced` of `$tables`: positions by id. A column that was dropped before protocol version 4 has left only its
+ * type, and any column after it may have taken its name.
  */
 export function showReplaced({ replaced, columns, created }: TableState): Readonly<Record<string, number>> {
   const shown = new Map(replaced);

@@ -14,9 +14,9 @@ import type { Alteration, StoredReference } from '../state/schema-records.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import { addEntry, emptyEntries } from '../storage/pages/entry-map.ts';
 
-// A column's type decides the form of its cells, and its type and nullability that of its key parts. To change them, an alteration
-// builds a copy of the rows or of the affected indexes, which writes keep current, and which replaces the original at the end.
-// Like an index, the copy is derived: the flat encoding holds only the last key that it covers.
+// A column's type decides the form of its cells, and its type and nullability that of its key parts. To change them, an
+// alteration builds a copy of the rows or of the affected indexes, which writes keep current, and which replaces the
+// original at the end. Like an index, the copy is derived: the flat encoding holds only the last key that it covers.
 
 /** The state that is being changed: a batch's draft, or one that a decoder is building. */
 type Editing = Pick<Draft, 'edit' | 'accounting' | 'indexes'>;
@@ -58,7 +58,10 @@ export function ownAlteration({ edit }: Editing, own: TableState): Alteration {
   return own.alteration;
 }
 
-/** The indexes whose entries the alteration changes. A failed one has none, and those of a text index have no key parts of its columns. */
+/**
+ * The indexes whose entries the alteration changes. A failed one has none, and those of a text index have no key parts
+ * of its columns.
+ */
 export const rekeyedIndexes = (
   state: Pick<Editing, 'indexes'>,
   table: TableState,
@@ -70,7 +73,9 @@ export const rekeyedIndexes = (
       ({ places, problem, search }) => problem === null && !search && places.some((place) => rekeyed.includes(place)),
     );
 
-/** Gives an alteration the empty copies of its indexes. Call it before its first row, when those indexes are complete. */
+/**
+ * Gives an alteration the empty copies of its indexes. Call it before its first row, when those indexes are complete.
+ */
 export function beginCopies(into: Editing, own: TableState): void {
   const { rekeyed, indexes } = ownAlteration(into, own);
   for (const index of rekeyedIndexes(into, own, rekeyed)) {

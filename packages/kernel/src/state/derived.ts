@@ -44,8 +44,8 @@ export function readProgress(value: unknown): { readonly filled?: string; readon
 }
 
 /**
- * The sorted runs of a large index's build. Each has the entries of one range of the rows that are not newer than the index, and
- * keeps them until the whole merge ends. From protocol version 5.
+ * The sorted runs of a large index's build. Each has the entries of one range of the rows that are not newer than the
+ * index, and keeps them until the whole merge ends. From protocol version 5.
  */
 export interface IndexRuns {
   /** For each run, the row key after which its range begins. The last range ends with `filled`. */
@@ -73,7 +73,9 @@ export interface BuildTurns {
   readonly queue: OrderedMap<Unfinished>;
   /** Derived: each tenant's oldest build unless that is a text index, by `tenantKey`. */
   readonly withoutText: OrderedMap<Unfinished>;
-  /** Derived: for each index that is merging, the bytes that it shares with its runs. The budget counts them only once. */
+  /**
+   * Derived: for each index that is merging, the bytes that it shares with its runs. The budget counts them only once.
+   */
   readonly mergedBytes: OrderedMap<number>;
   /** The tenant that had the last slice in its turn, or 0. */
   readonly tenantId: number;

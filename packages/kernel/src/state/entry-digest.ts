@@ -52,7 +52,10 @@ export const tablePlain = (table: TableState, columns = columnsPlain(table.colum
   lastId: table.lastId ?? undefined,
 });
 
-/** A table's constraints are an entry of their own, right after the table's, because that changes with each generated id. */
+/**
+ * A table's constraints are an entry of their own, right after the table's, because that changes with each generated
+ * id.
+ */
 export const constraintsKey = ({ key }: TableState): string => `${key}c`;
 
 const listsPlain = ({ references, checks }: TableState): PlainRecord => ({

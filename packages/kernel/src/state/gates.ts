@@ -15,13 +15,18 @@ export function movedProblem({ moves }: Pick<KernelState, 'moves'>, tenantId: nu
   return tenantMoved(tenantId, record.cluster, record.endpoints);
 }
 
-/** The log time before which no timer, expiry or action of the tenant starts. It is infinite if only a command ends the wait. */
+/**
+ * The log time before which no timer, expiry or action of the tenant starts. It is infinite if only a command ends the
+ * wait.
+ */
 export function heldUntil(tenant: TenantState | undefined): number {
   if (tenant === undefined) return 0;
   return tenant.isFrozen || isAway(tenant) ? Number.POSITIVE_INFINITY : (tenant.move?.fencedUntil ?? 0);
 }
 
-/** Whether an operator holds the tenant's timers and started actions. Its rows still expire, so that locks keep working. */
+/**
+ * Whether an operator holds the tenant's timers and started actions. Its rows still expire, so that locks keep working.
+ */
 export const isWorkHeld = (tenant: TenantState | undefined): boolean => tenant !== undefined && tenant.heldAt !== null;
 
 /** Whether the tenant's history and outcomes must stay as they are, because two clusters compare them. */

@@ -40,7 +40,10 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
   };
 }
 
-/** The bytes of each outcome that are safe from reclaiming. Returned rows make an outcome much larger, but count against no quota, so they must give way to other tenants' rows. */
+/**
+ * The bytes of each outcome that are safe from reclaiming. Returned rows make an outcome much larger, but count against
+ * no quota, so they must give way to other tenants' rows.
+ */
 const guaranteedOutcomeBytes = 1_024;
 
 /**

@@ -3,8 +3,8 @@ import type { Edit } from '../storage/collections/ordered-map.ts';
 import type { ByteMap } from '../storage/pages/byte-map.ts';
 import { emptyTextMap, putText } from './text-map.ts';
 
-// A share is the part of an idempotency window that one caller holds. A window can have as many callers as keys, so their shares
-// are records in a map, which need not be in memory. The first letter of a record's key gives its kind:
+// A share is the part of an idempotency window that one caller holds. A window can have as many callers as keys, so
+// their shares are records in a map, which need not be in memory. The first letter of a record's key gives its kind:
 //   o · share · position            one of the share's outcomes
 //   t · share                       its totals, as the value
 //   k or x · rank · share           its place by keys or by excess bytes, the largest first
@@ -39,7 +39,10 @@ const intKeyBytes = 8;
 
 export const sharedOutcomeKey = (share: string, positionKey: string): string => kinds.outcome + share + positionKey;
 
-/** Amounts are ranked by their six leading bits, so that most writes of a busy caller leave its rank as it is. 0 has no record. */
+/**
+ * Amounts are ranked by their six leading bits, so that most writes of a busy caller leave its rank as it is. 0 has no
+ * record.
+ */
 function rankOf(amount: number): number {
   let step = 1;
   while (amount >= 64 * step) step *= 2;

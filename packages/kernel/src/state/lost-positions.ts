@@ -4,8 +4,9 @@ import { foundingPosition } from './position-gaps.ts';
 import { findTenant, type KernelState } from './state.ts';
 
 /**
- * If `position` may have been issued by another cluster, after a backup that the tenant was restored from or after it moved
- * away, returns the position at which its history resumes. Otherwise returns null. `log` is the tenant's change log.
+ * If `position` may have been issued by another cluster, after a backup that the tenant was restored from or after it
+ * moved away, returns the position at which its history resumes. Otherwise returns null. `log` is the tenant's change
+ * log.
  */
 export function resumeAfterLost(
   state: Pick<KernelState, 'position' | 'restored' | 'tenants'>,

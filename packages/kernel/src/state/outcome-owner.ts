@@ -1,10 +1,15 @@
-// A command that is repeated in full needs the same rights as the first one, so any sender may have its outcome. A fingerprint
-// proves no rights. From protocol version 4, an outcome that is remembered under one therefore records its owner.
+// A command that is repeated in full needs the same rights as the first one, so any sender may have its outcome. A
+// fingerprint proves no rights. From protocol version 4, an outcome that is remembered under one therefore records its
+// owner.
 
-/** A digest of a token's issuer and subject, or null without a subject; and the tables that it lists, or null for all. */
+/**
+ * A digest of a token's issuer and subject, or null without a subject; and the tables that it lists, or null for all.
+ */
 export type TokenOwner = readonly [subject: string | null, tables: readonly string[] | null];
 
-/** `call` stands for the run of a mutation. The primary has checked its caller, and derived the key from the subject. */
+/**
+ * `call` stands for the run of a mutation. The primary has checked its caller, and derived the key from the subject.
+ */
 export type OutcomeOwner = TokenOwner | 'call';
 
 export function isTokenOwner(value: unknown): value is TokenOwner {
@@ -23,9 +28,9 @@ function covers([, own]: TokenOwner, [, others]: TokenOwner): boolean {
 }
 
 /**
- * The sender must cover the owner's tables, or it would read their data. Another subject's tables must also cover the sender's,
- * or that subject could store an outcome in place of writes that it may not make. An outcome from before protocol version 4 has
- * no owner, and its retry must still succeed.
+ * The sender must cover the owner's tables, or it would read their data. Another subject's tables must also cover the
+ * sender's, or that subject could store an outcome in place of writes that it may not make. An outcome from before
+ * protocol version 4 has no owner, and its retry must still succeed.
  */
 export function mayReplay(sender: OutcomeOwner, owner: OutcomeOwner | undefined): boolean {
   if (owner === undefined) return true;

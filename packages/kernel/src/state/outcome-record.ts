@@ -25,11 +25,14 @@ import { isOutcomeOwner, isShare, type OutcomeOwner, shareLength } from './outco
 import type { RememberedOutcome } from './state.ts';
 
 // A remembered outcome is a hashed record whose key is its position. The value is
-//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content · packed owner, if any · share, if any
+//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content · packed owner, if any ·
+//     share, if any
 // From protocol version 2, checkpoints and the state hash use this value as it is.
 
 const forms = {
-  /** Remembered under version 1, and still encoded, hashed and counted by its rules. The content is the packed outcome. */
+  /**
+   * Remembered under version 1, and still encoded, hashed and counted by its rules. The content is the packed outcome.
+   */
   version1: 1,
   /** The content is the packed outcome. */
   rejection: 2,
@@ -46,7 +49,9 @@ const timestampOffset = 1;
 const commandHashOffset = 9;
 const idOffset = 26;
 const positionBytes = 8;
-/** Bytes of a version 1 entry besides its id and its packed outcome: its key, field names, timestamp and command hash. */
+/**
+ * Bytes of a version 1 entry besides its id and its packed outcome: its key, field names, timestamp and command hash.
+ */
 const version1FieldsBytes = 132;
 
 /** Reads a remembered outcome in place. It is valid until its window next changes. */

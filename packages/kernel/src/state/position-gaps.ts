@@ -5,7 +5,9 @@ import type { Plain } from '@kimberlite/language/packed';
 export type Gap = readonly [last: number, next: number];
 
 export interface Restored {
-  /** The id of the cluster that the latest restore created. Null if only the arrival of tenants has skipped positions. */
+  /**
+   * The id of the cluster that the latest restore created. Null if only the arrival of tenants has skipped positions.
+   */
   readonly cluster: string | null;
   /** True until that cluster has chosen its first position. */
   readonly isPending: boolean;

@@ -6,7 +6,10 @@ import { digestEntity, part } from '../rows/entry-hash.ts';
 import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { Cursor } from '../storage/collections/sorted-map.ts';
 
-/** The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its tenant. */
+/**
+ * The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its
+ * tenant.
+ */
 type Kind = 'tokenId' | 'subject' | 'subjectHash';
 
 /** The tenant whose tokens an entry revokes. */
@@ -16,7 +19,10 @@ export const hashOfSubject = (subject: string): string => sha256Hasher(encodeUtf
 
 export const scopedSubject = (hash: string, scope: Scope): string => `${hash}/${scope}`;
 
-/** The hash of the subject that an entry revokes for this tenant. Undefined for a token id, or an entry of another tenant. */
+/**
+ * The hash of the subject that an entry revokes for this tenant. Undefined for a token id, or an entry of another
+ * tenant.
+ */
 export function subjectHashFor([kind, value]: Revocation['cells'], tenantId: number): string | undefined {
   if (kind !== 'subjectHash') return kind === 'subject' ? hashOfSubject(value) : undefined;
   const [hash, scope] = value.split('/');
@@ -39,9 +45,15 @@ export interface Revocations {
   readonly signOuts: RecentSignOuts;
 }
 
-/** The latest writes to the tenants' `$signOuts`, so that a node need not check every connection after each. Not encoded or hashed. */
+/**
+ * The latest writes to the tenants' `$signOuts`, so that a node need not check every connection after each. Not encoded
+ * or hashed.
+ */
 export interface RecentSignOuts {
-  /** A new object for each state that is created or decoded. Two values of `count` are comparable only if they have the same origin. */
+  /**
+   * A new object for each state that is created or decoded. Two values of `count` are comparable only if they have the
+   * same origin.
+   */
   readonly origin: object;
   readonly count: number;
   /** Subjects and sessions, oldest first. */
@@ -128,7 +140,9 @@ export function readRevocation(into: Holder & { readonly position: number }, key
   return true;
 }
 
-/** Whether a RevokeTokens command covers this token. An entry applies until it is pruned, even after its `expiresAt`. */
+/**
+ * Whether a RevokeTokens command covers this token. An entry applies until it is pruned, even after its `expiresAt`.
+ */
 export function isRevoked(
   { revocations: { entries } }: { readonly revocations: Revocations },
   { tokenId, subject, issuedAtMs, tenantId }: Pick<Caller, 'tokenId' | 'subject' | 'issuedAtMs' | 'tenantId'>,
@@ -180,7 +194,10 @@ function entriesOfHash(entries: Revocations['entries'], subjectHash: string): Re
 
 const firstHashedKey = revocationKey('subjectHash', '');
 
-/** The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its subject does. */
+/**
+ * The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its
+ * subject does.
+ */
 function hashedEntries(entries: Revocations['entries'], subject: string, scope: Scope): (Revocation | undefined)[] {
   // Most clusters have no `subjectHash` entries, and need not hash the subject of each call.
   if (!isHashed(entries.ascend(firstHashedKey))) return [];

@@ -5,7 +5,9 @@ import type { Matcher } from '../conditions/matcher.ts';
 import type { Predicate } from '../conditions/predicate.ts';
 import type { IndexState, TableState } from './state.ts';
 
-/** A reference as its table stores it. The table with the reference is the child, and the one it names is the parent. */
+/**
+ * A reference as its table stores it. The table with the reference is the child, and the one it names is the parent.
+ */
 export interface StoredReference {
   readonly name: string;
   /** The child's columns, in the order of the parent's primary key. */
@@ -28,7 +30,9 @@ export interface Schema {
   readonly checks: readonly StoredCheck[];
 }
 
-/** A column, reference or check that a table no longer has (see `setting-ids.ts`), and the position at which it lost it. */
+/**
+ * A column, reference or check that a table no longer has (see `setting-ids.ts`), and the position at which it lost it.
+ */
 export type ReplacedSetting = readonly [id: number, position: number];
 
 /** An AlterTable that is still checking or rewriting rows. The table keeps its old schema until that is done. */

@@ -4,8 +4,8 @@ import { signOutsTable } from '../rows/internal-tables.ts';
 import type { RecentSignOuts, Revocations } from './revocations.ts';
 import type { KernelState } from './state.ts';
 
-// A tenant's own revocations are rows, because they are as many as its users: they lie on disk, count against its quota, expire and
-// move with it. The cluster's list is in memory, and has one limit for all tenants.
+// A tenant's own revocations are rows, because they are as many as its users: they lie on disk, count against its
+// quota, expire and move with it. The cluster's list is in memory, and has one limit for all tenants.
 
 export type SignOutCells = readonly [kind: 'subject' | 'session' | 'tenant', name: string, at: number];
 

@@ -75,7 +75,9 @@ export interface TenantState {
   isFrozen: boolean;
   /** Null unless an operator holds its timers and started actions. Work that was added after this log time is new. */
   heldAt: number | null;
-  /** Its timers whose failure has the status `failed`, and `retrying`. They are stored, so that a report reads no row. */
+  /**
+   * Its timers whose failure has the status `failed`, and `retrying`. They are stored, so that a report reads no row.
+   */
   failedTimers: number;
   retryingTimers: number;
   /** Derived: its record in `moves`, while it is leaving, released or arriving. */

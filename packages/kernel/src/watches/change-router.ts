@@ -59,8 +59,8 @@ interface Lookup<Filter> {
 }
 
 /**
- * Finds the filters that a row of one table layout may match, by the values that they require. A filter that requires no
- * value, such as a range, is a candidate for every row.
+ * Finds the filters that a row of one table layout may match, by the values that they require. A filter that requires
+ * no value, such as a range, is a candidate for every row.
  */
 class FilterIndex<Filter> {
   private readonly layout: Layout;
@@ -198,8 +198,8 @@ export class ChangeRouter {
   }
 
   /**
-   * Returns the ascending indexes of the changes that each reading wants. A reading that is added during a pause may get
-   * only some of them. `currents` is the result of `currentColumns` for the changes.
+   * Returns the ascending indexes of the changes that each reading wants. A reading that is added during a pause may
+   * get only some of them. `currents` is the result of `currentColumns` for the changes.
    */
   *route(
     changes: readonly ChangeView[],

@@ -50,8 +50,8 @@ export interface ChangeSlice {
 }
 
 /**
- * The place from which a reader of `channel` continues: `from`, or the log's floor if the reader has lost nothing below it.
- * A null channel stands for every change.
+ * The place from which a reader of `channel` continues: `from`, or the log's floor if the reader has lost nothing below
+ * it. A null channel stands for every change.
  */
 function resumeAt(
   state: KernelState,
@@ -132,7 +132,9 @@ export class ChangeReading {
   private readonly where: Where | undefined;
   private readonly types: ExpectedTypes | undefined;
   private readonly channel: Channel;
-  /** Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them. */
+  /**
+   * Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them.
+   */
   private matchers: Matchers | undefined;
   /** The same for changes that are older than the table's columns, which have this hash. */
   private older: { readonly hash: ColumnsHash; readonly matchers: Matchers } | undefined;
@@ -187,7 +189,10 @@ export class ChangeReading {
     });
   }
 
-  /** A number that changes with the watched table's columns, references and projections. It is 0 if there is no such table. */
+  /**
+   * A number that changes with the watched table's columns, references and projections. It is 0 if there is no such
+   * table.
+   */
   schemaVersion(state: KernelState): number {
     const table = this.tableIn(state);
     if (table === undefined) return 0;
@@ -237,16 +242,16 @@ export function showChange(view: ChangeView): Change {
 }
 
 /**
- * Bytes that a change is sent with besides its rows: its columns if they differ from the previous change's, and the defaults
- * of columns that are newer than its row. Those may be far longer than the row.
+ * Bytes that a change is sent with besides its rows: its columns if they differ from the previous change's, and the
+ * defaults of columns that are newer than its row. Those may be far longer than the row.
  */
 function columnsBytes({ before, columns }: ChangeView, last: ChangeView | undefined): number {
   const isOlder = before !== null && before.cellCount < columns.length;
   return isOlder || last?.columns !== columns ? columnsHash(columns).bytes : 0;
 }
 
-// A change has the columns that its table had at the time, and a filter may be written for later ones. A column keeps its place
-// for the life of its table, so the place identifies it through renames.
+// A change has the columns that its table had at the time, and a filter may be written for later ones. A column keeps
+// its place for the life of its table, so the place identifies it through renames.
 
 /** Tests the rows of changes that have the same columns. */
 interface ChangeMatcher {
@@ -268,9 +273,9 @@ function cellNow(earlier: Layout, now: Layout, row: StoredRow, place: number): C
 }
 
 /**
- * Matches rows of the layout `earlier`. A filter that is valid for it keeps that meaning, even if other columns have taken its
- * names since. It is applied to the layout `now` otherwise, and in addition if one of its columns has a new type. Returns null
- * if the filter is valid for neither.
+ * Matches rows of the layout `earlier`. A filter that is valid for it keeps that meaning, even if other columns have
+ * taken its names since. It is applied to the layout `now` otherwise, and in addition if one of its columns has a new
+ * type. Returns null if the filter is valid for neither.
  */
 function changeMatcher<L extends Layout>(
   earlier: L,

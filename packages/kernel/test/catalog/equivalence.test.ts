@@ -72,7 +72,9 @@ class Comparison {
     return new StoredReplica(reloaded(this.plain)).write().root;
   }
 
-  /** Commands run between capturing a state, storing it and adopting its segments. Some checkpoints are never adopted. */
+  /**
+   * Commands run between capturing a state, storing it and adopting its segments. Some checkpoints are never adopted.
+   */
   private advanceCheckpoint(): void {
     const { captured, replica, draw } = this;
     if (captured === undefined) {

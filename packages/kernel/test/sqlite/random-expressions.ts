@@ -2,7 +2,8 @@ import type { Random, TestColumn } from './random-queries.ts';
 import type { Scope } from './related-sql.ts';
 import { typedLiteral, type ValueType } from './sql-values.ts';
 
-// Random expressions, each with its SQL. Factors are small and divisors are powers of two, so that SQLite's results are exact.
+// Random expressions, each with its SQL. Factors are small and divisors are powers of two, so that SQLite's results are
+// exact.
 
 export interface TestExpression {
   readonly written: unknown;

@@ -20,7 +20,9 @@ export interface TestAlteration {
   column: ModelColumn;
 }
 
-/** Changes a copy of a table, and returns the members of the command that does the same. Undefined if it does not apply. */
+/**
+ * Changes a copy of a table, and returns the members of the command that does the same. Undefined if it does not apply.
+ */
 type Alter = (random: Random, table: ModelTable, column: ModelColumn, name: string) => Members | undefined;
 
 const changing = (column: ModelColumn, change: Members): Members => {

@@ -233,7 +233,10 @@ export class RelatedQueries {
     };
   }
 
-  /** An aggregate as a column for `having` and `orderBy`. SQLite cannot compute the mean of a decimal, so that is left out. */
+  /**
+   * An aggregate as a column for `having` and `orderBy`. SQLite cannot compute the mean of a decimal, so that is left
+   * out.
+   */
   private result(
     name: string,
     aggregate: string | Record<string, string>,

@@ -145,7 +145,8 @@ export function randomColumn(random: Random, name: string): ModelColumn {
 
 /** Most rows pass it, or the tables would stay empty. */
 export function randomCheck(random: Random, table: ModelTable): Members {
-  // With two actions on one row, whether a check sees the row between them depends on their order, which is not specified.
+  // With two actions on one row, whether a check sees the row between them depends on their order, which is not
+  // specified.
   const actions = table.references.filter(({ onDelete }) => onDelete !== 'restrict').length;
   const columns = table.columns.filter(({ name }) => actions < 2 || !isLinking(table, name));
   const any = () => randomCondition(random, random.pick(columns));
@@ -202,7 +203,10 @@ function addReference(random: Random, child: ModelTable, parent: ModelTable, isI
     child.primaryKey = random.pick([[...names, ...child.primaryKey], [...child.primaryKey, ...names], names]);
 }
 
-/** `size` is about the number of rows that a table can hold. With `isPadded`, the last table has one int as its key, and a `status`. */
+/**
+ * `size` is about the number of rows that a table can hold. With `isPadded`, the last table has one int as its key, and
+ * a `status`.
+ */
 export function randomModel(random: Random, size: number, isPadded: boolean): Model {
   const count = 2 + random.below(3);
   const isPlain = (i: number) => isPadded && i === count - 1;

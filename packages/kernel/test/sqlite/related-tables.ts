@@ -46,7 +46,9 @@ export class RelatedTables {
   /** The step in progress, for the report of a failure. */
   private step: unknown;
 
-  /** `padding` is a number of similar rows that the last table has before its others. `seen` collects what was tested. */
+  /**
+   * `padding` is a number of similar rows that the last table has before its others. `seen` collects what was tested.
+   */
   constructor(
     seed: number,
     { size, padding = 0, version = 3 }: { size: number; padding?: number; version?: number },
@@ -163,7 +165,10 @@ export class RelatedTables {
     kernel.state = captured;
   }
 
-  /** Assigns a random expression to a column, expects the values that SQLite computes, and then returns to the present state. */
+  /**
+   * Assigns a random expression to a column, expects the values that SQLite computes, and then returns to the present
+   * state.
+   */
   assign(): void {
     const { kernel, random } = this;
     const table = random.pick(this.model);

@@ -10,7 +10,9 @@ const firstSeed = Number(process.env['PROPERTY_SEED'] ?? 1);
 /** Schemas after which a feature counts as unreachable. */
 const schemasMax = 150;
 
-/** Runs the steps on `schemas` random schemas, and on further ones until they have tested every feature in `reaching`. */
+/**
+ * Runs the steps on `schemas` random schemas, and on further ones until they have tested every feature in `reaching`.
+ */
 function onRandomTables(
   {
     schemas,

@@ -106,7 +106,9 @@ export class SqliteTables {
     return this.changes(`insert or ignore ${intoSql(table, row)}`) > 0;
   }
 
-  /** Offers copies of the row with the fewest nulls, with lower values of the int key `id` and with names of their own. */
+  /**
+   * Offers copies of the row with the fewest nulls, with lower values of the int key `id` and with names of their own.
+   */
   pad({ name, columns }: ModelTable, count: number): void {
     const copied = columns.map((column) => ({ id: '-10 - n', name: "'padding' || n" })[column.name] ?? column.name);
     const nulls = columns.map((column) => `(${column.name} is null)`).join(' + ');

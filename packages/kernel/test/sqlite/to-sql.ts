@@ -37,7 +37,10 @@ function longList({ sql, literal }: Term, items: readonly unknown[], isLowest: b
   return isLowest ? `coalesce(${test}, false)` : `(${test})`;
 }
 
-/** One operator as SQL. With `isLowest`, every result that SQL leaves unknown is decided as if null were the lowest value. */
+/**
+ * One operator as SQL. With `isLowest`, every result that SQL leaves unknown is decided as if null were the lowest
+ * value.
+ */
 function comparison(term: Term, operator: string, operand: unknown, ignoreCase: boolean, isLowest: boolean): string {
   if (operator === 'in') {
     const items = operand as unknown[];

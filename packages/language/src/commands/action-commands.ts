@@ -47,12 +47,18 @@ export type ActionCommand = StartAction | RetryAction | CancelAction;
 /** How an attempt ended. */
 export type ActionEnd =
   | { readonly type: 'ok' }
-  /** With `isFinal`, no attempt follows. From protocol version 5, `jitterPermille` lengthens the backoff by that part of it. */
+  /**
+   * With `isFinal`, no attempt follows. From protocol version 5, `jitterPermille` lengthens the backoff by that part of
+   * it.
+   */
   | { readonly type: 'failed'; readonly message: string; readonly isFinal?: boolean; readonly jitterPermille?: number }
   /** The node could not run it, which costs no attempt. */
   | { readonly type: 'notRun' };
 
-/** A change to one started action. It is ignored unless the row has this `version`, so a late or repeated one is harmless. */
+/**
+ * A change to one started action. It is ignored unless the row has this `version`, so a late or repeated one is
+ * harmless.
+ */
 export interface ActionStep {
   readonly runId: string;
   readonly version: number;

@@ -2,8 +2,8 @@
 export type CarriedEntry<Kind> = readonly [kind: Kind, name: string, at: number, expiresAt: number | null];
 
 /**
- * Adds the ids that another cluster has issued and the tokens that it has revoked. `kimberlite export` writes it. It never lowers a
- * counter, a time or an expiry, so repeating it is harmless. It needs protocol version 6.
+ * Adds the ids that another cluster has issued and the tokens that it has revoked. `kimberlite export` writes it. It
+ * never lowers a counter, a time or an expiry, so repeating it is harmless. It needs protocol version 6.
  */
 export interface CarryOver {
   readonly type: 'CarryOver';

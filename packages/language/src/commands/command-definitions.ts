@@ -15,7 +15,9 @@ import { partsOf } from './logged-mutation.ts';
 type Keys<C> = C extends unknown ? keyof C : never;
 type Member<Type> = Keys<Extract<CommandInput | LoggedCommand, { readonly type: Type }>>;
 
-/** The role that a token needs, and what the token must cover: all tenants, all of one tenant, or the name in a member. */
+/**
+ * The role that a token needs, and what the token must cover: all tenants, all of one tenant, or the name in a member.
+ */
 export interface Access<Name = 'table' | 'topic' | 'projection'> {
   readonly role: Role;
   readonly on: 'cluster' | 'tenant' | Name;
@@ -23,8 +25,8 @@ export interface Access<Name = 'table' | 'topic' | 'projection'> {
 
 export interface CommandDefinition<Type extends LoggedCommand['type'] = LoggedCommand['type']> {
   /**
-   * The members that each protocol version added. A client can send the command from the lowest version listed. Rejections
-   * list the members in this order, and version 1 hashes that text.
+   * The members that each protocol version added. A client can send the command from the lowest version listed.
+   * Rejections list the members in this order, and version 1 hashes that text.
    */
   readonly members: Readonly<Record<number, readonly Member<Type>[]>>;
   /** `custom` needs a rule in wire's `access/rules.ts`. `internal` is for commands that only the primary issues. */
@@ -33,7 +35,10 @@ export interface CommandDefinition<Type extends LoggedCommand['type'] = LoggedCo
     : 'internal';
   /** The idempotency window that remembers it. `cluster` is for a command that has no tenant or must outlive it. */
   readonly idempotency: 'cluster' | 'none' | ('tenantId' extends Member<Type> ? 'tenant' : never);
-  /** Whether it can grow the state, and is therefore rejected when the budget is full. A Transaction's parts decide for it. */
+  /**
+   * Whether it can grow the state, and is therefore rejected when the budget is full. A Transaction's parts decide for
+   * it.
+   */
   readonly addsData: boolean;
   /** Whether it counts towards its tenant's `quotaCommandsPerSecond`. */
   readonly isRateLimited: boolean;
@@ -93,7 +98,10 @@ const ofAction = { ...delivery, access: tenantAdmin.access } as const;
 const unremembered = { ...alone, idempotency: 'none', addsData: false, isRateLimited: false } as const;
 const internal = { ...unremembered, members: {}, access: 'internal' } as const;
 
-/** Rejections list the types in this order, and version 1 hashes that text. Add new commands after the other client commands. */
+/**
+ * Rejections list the types in this order, and version 1 hashes that text. Add new commands after the other client
+ * commands.
+ */
 export const commandDefinitions = {
   // A tenant's admin must not change its own quota, either by creating the tenant again or with SetQuota.
   CreateTenant: {

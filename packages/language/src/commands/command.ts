@@ -52,8 +52,8 @@ export interface CreateTenant extends Creating, Quotas {
   readonly tenantId: number;
   readonly name: string;
   /**
-   * Marks a tenant whose data comes from another cluster. This cluster's position jumps above those that the other has issued,
-   * so that fencing tokens keep rising and watches from old positions get `Resync`. Needs protocol version 4.
+   * Marks a tenant whose data comes from another cluster. This cluster's position jumps above those that the other has
+   * issued, so that fencing tokens keep rising and watches from old positions get `Resync`. Needs protocol version 4.
    */
   readonly imported?: boolean;
 }
@@ -75,7 +75,9 @@ export interface DeleteTenant extends Dropping {
   readonly tenantId: number;
 }
 
-/** What deleting a row does to the rows that refer to it: it is rejected, deletes them, or sets their columns to null. */
+/**
+ * What deleting a row does to the rows that refer to it: it is rejected, deletes them, or sets their columns to null.
+ */
 export type OnDelete = 'restrict' | 'cascade' | 'setNull';
 
 /** Requires that each row's columns hold the primary key of a row in another table, unless one of them is null. */
@@ -116,11 +118,11 @@ export interface ColumnChange {
 }
 
 /**
- * Changes a table's schema atomically. `add`, `rename` and `drop` take effect at once, and the last two refer to the old names. Rows
- * show an added column's default, and keep a dropped column's data until their next write.
+ * Changes a table's schema atomically. `add`, `rename` and `drop` take effect at once, and the last two refer to the
+ * old names. Rows show an added column's default, and keep a dropped column's data until their next write.
  *
- * `change`, `addReferences` and `addChecks` check the existing rows first, on a large table in the background. They cannot be
- * combined with `add`, `rename` or `drop`.
+ * `change`, `addReferences` and `addChecks` check the existing rows first, on a large table in the background. They
+ * cannot be combined with `add`, `rename` or `drop`.
  */
 export interface AlterTable extends Idempotent {
   readonly type: 'AlterTable';
@@ -162,7 +164,10 @@ export interface CreateIndex extends Creating {
   readonly ignoreCase?: boolean;
   /** Indexes the words of the columns, for a query's `search`. Needs protocol version 4. */
   readonly search?: boolean;
-  /** With `ignoreCase`, accepts existing rows that release 0.3.0 told apart, such as `µm` and `μm`. Needs protocol version 5. */
+  /**
+   * With `ignoreCase`, accepts existing rows that release 0.3.0 told apart, such as `µm` and `μm`. Needs protocol
+   * version 5.
+   */
   readonly partialFolding?: boolean;
 }
 
@@ -204,8 +209,8 @@ export interface Expiring {
 
 export interface Returning {
   /**
-   * Returns each row as written, or as it was when deleted: `true` for all columns, or a list that may include `$version`
-   * and `$expiresAt`. Needs protocol version 2.
+   * Returns each row as written, or as it was when deleted: `true` for all columns, or a list that may include
+   * `$version` and `$expiresAt`. Needs protocol version 2.
    */
   readonly returning?: true | readonly string[];
 }
@@ -260,7 +265,9 @@ type Message<F> = F extends PackedFields ? PackedJson : JsonValue;
 export interface Assignments<F = Row> {
   /** Stores the given values. */
   readonly set?: F;
-  /** Adds to int, float, decimal or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected. */
+  /**
+   * Adds to int, float, decimal or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected.
+   */
   readonly add?: F;
   /** Stores the lesser of the current and the given value. The given value replaces a stored null. */
   readonly min?: F;
@@ -335,7 +342,9 @@ export interface Publish<F = Row> extends Idempotent {
 export interface Send<F = Row> extends Idempotent {
   readonly type: 'Send';
   readonly tenantId: number;
-  /** 1 to 256 UTF-8 bytes. A token that is limited to tables can read only the inbox that is named after its subject. */
+  /**
+   * 1 to 256 UTF-8 bytes. A token that is limited to tables can read only the inbox that is named after its subject.
+   */
   readonly inbox: string;
   readonly message: Message<F>;
 }
@@ -358,7 +367,9 @@ export interface Schedule<F = Row> extends Creating {
   readonly commands: readonly TransactionPart<F>[];
   /** Calls a mutation, in place of `if` and `commands`. Needs protocol version 3. */
   readonly call?: TimerCall;
-  /** Identifies the work that sets the timer. The ids of the timer's actions follow from it. Needs protocol version 6. */
+  /**
+   * Identifies the work that sets the timer. The ids of the timer's actions follow from it. Needs protocol version 6.
+   */
   readonly origin?: string;
   /** When an imported timer was first set. Without `origin`, those ids follow from it. Needs protocol version 6. */
   readonly scheduledAt?: number;
@@ -371,7 +382,9 @@ export interface TimerCall {
   readonly name: string;
   /** The input as JSON text. */
   readonly input: string;
-  /** Repeats the timer on this schedule. The primary interprets it, so the Schedule's `at` must be its first due time. */
+  /**
+   * Repeats the timer on this schedule. The primary interprets it, so the Schedule's `at` must be its first due time.
+   */
   readonly cron?: string;
   readonly timeZone?: string;
 }
@@ -408,8 +421,8 @@ export interface Precondition<F = Row> {
 }
 
 /**
- * Something that a transaction's author has read. It is a row (`table` and `key`), a query's result (`query`), or with neither the
- * result of the write before it.
+ * Something that a transaction's author has read. It is a row (`table` and `key`), a query's result (`query`), or with
+ * neither the result of the write before it.
  */
 export interface Read<F = Row> {
   /** The number of the transaction's commands that came before it. @default 0 */
@@ -454,13 +467,21 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly if: readonly Precondition<F>[];
   /** All for this tenant and without their own idempotency keys. At least one, unless there is a `result`. */
   readonly commands: readonly TransactionPart<F>[];
-  /** In order. If one has changed, the transaction is rejected with Conflict. This and the next members need protocol version 3. */
+  /**
+   * In order. If one has changed, the transaction is rejected with Conflict. This and the next members need protocol
+   * version 3.
+   */
   readonly reads?: readonly Read<F>[];
-  /** Text that the outcome carries as `row.json` in place of the commands' results. Empty for an outcome without a result. */
+  /**
+   * Text that the outcome carries as `row.json` in place of the commands' results. Empty for an outcome without a
+   * result.
+   */
   readonly result?: string;
   /** Rejects the transaction once its reads and commands have passed. `result` then has the details. */
   readonly failure?: CallFailureKind;
-  /** Stands for the whole command when its idempotency key is used again, because a second run may write something else. */
+  /**
+   * Stands for the whole command when its idempotency key is used again, because a second run may write something else.
+   */
   readonly fingerprint?: string;
   /** The idempotency key remembers only a commit. Needs protocol version 5. */
   readonly retryRejected?: boolean;
@@ -541,7 +562,10 @@ export interface SignOut extends Idempotent {
   readonly sessions?: readonly string[];
   /** Microseconds since 1970. @default the op's timestamp */
   readonly at?: number;
-  /** The longest life of these tokens. A week after it, the revocation is removed. @default 30 days for sessions, else unlimited */
+  /**
+   * The longest life of these tokens. A week after it, the revocation is removed. @default 30 days for sessions, else
+   * unlimited
+   */
   readonly ttlMs?: number;
 }
 
@@ -593,14 +617,18 @@ export type Command<F = Row> =
 
 export type CommandType = Command['type'];
 
-/** Expires rows and runs timers that are due at the op's timestamp, up to a bound. A late or repeated one is harmless. */
+/**
+ * Expires rows and runs timers that are due at the op's timestamp, up to a bound. A late or repeated one is harmless.
+ */
 export interface TimerFired {
   readonly type: 'TimerFired';
   /** The mutations that the primary has run for due timers. A timer that calls one and has no run here stays due. */
   readonly runs?: readonly TimerRun[];
   /** The disks are nearly full, so a timer whose commands would add data waits. Ignored before protocol version 4. */
   readonly isGrowthStopped?: true;
-  /** The disks cannot store the first due work, so the command only postpones that. Ignored before protocol version 6. */
+  /**
+   * The disks cannot store the first due work, so the command only postpones that. Ignored before protocol version 6.
+   */
   readonly postponesFirst?: true;
 }
 
@@ -617,7 +645,10 @@ export interface TimerRun {
   readonly nextAt: number | null;
   /** The due times of a cron schedule that have passed since `dueAt`. Ignored before protocol version 4. */
   readonly missed?: number;
-  /** The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol version 4. */
+  /**
+   * The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol
+   * version 4.
+   */
   readonly isTerminated?: true;
   /** The module's edition retries the timer if this run fails without rejecting. Ignored before protocol version 6. */
   readonly retriesFailure?: true;
@@ -628,7 +659,9 @@ export interface ContinueWork {
   readonly type: 'ContinueWork';
 }
 
-/** Trims history until the budget in use is at most `limitBytes`, because a member is short of memory. Since version 3. */
+/**
+ * Trims history until the budget in use is at most `limitBytes`, because a member is short of memory. Since version 3.
+ */
 export interface ReclaimHistory {
   readonly type: 'ReclaimHistory';
   readonly limitBytes: number;

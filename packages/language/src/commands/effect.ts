@@ -54,7 +54,10 @@ export interface NotifyClient {
   readonly outcome: Outcome;
 }
 
-/** A notice to one session, or a message to one inbox, sent by the node that the client is connected to. Skipped on replay. */
+/**
+ * A notice to one session, or a message to one inbox, sent by the node that the client is connected to. Skipped on
+ * replay.
+ */
 export interface SendMessage {
   readonly type: 'SendMessage';
   /** The tenant that the notice is about. Clients of several tenants can share a session number. */

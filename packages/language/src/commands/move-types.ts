@@ -54,7 +54,9 @@ export type MoveStatus = {
   readonly tenantId: number;
   readonly move: string;
   readonly phase: MovePhase;
-  /** The other cluster. A move that was discarded before it was received keeps that of the record before it, or null. */
+  /**
+   * The other cluster. A move that was discarded before it was received keeps that of the record before it, or null.
+   */
   readonly cluster: string | null;
   readonly endpoints: readonly string[];
   /** The position of the target's `receive`. The source learns it at `release`. */

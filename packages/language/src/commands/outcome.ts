@@ -3,7 +3,10 @@ import type { QueryAnswer } from '../queries/query-types.ts';
 import type { Row } from '../values/value.ts';
 import type { MoveStatus } from './move-types.ts';
 
-/** A write to one row with `returning`, or one that generated an id or a uuid for its key, which returns the primary key. */
+/**
+ * A write to one row with `returning`, or one that generated an id or a uuid for its key, which returns the primary
+ * key.
+ */
 export interface RowResult {
   readonly row: Row;
   /** Set by Upsert only. */
@@ -41,7 +44,9 @@ export type CommandResult =
   | { readonly indexedRows: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
   /** CreateProjection: the groups so far. `$projections` shows the progress of a build. */
   | { readonly groups: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
-  /** AlterTable with `change`, `addReferences`, `addChecks` or `purge`. `$tables` shows how one that is building ends. */
+  /**
+   * AlterTable with `change`, `addReferences`, `addChecks` or `purge`. `$tables` shows how one that is building ends.
+   */
   | { readonly state: 'ready' | 'building' }
   /** Schedule: when the timer is next due, in microseconds since 1970, and whether `ifNotExists` kept a pending one. */
   | { readonly dueAt: number; readonly skipped: boolean }

@@ -1,6 +1,6 @@
 /**
- * Changes the rows of `$releases`, which hold what `kimberlite deploy` has uploaded. Only that tool sends it. It needs protocol
- * version 5.
+ * Changes the rows of `$releases`, which hold what `kimberlite deploy` has uploaded. Only that tool sends it. It needs
+ * protocol version 5.
  */
 export interface StoreRelease {
   readonly type: 'StoreRelease';

@@ -6,8 +6,8 @@ import { toCell } from '../values/cell.ts';
 import { isNullable } from '../values/column-types.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
-// A setting is a column, a reference or a check, with its name. Its id is the same in a stored table and in a validated command.
-// Tables store these ids and the SDK computes them, so they are a format.
+// A setting is a column, a reference or a check, with its name. Its id is the same in a stored table and in a validated
+// command. Tables store these ids and the SDK computes them, so they are a format.
 
 export function columnId(column: Column): number {
   const { name, type, default: given = null, generated = null, values } = column;

@@ -6,7 +6,10 @@ export * from './name-limits.ts';
 
 /** Tenants in the cluster; bounds what `$tenants` builds for one answer. */
 export const tenantsMax = 10_000;
-/** Bytes of a move's journal, which are outside the budget: about three million changes. They also bound an item's fragments. */
+/**
+ * Bytes of a move's journal, which are outside the budget: about three million changes. They also bound an item's
+ * fragments.
+ */
 export const moveTableBytesMax = 268_435_456;
 /** Tables of one tenant; bounds DeleteTenant and `$tables`. */
 export const tablesPerTenantMax = 1_024;
@@ -39,17 +42,23 @@ export const workRowsPerOp = 16_384;
  */
 export const workRowsPerCommand = 4;
 /**
- * The sorted runs of an index build. One run fits the smallest cache, and so does a page of each run in a merge. Merging
- * `mergedPerRow` entries, or `mergedBytesPerRow` bytes of them, counts as one row of a slice.
+ * The sorted runs of an index build. One run fits the smallest cache, and so does a page of each run in a merge.
+ * Merging `mergedPerRow` entries, or `mergedBytesPerRow` bytes of them, counts as one row of a slice.
  */
 export const indexRuns = { runBytes: 4_194_304, countMax: 256, mergedPerRow: 4, mergedBytesPerRow: 1_024 } as const;
 /** UTF-8 bytes of a word that a text index distinguishes. */
 export const wordBytesMax = 128;
 /** Characters of a search's text. */
 export const searchLengthMax = 4_096;
-/** In the build of a text index: the work (see `bulkWorkMax`) that counts as one row, and the rows of one op's background slices. */
+/**
+ * In the build of a text index: the work (see `bulkWorkMax`) that counts as one row, and the rows of one op's
+ * background slices.
+ */
 export const textBuild = { workPerRow: 8, opRowsMax: 1_024 } as const;
-/** Work after which a command, or an op, writes no further row of a table with a text index. It is enough to index a full request. */
+/**
+ * Work after which a command, or an op, writes no further row of a table with a text index. It is enough to index a
+ * full request.
+ */
 export const textWorkMax = 1_600_000;
 /** Projections of one table; each is updated by every write. */
 export const projectionsPerTableMax = 16;
@@ -73,9 +82,15 @@ export const joinsMax = 32;
 export const transactionPartsMax = 256;
 /** Maximum reads that one transaction carries. As many reads by key fill about a quarter of a request. */
 export const transactionReadsMax = 4_096;
-/** Bytes of a mutation's logged changes after which its commands are logged instead. With one more row they fit a request. */
+/**
+ * Bytes of a mutation's logged changes after which its commands are logged instead. With one more row they fit a
+ * request.
+ */
 export const runChangeBytesMax = 524_288;
-/** Bytes of rows that one read or write of a mutation compares with their hashes. Repeating a longer search costs less than that. */
+/**
+ * Bytes of rows that one read or write of a mutation compares with their hashes. Repeating a longer search costs less
+ * than that.
+ */
 export const checkedBytesMax = { read: 524_288, write: 8_388_608 } as const;
 /** Rows in an answer when the query names no limit. */
 export const queryLimitDefault = 1_000;
@@ -104,8 +119,8 @@ export const bulkRowsMax = queryLimitMax;
 /** Maximum bytes of the old and new rows of one such command. The last row may exceed it. */
 export const bulkBytesMax = 16_777_216;
 /**
- * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row. Bounds
- * how long an op blocks the event loop.
+ * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row.
+ * Bounds how long an op blocks the event loop.
  */
 export const bulkWorkMax = 200_000;
 /**
@@ -137,12 +152,17 @@ export const scheduledBytesMax = 256_000;
 export const everyMsMin = 10;
 /** Work (see `bulkWorkMax`) counted for a timer, for each part of its transaction, and for each stored byte. */
 export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
-/** Work, and bytes of changes, after which an op starts no further timer. They bound how long it blocks the event loop. */
+/**
+ * Work, and bytes of changes, after which an op starts no further timer. They bound how long it blocks the event loop.
+ */
 export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
 /** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */
 export const replacedSettingsMax = 1_024;
-/** From protocol version 3, limits the work of searches beyond the rows that they examine. After `opMax`, an op starts no further command for several rows. `foundRow` is deducted for each match, which is counted when it is written. */
+/**
+ * From protocol version 3, limits the work of searches beyond the rows that they examine. After `opMax`, an op starts
+ * no further command for several rows. `foundRow` is deducted for each match, which is counted when it is written.
+ */
 export const searchSurcharge = { opMax: 750_000, foundRow: 32 } as const;
 /** Work counted for a tenant's turn at due work, and for an expiry beyond that of deleting its row. */
 export const dueWork = { turn: 64, expiry: 32 } as const;
@@ -167,21 +187,33 @@ export const clientRateReserve = { share: 0.25, forUs: 750_000 } as const;
 /** How long `$timers` keeps a finished timer, in milliseconds: an hour after a success, a week after a failure. */
 export const doneTimerKeptMs = 3_600_000;
 export const failedTimerKeptMs = 604_800_000;
-/** The longest wait before a timer is tried again after a conflict, a full disk or, in version 2, its rate quota: a minute. */
+/**
+ * The longest wait before a timer is tried again after a conflict, a full disk or, in version 2, its rate quota: a
+ * minute.
+ */
 export const timerBackoffUsMax = 60_000_000;
 /** Retries of a timer whose mutation is missing or was terminated. */
 export const timerRetries = {
   /** From the first failed try to the last: a day, so that an operator can react to the warning. */
   forUs: 86_400_000_000,
-  /** The wait is half the time since the first failed try, within these bounds. A terminated run is costly, so it waits longer. */
+  /**
+   * The wait is half the time since the first failed try, within these bounds. A terminated run is costly, so it waits
+   * longer.
+   */
   backoffUsMin: 200_000,
   backoffUsMax: { missing: 5_000_000, terminated: 30_000_000 },
-  /** A tenant with such timers has its next turn within this time, also after conflicts (`timerBackoffUsMax`) and pauses. */
+  /**
+   * A tenant with such timers has its next turn within this time, also after conflicts (`timerBackoffUsMax`) and
+   * pauses.
+   */
   dueWithinUs: 65_000_000,
 } as const;
 /** Maximum time to live, in milliseconds: 100 years. */
 export const ttlMsMax = 3_155_760_000_000;
-/** Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves this many. */
+/**
+ * Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves
+ * this many.
+ */
 export const idempotencyWindowMin = 16_384;
 /** The fixed window of protocol version 1. */
 export const idempotencyWindowMax = idempotencyWindowMin;
@@ -212,8 +244,8 @@ export const outcomeReserveBytes = 8_192;
 /** The state budget in bytes until SetBudget changes it. */
 export const budgetBytesDefault = 1_073_741_824;
 /**
- * Under protocol versions 2 and 3, a larger budget acts as this one: 20 GiB. A checkpoint file holds 32 GiB, and small rows and
- * changes encode to about 1.5 times what they count for.
+ * Under protocol versions 2 and 3, a larger budget acts as this one: 20 GiB. A checkpoint file holds 32 GiB, and small
+ * rows and changes encode to about 1.5 times what they count for.
  */
 export const budgetBytesMax = 21_474_836_480;
 /** The largest budget once the feature `segments` is in force: 1 TiB. */
@@ -225,8 +257,8 @@ export const rateAlertSeconds = 60;
 /** @deprecated Use `rateAlertSeconds`. */
 export const rateTellSeconds = rateAlertSeconds;
 /**
- * Bytes counted for a row beyond its encoding, and for an index entry beyond its key, by protocol version. Version 2 counts
- * a record's slot, lengths and hash, and its share of the page.
+ * Bytes counted for a row beyond its encoding, and for an index entry beyond its key, by protocol version. Version 2
+ * counts a record's slot, lengths and hash, and its share of the page.
  */
 export const overheads = { 1: { rowBytes: 96, entryBytes: 48 }, 2: { rowBytes: 40, entryBytes: 24 } } as const;
 /** The overheads of protocol version 1. */
@@ -269,9 +301,12 @@ export const changeChunkBytes = 65_536;
 /** Bytes of changes that are kept for a tenant until SetRetention says otherwise. */
 export const changeBytesPerTenantDefault = 16_777_216;
 /**
- * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover. Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row, which stores each row twice. Both are bounded, because a flat checkpoint writes all history.
+ * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover.
+ * Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row,
+ * which stores each row twice. Both are bounded, because a flat checkpoint writes all history.
  *
- * For example, a tenant with 100 MiB of data keeps all changes of the last 10 seconds, and up to 416 MiB of those of the last hour, as far as the free budget allows.
+ * For example, a tenant with 100 MiB of data keeps all changes of the last 10 seconds, and up to 416 MiB of those of
+ * the last hour, as far as the free budget allows.
  */
 export const elasticHistory = {
   version: features['elastic-history'],
@@ -279,8 +314,8 @@ export const elasticHistory = {
   rewriteUs: 3_600_000_000,
   bytesPerDataByte: 4,
   /**
-   * Such a log has at most `fullBudgetBytes` plus this share of the budget that rows and keys leave free. Its blocks lie between
-   * pages, so the memory that it gives back is in pieces, of which new pages can use only a part.
+   * Such a log has at most `fullBudgetBytes` plus this share of the budget that rows and keys leave free. Its blocks
+   * lie between pages, so the memory that it gives back is in pieces, of which new pages can use only a part.
    */
   freeBudgetShare: 0.5,
   fullBudgetBytes: 25_165_824,

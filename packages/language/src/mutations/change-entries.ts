@@ -9,10 +9,10 @@ import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
 //   put:     key · check u32 · 0, or 1 and an expiry · head · tail · length · bytes
 //   remove:  key · check u32
 //   counter: value
-// A table is its index among those that the run has changed, followed on first use by its name. A row's stored cells are the first
-// `head` bytes of the row that it replaces, the given bytes, and that row's last `tail` bytes. `check` is the start of the hash of
-// the row that is stored or removed. A message is a row of its internal table. A counter is a table's last id, or without a table
-// name the number of uuids that the tenant has generated in the op.
+// A table is its index among those that the run has changed, followed on first use by its name. A row's stored cells
+// are the first `head` bytes of the row that it replaces, the given bytes, and that row's last `tail` bytes. `check` is
+// the start of the hash of the row that is stored or removed. A message is a row of its internal table. A counter is a
+// table's last id, or without a table name the number of uuids that the tenant has generated in the op.
 
 /** Exists only in the change log, where each message is an insert. */
 export const messagesTable = '$messages';

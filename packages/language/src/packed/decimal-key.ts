@@ -1,6 +1,6 @@
-// The key part of a decimal: a byte that orders by sign and by the length of the whole part, the characters after the sign,
-// and a byte 0. Values with equally long whole parts have their points aligned, and then compare as text. A negative value
-// has all bytes inverted.
+// The key part of a decimal: a byte that orders by sign and by the length of the whole part, the characters after the
+// sign, and a byte 0. Values with equally long whole parts have their points aligned, and then compare as text. A
+// negative value has all bytes inverted.
 
 const minus = 0x2d;
 const point = 0x2e;

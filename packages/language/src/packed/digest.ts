@@ -89,7 +89,9 @@ export class Digest implements Lanes {
   }
 }
 
-/** The zero hash. Never modify it. It is not frozen, because that would give it another hidden class than other digests. */
+/**
+ * The zero hash. Never modify it. It is not frozen, because that would give it another hidden class than other digests.
+ */
 export const zeroDigest: Lanes = new Digest();
 
 export const isSameHash = (x: Lanes, y: Lanes): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;
@@ -118,15 +120,18 @@ function readPartly(data: DataView, at: number, left: number): number {
 /** Bytes that must be readable after a hashed range. Their content does not affect the hash. */
 export const hashSlackBytes = 15;
 
-/** Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count as 0. */
+/**
+ * Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count
+ * as 0.
+ */
 function hashInto(out: Digest, seed: Lanes, data: DataView, from: number, to: number): void {
   assert(from <= to, 'a hashed range does not end before it starts');
   let h1 = seed.a;
   let h2 = seed.b;
   let h3 = seed.c;
   let h4 = seed.d;
-  // The steps appear twice on purpose: one loop that also takes the last, partial block needs about 30% more time for a typical row.
-  // `| 0` spares the checks for overflow.
+  // The steps appear twice on purpose: one loop that also takes the last, partial block needs about 30% more time for a
+  // typical row. `| 0` spares the checks for overflow.
   let i = from;
   for (const last = to - 16; i <= last; i = (i + 16) | 0) {
     const k1 = data.getInt32(i, true);

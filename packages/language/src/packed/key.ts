@@ -44,7 +44,9 @@ function floatKey(value: number): string {
 
 const needsEscape = /[^\u0001-\u007f]/;
 
-/** Inserts 255 after each 0. It works on bytes, because a quarter of a million replacements in a string take megabytes. */
+/**
+ * Inserts 255 after each 0. It works on bytes, because a quarter of a million replacements in a string take megabytes.
+ */
 function escapeZeros(bytes: Uint8Array): Uint8Array {
   if (!bytes.includes(0)) return bytes;
   const out = new Uint8Array(bytes.length * 2);

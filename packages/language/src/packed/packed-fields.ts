@@ -38,8 +38,8 @@ export class ColumnList {
 }
 
 /**
- * A row, key or assignment of a parsed command: one packed value per name, in the order of the names. They may be a view of
- * the request that carried them, and are valid by the rules of `checkRow`.
+ * A row, key or assignment of a parsed command: one packed value per name, in the order of the names. They may be a
+ * view of the request that carried them, and are valid by the rules of `checkRow`.
  */
 export class PackedFields extends SelfPacking {
   /** Commands of one shape share this array. */

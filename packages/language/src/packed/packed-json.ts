@@ -71,7 +71,9 @@ function writeValue(writer: PackedWriter, packed: Packed, at: number): number {
   return next;
 }
 
-/** Writes the packed JSON value at `at` as a text cell with its `canonicalJson`. Packed names are in that order already. */
+/**
+ * Writes the packed JSON value at `at` as a text cell with its `canonicalJson`. Packed names are in that order already.
+ */
 export function writeJsonCell(writer: PackedWriter, packed: Packed, at: number): void {
   writer.u8(tags.text);
   const begun = writer.beginLength();

@@ -72,8 +72,8 @@ const noData = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(0));
 
 /** A growing, reusable byte buffer. It always has space for the hash's padding. */
 export class PackedWriter {
-  // V8 treats a field as constant until it first changes, and then discards all code that reads it. These change in the constructor,
-  // or that would happen under load, when the first writer grows.
+  // V8 treats a field as constant until it first changes, and then discards all code that reads it. These change in the
+  // constructor, or that would happen under load, when the first writer grows.
   bytes: Uint8Array = noBytes;
   data: DataView = noData;
   /** Counts resets, which invalidate views of what was written. */
@@ -371,7 +371,9 @@ export class PackedReader {
     return true;
   }
 
-  /** Skips a cell of a text or bytes column without decoding it. Returns false, and reads nothing, for any other cell. */
+  /**
+   * Skips a cell of a text or bytes column without decoding it. Returns false, and reads nothing, for any other cell.
+   */
   pass(type: ColumnType): boolean {
     const tag = this.bytes[this.at];
     if (!(tag === 6 && type === 'text') && !(tag === 7 && type === 'bytes')) return false;

@@ -31,7 +31,10 @@ export const recordBytes = (data: DataView, at: number): number =>
 /** Bytes that become text in one call: its arguments are on the stack. */
 const textChunkBytes = 4_096;
 
-/** Argument lists for short strings, by length. One call gives a flat string, which compares much faster than a joined one. */
+/**
+ * Argument lists for short strings, by length. One call gives a flat string, which compares much faster than a joined
+ * one.
+ */
 const unitLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
 /** The bytes as a string of one code unit each. */
@@ -51,7 +54,10 @@ export function byteStringAt(data: DataView, from: number, to: number): string {
   return text;
 }
 
-/** The lengths of keys and index entries of two to four numbers. A call with fixed arguments is much faster than one with a list. */
+/**
+ * The lengths of keys and index entries of two to four numbers. A call with fixed arguments is much faster than one
+ * with a list.
+ */
 // biome-ignore format: one line for each word
 function wordsAt(data: DataView, at: number, length: number): string {
   const a = data.getInt32(at);
@@ -149,8 +155,9 @@ export function compareRecords(data: DataView, at: number, other: DataView, othe
 }
 
 /**
- * Bytes to leave unused at the end of a view that hot code writes to. Node 24's first optimizing compiler checks each write as if
- * it had eight bytes. Once that check has failed, the line calls V8's general routine for good, which is several times slower.
+ * Bytes to leave unused at the end of a view that hot code writes to. Node 24's first optimizing compiler checks each
+ * write as if it had eight bytes. Once that check has failed, the line calls V8's general routine for good, which is
+ * several times slower.
  */
 export const writeSlackBytes = 8;
 
@@ -235,8 +242,8 @@ export interface RecordSource {
   find(key: string): Memory | null;
   readonly foundAt: number;
   /**
-   * Ascends from the first key at or above `bound`, or descends from the last key below it. Undefined: no bound. The cursor
-   * may end once it has passed `until`.
+   * Ascends from the first key at or above `bound`, or descends from the last key below it. Undefined: no bound. The
+   * cursor may end once it has passed `until`.
    */
   seek(bound: string | undefined, up: boolean, until?: string): RecordCursor;
 }

@@ -5,7 +5,10 @@ import type { Column, Row } from '../values/value.ts';
 import { cellEnd } from './packed.ts';
 import { readCell, type RowView } from './row-view.ts';
 
-/** How many rows are built member by member before an object literal is compiled for them. Compiling costs about as much as building that many. */
+/**
+ * How many rows are built member by member before an object literal is compiled for them. Compiling costs about as much
+ * as building that many.
+ */
 const rowsBeforeLiteral = 64;
 
 /** Builds rows that have the same names. */

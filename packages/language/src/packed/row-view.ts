@@ -6,8 +6,8 @@ import { keyPart } from './key.ts';
 import type { Cell, Column, StoredRow } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
 
-// A row's value is its version as i64, then its packed cells. In a row that expires, the version is negated and followed by
-// the expiry time as i64.
+// A row's value is its version as i64, then its packed cells. In a row that expires, the version is negated and
+// followed by the expiry time as i64.
 
 /** Reads a row in place. It is valid until its memory changes: for a table's row, until the next write to the table. */
 export class RowView implements StoredRow {

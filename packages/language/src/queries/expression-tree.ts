@@ -16,7 +16,10 @@ export interface WrittenOperation {
 export const operationOf = (expression: unknown): WrittenOperation | undefined =>
   operationIn(expression, Number.POSITIVE_INFINITY);
 
-/** Like `operationOf`, but an operator of a later protocol version is an unknown name, as it is for the release of `version`. */
+/**
+ * Like `operationOf`, but an operator of a later protocol version is an unknown name, as it is for the release of
+ * `version`.
+ */
 export function operationIn(expression: unknown, version: number): WrittenOperation | undefined {
   if (!isRecord(expression)) return undefined;
   const operator = Object.keys(expression).find((name) => isOperator(name, version));
@@ -54,8 +57,8 @@ export function splitAggregates(all: Query['aggregates'] = {}): { folded: Aggreg
 }
 
 /**
- * The types of computed columns, for a caller without the state. `typeOfTerm` gives that of a column, a path or a constant of
- * the caller's own kind. A column whose type is unknown is left out.
+ * The types of computed columns, for a caller without the state. `typeOfTerm` gives that of a column, a path or a
+ * constant of the caller's own kind. A column whose type is unknown is left out.
  */
 export function computedTypes(
   computed: unknown,

@@ -6,7 +6,9 @@ export interface LocalTime {
   readonly timeZone?: string;
   /** Minutes by which the local time is ahead of UTC. @default 0 */
   readonly utcOffsetMinutes?: number;
-  /** Alternates the minute since 1970 at which the offset changes with the new offset. The SDK sets it from `timeZone`. */
+  /**
+   * Alternates the minute since 1970 at which the offset changes with the new offset. The SDK sets it from `timeZone`.
+   */
   readonly offsetChanges?: readonly number[];
 }
 

@@ -2,7 +2,8 @@ import { isRecord } from '../values/canonical-json.ts';
 import { mapList, mapRecord } from '../values/map-members.ts';
 import type { Condition } from './query-types.ts';
 
-// The operators of a condition. Validation, the planner, the matchers, SQL's null rules and the SDK all follow these records.
+// The operators of a condition. Validation, the planner, the matchers, SQL's null rules and the SDK all follow these
+// records.
 
 export type Operator = Exclude<keyof Condition, 'ignoreCase'>;
 

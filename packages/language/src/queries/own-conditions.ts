@@ -8,8 +8,8 @@ const isOwn = (where: Where, isColumn: (name: string) => boolean): boolean =>
   conditionsIn(where).every(([name, given]) => given === undefined || (isColumn(name) && !isRelationCondition(given)));
 
 /**
- * The part of a valid `where` that names only the table's own columns, which a watch can test. Every row that matches `where`
- * matches it too.
+ * The part of a valid `where` that names only the table's own columns, which a watch can test. Every row that matches
+ * `where` matches it too.
  */
 export function ownConditions(where: Where, isColumn: (name: string) => boolean): Where {
   const own: Record<string, Where[string]> = {};

@@ -6,7 +6,10 @@ import { packedEnd, packedValue } from '../packed/packed-fields.ts';
 export interface WhereShape {
   /** The form of the `where`, with a number in place of each operand. */
   readonly template: Where;
-  /** The number of operands of each operator, in order. Null if the conditions have no shape: the template then holds the operands. */
+  /**
+   * The number of operands of each operator, in order. Null if the conditions have no shape: the template then holds
+   * the operands.
+   */
   readonly arities: readonly number[] | null;
 }
 

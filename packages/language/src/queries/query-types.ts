@@ -49,9 +49,10 @@ export interface RelationCondition {
 }
 
 /**
- * Maps column names, or paths into JSON columns such as `meta.tags[0]`, to conditions, all of which must hold. In a query, a name
- * can also be a path through references such as `customer.name`, or a relation with a {@link RelationCondition}. `and` and
- * `or` take lists of filters; `not` takes one. `{ born: null }` matches rows where `born` is null; see {@link Nulls}.
+ * Maps column names, or paths into JSON columns such as `meta.tags[0]`, to conditions, all of which must hold. In a
+ * query, a name can also be a path through references such as `customer.name`, or a relation with a
+ * {@link RelationCondition}. `and` and `or` take lists of filters; `not` takes one. `{ born: null }` matches rows where
+ * `born` is null; see {@link Nulls}.
  */
 export type Where = { readonly [columnOrKeyword: string]: Condition | Value | readonly Where[] | Where };
 
@@ -62,8 +63,9 @@ export type Where = { readonly [columnOrKeyword: string]: Condition | Value | re
 export type Nulls = 'lowest' | 'sql';
 
 /**
- * A row count, or the sum, mean, minimum, maximum or count of a column's values. Nulls are ignored; without any value, counts
- * are 0 and other results are null. Sums and means are computed exactly and rounded once. They are null on overflow.
+ * A row count, or the sum, mean, minimum, maximum or count of a column's values. Nulls are ignored; without any value,
+ * counts are 0 and other results are null. Sums and means are computed exactly and rounded once. They are null on
+ * overflow.
  */
 export type Aggregate =
   | 'count'
@@ -77,7 +79,10 @@ export type Aggregate =
 /** Maps result column names to aggregates. */
 export type Aggregates = Readonly<Record<string, Aggregate>>;
 
-/** A value that is computed from a row. A string names a column, a path or another computed column. See {@link Operands}. */
+/**
+ * A value that is computed from a row. A string names a column, a path or another computed column. See
+ * {@link Operands}.
+ */
 export type Expression<Conditions = Where, Time = never> =
   | string
   | Constant
@@ -143,7 +148,10 @@ export interface TextSearch<Index extends string = string> {
   readonly text: string;
   /** Whether the last word also matches the words that start with it. @default false */
   readonly prefix?: boolean;
-  /** With `'any'`, a row needs only one of the words, and rare words rank higher. Needs protocol version 5. @default 'all' */
+  /**
+   * With `'any'`, a row needs only one of the words, and rare words rank higher. Needs protocol version 5. @default
+   * 'all'
+   */
   readonly match?: 'all' | 'any';
 }
 
@@ -173,8 +181,8 @@ export interface Query {
   /** Conditions on the columns of a grouped result. Needs protocol version 3. */
   readonly having?: Where;
   /**
-   * Adds a member to each row for each of these relations: a row or null for a reference, and a list for its inverse. Needs
-   * protocol version 3.
+   * Adds a member to each row for each of these relations: a row or null for a reference, and a list for its inverse.
+   * Needs protocol version 3.
    */
   readonly with?: With;
   /** The columns to return, which may include `*` for all, `$version` and `$expiresAt`. @default all columns */

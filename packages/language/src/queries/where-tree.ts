@@ -3,7 +3,8 @@ import { isRecord } from '../values/canonical-json.ts';
 import { mapList, mapRecord } from '../values/map-members.ts';
 import type { RelationCondition, Where } from './query-types.ts';
 
-// Reads and rewrites a `where` as it was written. Anything malformed passes through unchanged, so that validation words the error.
+// Reads and rewrites a `where` as it was written. Anything malformed passes through unchanged, so that validation words
+// the error.
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -17,7 +18,10 @@ export const isRelationCondition = (given: unknown): given is RelationCondition 
   isRecord(given) && (Object.hasOwn(given, 'some') || Object.hasOwn(given, 'none'));
 
 export interface WhereVisitor {
-  /** Receives each condition on a column or path, in order. Unless it returns undefined, the result replaces the condition. */
+  /**
+   * Receives each condition on a column or path, in order. Unless it returns undefined, the result replaces the
+   * condition.
+   */
   readonly condition?: (given: unknown, name: string) => unknown;
   /** Replaces each object of conditions, after those that are nested in it. */
   readonly level?: (level: Members) => unknown;

@@ -4,8 +4,8 @@ import { isRecord } from '../values/canonical-json.ts';
 type Members = Readonly<Record<string, unknown>>;
 
 /**
- * Rewrites the counts in one level's `with` as selected computed columns, which `where` and `orderBy` can then name. Anything
- * malformed stays in `with`, so that validation words the error.
+ * Rewrites the counts in one level's `with` as selected computed columns, which `where` and `orderBy` can then name.
+ * Anything malformed stays in `with`, so that validation words the error.
  */
 export function withCountsComputed<Level extends object>(level: Level): Level {
   const { with: wanted, computed = {}, select } = level as Members;

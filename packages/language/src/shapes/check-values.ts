@@ -2,8 +2,8 @@ import { isUtf8, nestingMax } from '@kimberlite/base';
 import { int64At, tags } from '../packed/packed.ts';
 import type { Packed } from '../packed/row-view.ts';
 
-// Checks the untrusted values of a call without decoding them. Each value has one encoding and any other is refused, so the
-// kernel can store and hash the bytes as they are.
+// Checks the untrusted values of a call without decoding them. Each value has one encoding and any other is refused, so
+// the kernel can store and hash the bytes as they are.
 
 /** Returned in place of an offset. */
 export const malformed = -1;

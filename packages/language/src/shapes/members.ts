@@ -17,9 +17,9 @@ import { cursorLengthMax } from '../validation/validate-query.ts';
 import { checkIdempotencyId } from '../validation/validate-value.ts';
 import type { JsonValue } from '../values/value.ts';
 
-// A data command or query is sent as its shape and its packed values. The shape is the command as JSON, with a placeholder for each
-// value, so `validate` checks it once for all calls. The command definitions list the members. The tables here say which of them
-// hold values, and check those. Every other member is part of the shape.
+// A data command or query is sent as its shape and its packed values. The shape is the command as JSON, with a
+// placeholder for each value, so `validate` checks it once for all calls. The command definitions list the members. The
+// tables here say which of them hold values, and check those. Every other member is part of the shape.
 
 /** Where in a call a shape may stand, as bits. */
 export const positions = {
@@ -74,8 +74,8 @@ const where: Member = { kind: 'where' };
 const record = (members: Members): Member => ({ kind: 'record', members });
 
 /**
- * A call names its tenant once, and validation replaces `nulls` and `query` before a command gets a shape. Expressions hold
- * constants that vary between calls, so a call with them has no shape.
+ * A call names its tenant once, and validation replaces `nulls` and `query` before a command gets a shape. Expressions
+ * hold constants that vary between calls, so a call with them has no shape.
  */
 const unshaped = ['tenantId', 'nulls', 'query', 'computed', 'assign'];
 

@@ -13,8 +13,9 @@ import { blankWrite, isSearch } from './read-call.ts';
 import { currentRoots } from './shape-trie.ts';
 import { CallWriter } from './write-call.ts';
 
-// Converts a valid plain command to the form in which a shaped call is read, which is the only one that handlers take. Its names
-// are interned per table, so that places are resolved and guards compiled once for all commands with those names.
+// Converts a valid plain command to the form in which a shaped call is read, which is the only one that handlers take.
+// Its names are interned per table, so that places are resolved and guards compiled once for all commands with those
+// names.
 
 /** Values share buffers of this size, which are never overwritten. A command that is kept keeps its buffer alive. */
 const slabBytes = 16_384;
@@ -25,7 +26,10 @@ let slab = /* @__PURE__ */ new PackedWriter(slabBytes);
 
 const { hasOwnProperty } = Object.prototype;
 
-/** The buffer for the values that follow. Each call changes its `stamp`, so that a writer notices if another has interrupted it. */
+/**
+ * The buffer for the values that follow. Each call changes its `stamp`, so that a writer notices if another has
+ * interrupted it.
+ */
 export function freeSlab(): PackedWriter {
   if (slab.length > slabBytes - freeBytesMin) slab = new PackedWriter(slabBytes);
   slab.stamp += 1;

@@ -129,7 +129,8 @@ function checkTemplate(template: Unknowns, version: number): Checked {
   };
   if (template['type'] === 'Query' || template['type'] === 'Get') return checkQueryTemplate(template, version);
   if ('type' in template) {
-    // A Schedule with `call` must have no preconditions. Refuse a shape with an `if` list, because any use of the shape could put items in it.
+    // A Schedule with `call` must have no preconditions. Refuse a shape with an `if` list, because any use of the shape
+    // could put items in it.
     if ('call' in template && 'if' in template) return invalid;
     const command = validated('commands' in template ? { ...template, commands } : template);
     return command ? [positionsOf(command), command] : invalid;

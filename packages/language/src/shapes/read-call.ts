@@ -14,11 +14,17 @@ type Item = Record<string, unknown>;
 
 const none: readonly never[] = [];
 
-/** Whether the item searches for rows. Its plan depends on its operands, so its `where` is decoded to plain data. Any other `where` only guards one row. */
+/**
+ * Whether the item searches for rows. Its plan depends on its operands, so its `where` is decoded to plain data. Any
+ * other `where` only guards one row.
+ */
 export const isSearch = (type: unknown): boolean =>
   type === 'UpdateWhere' || type === 'DeleteWhere' || type === 'Query';
 
-/** A valid read by primary key. It stands for a query with a limit of two, whose second row shows that the key is incomplete. */
+/**
+ * A valid read by primary key. It stands for a query with a limit of two, whose second row shows that the key is
+ * incomplete.
+ */
 export interface KeyRead {
   readonly tenantId: number;
   readonly table: string;
@@ -50,7 +56,10 @@ function blank({ type, table, positions: at }: PreparedShape, tenantId: number):
   return table === undefined ? { type, tenantId } : blankWrite(type, tenantId, table);
 }
 
-/** All writes have the same members in the same order, so that the engine sees one class of object wherever they are read. */
+/**
+ * All writes have the same members in the same order, so that the engine sees one class of object wherever they are
+ * read.
+ */
 export function blankWrite(type: unknown, tenantId: unknown, table: unknown): Item {
   return {
     type,

@@ -3,8 +3,8 @@ import { ColumnList } from '../packed/packed-fields.ts';
 import type { Member, Members } from './members.ts';
 import { type PreparedShape, prepareShape } from './prepare-shape.ts';
 
-// Finds the shape of a call while its values are written, without building anything. Each name or constant of the call is a
-// step in a trie, so calls of one shape end at the same node.
+// Finds the shape of a call while its values are written, without building anything. Each name or constant of the call
+// is a step in a trie, so calls of one shape end at the same node.
 
 export const openRecord = Symbol('{');
 export const openList = Symbol('[');
@@ -18,7 +18,9 @@ export interface Heading {
   readonly bytes: Uint8Array;
 }
 
-/** The trie is discarded when it weighs this much: a unit per node, and one per 64 bytes of text. That is about 8 MiB. */
+/**
+ * The trie is discarded when it weighs this much: a unit per node, and one per 64 bytes of text. That is about 8 MiB.
+ */
 const weightMax = 32_768;
 const bytesPerUnit = 64;
 const shapeBytesMax = 0xffff;

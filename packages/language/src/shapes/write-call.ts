@@ -31,7 +31,10 @@ const placeholder = 1;
 
 const { hasOwnProperty } = Object.prototype;
 
-/** Whether an empty list must be left out of the shape. A `commands` list in a shape implies at least one command, and a shape with `call` may have no lists. */
+/**
+ * Whether an empty list must be left out of the shape. A `commands` list in a shape implies at least one command, and a
+ * shape with `call` may have no lists.
+ */
 const isNeedlessList = (item: Unknowns, name: string, value: unknown): boolean =>
   Array.isArray(value) &&
   value.length === 0 &&
@@ -53,8 +56,8 @@ export class CallWriter {
   private membersLeft = 0;
 
   /**
-   * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces the
-   * command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
+   * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces
+   * the command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
    */
   writeCommand(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
     return this.write(command, positions.alone, idempotencyId, takesWhere);
@@ -250,7 +253,8 @@ export class CallWriter {
       const value = operators[name];
       const { length } = this.values;
       const rules = operatorRules(name);
-      // Give a long `in` list no shape. Each length needs a shape of its own, so long lists would crowd the others out of the cache.
+      // Give a long `in` list no shape. Each length needs a shape of its own, so long lists would crowd the others out
+      // of the cache.
       if (rules?.isList && Array.isArray(value) && value.length > conditionsMax) return null;
       step = step.to(name);
       if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;

@@ -9,7 +9,10 @@ export const expandedBytesMax = requestBodyBytesMax - 64;
 
 const fits = (values: PackedWriter, bytes: number): boolean => values.length + bytes <= expandedBytesMax;
 
-/** Checks and writes a value in one pass. Returns false if it is invalid or too large. Within a list or record, only JSON is valid. */
+/**
+ * Checks and writes a value in one pass. Returns false if it is invalid or too large. Within a list or record, only
+ * JSON is valid.
+ */
 export function writeValue(values: PackedWriter, value: unknown, depth: number): boolean {
   if (typeof value === 'number') {
     if (!Number.isFinite(value)) return false;

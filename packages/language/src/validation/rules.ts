@@ -2,8 +2,8 @@ import { isInForce, protocolVersion } from '@kimberlite/base';
 import { version1QueryMembers, version1Quotas } from '../commands/command-definitions.ts';
 import { changeBytesMax } from '../limits/limits.ts';
 
-// What validation accepts under each protocol version, apart from the commands, operators and column types, whose definitions
-// give their versions. Rejections list names in the order of these tables, and replicas hash that text.
+// What validation accepts under each protocol version, apart from the commands, operators and column types, whose
+// definitions give their versions. Rejections list names in the order of these tables, and replicas hash that text.
 
 function rulesOf(version: number) {
   /** Takes the names that each version added, and returns those up to this one. */

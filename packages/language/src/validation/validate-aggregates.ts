@@ -20,7 +20,9 @@ function checkAggregate(value: unknown, path: string, version: number): Result<A
   return column.ok ? ok({ [known]: column.value } as unknown as Aggregate) : column;
 }
 
-/** Sorts the aggregates by name, so that the result's columns have the same order in a command and after a checkpoint. */
+/**
+ * Sorts the aggregates by name, so that the result's columns have the same order in a command and after a checkpoint.
+ */
 export function checkAggregates<Other = never>(
   value: unknown,
   groupBy: readonly string[],

@@ -100,7 +100,8 @@ export function checkAlterations(value: Unknowns, version: number): Result<Alter
     if (value[member] === undefined) continue;
     const checked = check(value[member], member, version);
     if (!checked.ok) return checked;
-    // A change that checks rows needs its own command. A violation must leave the whole schema unchanged, but adding, renaming or dropping a column takes effect at once.
+    // A change that checks rows needs its own command. A violation must leave the whole schema unchanged, but adding,
+    // renaming or dropping a column takes effect at once.
     if (changesColumns && check !== checkDropped) return invalid(member, ['rule', needsOwnCommand]);
     if (Object.keys(checked.value).length > 0) Object.assign(found, { [member]: checked.value });
   }

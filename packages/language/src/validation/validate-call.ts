@@ -125,7 +125,10 @@ const isFailureKind = (value: unknown, version: number): value is CallFailureKin
     ? isInForce(value === 'DiskFull' ? 'segments' : 'callers', version)
     : typeof value === 'string' && Object.hasOwn(failureKinds, value);
 
-/** Checks `reads`, `result`, `failure`, `fingerprint` and `retryRejected`, and adds those that are given to a new transaction. */
+/**
+ * Checks `reads`, `result`, `failure`, `fingerprint` and `retryRejected`, and adds those that are given to a new
+ * transaction.
+ */
 export function checkRun(transaction: Mutable<Transaction>, value: Unknowns, version: number): Checked<Transaction> {
   const { reads, result, failure, fingerprint } = value;
   if (result !== undefined) {

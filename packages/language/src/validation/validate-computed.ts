@@ -38,7 +38,10 @@ function checkConstant(value: unknown, path: string): Result<unknown, KernelErro
   return broken(path, 'is not a constant; use text, a number, a bool or null');
 }
 
-/** Rewrites a bigint constant as a cast of its text. An export would otherwise write a timer's bigint as bare text, which an expression reads as a column's name. */
+/**
+ * Rewrites a bigint constant as a cast of its text. An export would otherwise write a timer's bigint as bare text,
+ * which an expression reads as a column's name.
+ */
 const withoutBigint = (value: bigint): Expression => ({ cast: [{ value: String(value) }, 'int'] });
 
 function checkCount(value: Unknowns, path: string, scope: QueryScope, depth: number): Checked {
@@ -113,7 +116,10 @@ export function checkExpression(value: unknown, path: string, scope: QueryScope,
   return constant.ok ? ok({ value: constant.value } as Expression) : constant;
 }
 
-/** Sorts the columns by name, so that a timer's stored command behaves as the given one. An undefined member is left out. */
+/**
+ * Sorts the columns by name, so that a timer's stored command behaves as the given one. An undefined member is left
+ * out.
+ */
 export function checkComputed(
   value: unknown,
   path: string,

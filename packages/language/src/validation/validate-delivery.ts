@@ -41,7 +41,10 @@ type Timing = { -readonly [K in 'timer' | 'at' | 'afterMs' | 'everyMs' | 'ifNotE
   timer: string;
 };
 
-/** The earliest accepted `at`: the year 1973 in microseconds. A time given in milliseconds or seconds by mistake is far below it, and would fire at once. */
+/**
+ * The earliest accepted `at`: the year 1973 in microseconds. A time given in milliseconds or seconds by mistake is far
+ * below it, and would fire at once.
+ */
 export const atMin = 100_000_000_000_000;
 
 /** Checks the members of a Schedule other than its transaction. */

@@ -4,7 +4,10 @@ import { fenceMsMax, moveEndpointsLengthMax, moveEndpointsMax } from '../limits/
 import type { FreezeTenant, MoveStep, MoveTenant } from '../commands/move-types.ts';
 import { checkMembers, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
-/** The highest position to which a restore or a move may jump. It leaves 2^50 positions below the largest safe integer. The clock reaches it in the year 2219. */
+/**
+ * The highest position to which a restore or a move may jump. It leaves 2^50 positions below the largest safe integer.
+ * The clock reaches it in the year 2219.
+ */
 export const firstPositionMax = 2 ** 53 - 2 ** 50;
 
 type Check = (value: unknown, path: string) => Result<unknown, KernelError>;

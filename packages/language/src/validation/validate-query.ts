@@ -92,7 +92,9 @@ function checkMoment(value: unknown): Result<Moment, KernelError> {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Checks the members that a query has in common with a level of `with`, apart from `where`, and copies them to `into`. */
+/**
+ * Checks the members that a query has in common with a level of `with`, apart from `where`, and copies them to `into`.
+ */
 function rowChoiceProblem(
   value: Unknowns,
   prefix: string,

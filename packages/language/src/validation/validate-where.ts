@@ -128,8 +128,8 @@ export function whereProblem(value: unknown, path: string, allowance: Allowance,
 }
 
 /**
- * Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option. `depth` is
- * the nesting that its container has already used.
+ * Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option.
+ * `depth` is the nesting that its container has already used.
  */
 export function checkWhere(
   value: unknown,

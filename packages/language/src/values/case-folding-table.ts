@@ -1,7 +1,9 @@
-// Frozen: the full case folding of Unicode 17.0, without the Turkic mappings. Index keys and outcomes depend on it, so a newer table
-// needs a protocol version. All numbers are hexadecimal.
+// Frozen: the full case folding of Unicode 17.0, without the Turkic mappings. Index keys and outcomes depend on it, so
+// a newer table needs a protocol version. All numbers are hexadecimal.
 
-/** Ranges of code points that fold to one each: the first, the last, the step between them, and what the first folds to. */
+/**
+ * Ranges of code points that fold to one each: the first, the last, the step between them, and what the first folds to.
+ */
 export const foldedRanges: string = `
 41,5a,1,61 b5,b5,1,3bc c0,d6,1,e0 d8,de,1,f8 100,12e,2,101 132,136,2,133 139,147,2,13a 14a,176,2,14b 178,178,1,ff
 179,17d,2,17a 17f,17f,1,73 181,181,1,253 182,184,2,183 186,186,1,254 187,187,1,188 189,18a,1,256 18b,18b,1,18c

@@ -2,8 +2,9 @@ import { features, protocolVersion } from '@kimberlite/base';
 import { foldedExpansions, foldedRanges } from './case-folding-table.ts';
 
 /**
- * How `ignoreCase` maps text. `partial` is the folding of protocol versions 2 and 3, which the indexes, checks and projections of
- * that time keep. Both map each letter by itself, and the full folding of partially folded text is that of the original.
+ * How `ignoreCase` maps text. `partial` is the folding of protocol versions 2 and 3, which the indexes, checks and
+ * projections of that time keep. Both map each letter by itself, and the full folding of partially folded text is that
+ * of the original.
  */
 export type Folding = 'partial' | 'full';
 

@@ -7,7 +7,9 @@ import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from 
 // Converts between the values in commands and the cells in the state. That needs the column's type, so it happens in
 // apply and query, not in `validate`.
 
-/** The canonical cell of a non-null value, or undefined when the column's type does not take it. Bytes are not copied. */
+/**
+ * The canonical cell of a non-null value, or undefined when the column's type does not take it. Bytes are not copied.
+ */
 export const toCell = (type: ColumnType, value: Value): Cell | undefined => columnRules[type].toCell(value);
 
 /** Converts a stored cell to its public value. */

@@ -11,9 +11,14 @@ export interface ColumnRules {
   readonly since: number;
   /** The form of its cells, which decides their packing and their order. A decimal is packed as text. */
   readonly cell: 'integer' | 'float' | 'decimal' | 'text' | 'bool' | 'bytes';
-  /** Whether every value of that form is already a canonical cell, so that a packed value can be stored without `toCell`. */
+  /**
+   * Whether every value of that form is already a canonical cell, so that a packed value can be stored without
+   * `toCell`.
+   */
   readonly isVerbatim: boolean;
-  /** The canonical cell of a non-null value, or undefined if the type does not accept it. It must accept its own cells. */
+  /**
+   * The canonical cell of a non-null value, or undefined if the type does not accept it. It must accept its own cells.
+   */
   readonly toCell: (value: Value) => Cell | undefined;
   /** What `add` takes: a value of the type, or integer microseconds. Null rejects `add`. It needs a numeric cell. */
   readonly addend: 'amount' | 'duration' | null;

@@ -22,8 +22,8 @@ export const isColumnType = (value: unknown): value is ColumnType => columnTypes
 const asMicroseconds = 0x8000;
 
 /**
- * A set of column types, with the bit of each type's index. `microseconds` stands for `timestamp`, `int` and `float`, but only in a
- * table that has never been altered.
+ * A set of column types, with the bit of each type's index. `microseconds` stands for `timestamp`, `int` and `float`,
+ * but only in a table that has never been altered.
  */
 export const typeSet = (...types: readonly (ColumnType | 'microseconds')[]): number =>
   types.reduce((set, type) => set | (type === 'microseconds' ? asMicroseconds : 1 << columnTypes.indexOf(type)), 0);

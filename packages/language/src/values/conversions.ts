@@ -1,7 +1,10 @@
 import { toCell } from './cell.ts';
 import type { Cell, ColumnType } from './value.ts';
 
-/** The types that AlterTable can give a column of each type. A value that the new type cannot hold exactly is a violation. */
+/**
+ * The types that AlterTable can give a column of each type. A value that the new type cannot hold exactly is a
+ * violation.
+ */
 export const conversions: Readonly<Record<ColumnType, readonly ColumnType[]>> = {
   int: ['float', 'decimal', 'text'],
   float: ['decimal'],

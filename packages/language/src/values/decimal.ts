@@ -1,5 +1,6 @@
 // A decimal's cell is its canonical text: an optional "-", the whole part without leading zeros, and a fraction without
-// trailing zeros. Equal values have equal text, so only order and arithmetic need the type. The SDK loads this file too.
+// trailing zeros. Equal values have equal text, so only order and arithmetic need the type. The SDK loads this file
+// too.
 
 /** Digits before and after the point together, as in SQL's widest common DECIMAL. The 0 of "0.5" does not count. */
 export const decimalDigitsMax = 38;

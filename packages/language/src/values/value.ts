@@ -42,16 +42,18 @@ export interface Column {
   readonly nullable: boolean;
   readonly default?: Value;
   /**
-   * Fills the column when a new row omits it. `id` is for one int column of the primary key, and gives rising ids that are
-   * never reused. `now` is for timestamp columns, and gives the commit timestamp. Both need protocol version 2. `uuid` is for
-   * uuid columns, and gives rising version 7 ids, which are not secrets.
+   * Fills the column when a new row omits it. `id` is for one int column of the primary key, and gives rising ids that
+   * are never reused. `now` is for timestamp columns, and gives the commit timestamp. Both need protocol version 2.
+   * `uuid` is for uuid columns, and gives rising version 7 ids, which are not secrets.
    */
   readonly generated?: 'id' | 'now' | 'uuid';
   /** Only in CreateTable, with `generated: 'id'`: generated ids start after this one. @default 0 */
   readonly lastId?: number;
   /** The only values that a text column accepts, besides null. Needs protocol version 3. */
   readonly values?: readonly string[];
-  /** Only in a stored table: a nullable column that was made required. Its keys and its history keep the nullable form. */
+  /**
+   * Only in a stored table: a nullable column that was made required. Its keys and its history keep the nullable form.
+   */
   readonly required?: true;
   /** Only in a stored table: the value in rows that are older than the column, if its default has changed since. */
   readonly original?: Value;

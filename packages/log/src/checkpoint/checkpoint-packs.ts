@@ -11,7 +11,10 @@ import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots
 
 /** A round of reclaiming reads every branch, so it waits until this share of the packs' size has been written. */
 const writtenShare = 1 / 16;
-/** Checkpoints may write ahead of a round of reclaiming by `writtenShare` of the packs' size, and by at least this many packs, so that a small state rarely waits. */
+/**
+ * Checkpoints may write ahead of a round of reclaiming by `writtenShare` of the packs' size, and by at least this many
+ * packs, so that a small state rarely waits.
+ */
 const leadPacksMin = 8;
 /**
  * Thresholds of free space, counted in log files: 4 and 2 GiB by default. Below `eager`, every trim reclaims packs.
@@ -73,7 +76,9 @@ export class CheckpointPacks {
     this.scrub = new PackScrub(this.packs, this.roots, () => (this.hasAdvanced ? 'space' : 'repair'));
   }
 
-  /** Free space for the next checkpoint, estimated from the last, and for compacting one pack. See `Log.reservedBytes`. */
+  /**
+   * Free space for the next checkpoint, estimated from the last, and for compacting one pack. See `Log.reservedBytes`.
+   */
   reserveBytes(storedBytes = 0): number {
     const { packs } = this;
     const writtenBytes = packs.addedBytes - (this.beganAtBytes ?? packs.addedBytes);
@@ -81,7 +86,10 @@ export class CheckpointPacks {
     return Math.ceil(checkpointBytes) + Math.min(packs.files.sizeBytes + storedBytes, packs.packBytes());
   }
 
-  /** Calls `start` once the next checkpoint would not outrun reclaiming. The replica slows its writes if that takes long. */
+  /**
+   * Calls `start` once the next checkpoint would not outrun reclaiming. The replica slows its writes if that takes
+   * long.
+   */
   pace(start: () => void): void {
     const { files, reclaimer } = this.packs;
     const leadBytes = Math.max(files.sizeBytes * writtenShare, leadPacksMin * packBytesMin(this.options.geometry));
@@ -125,7 +133,8 @@ export class CheckpointPacks {
   pin(roots: readonly Checksum[]): void {
     const isReleasing = this.pinned.some((root) => !roots.includes(root) && this.roots.isTrimmed(root));
     this.pinned = roots;
-    // Reclaim again when a trimmed checkpoint is unpinned. The pin may have kept the last round from freeing anything, even after a large deletion.
+    // Reclaim again when a trimmed checkpoint is unpinned. The pin may have kept the last round from freeing anything,
+    // even after a large deletion.
     if (isReleasing) this.reclaim();
     // Read and remember the roots now, because their checkpoint files may be deleted later.
     this.packs.jobs.run(this.roots.current(), () => {});
@@ -178,7 +187,10 @@ export class CheckpointPacks {
     return true;
   }
 
-  /** Records in the superblock that the log has packs. If there are none yet, every op before the start of the log counts as erased, because no new pack can hold so old a state. */
+  /**
+   * Records in the superblock that the log has packs. If there are none yet, every op before the start of the log
+   * counts as erased, because no new pack can hold so old a state.
+   */
   private *recordPacks(): Job {
     const { superblock } = this.options;
     if (superblock.packs !== undefined) return;
@@ -193,7 +205,8 @@ export class CheckpointPacks {
     const logFiles = free.ok ? (free.value - this.reserveBytes()) / geometry.segmentBytes : Infinity;
     this.isTooFullToPin = free.ok && free.value < packs.packBytes() + pinningLogFilesMin * geometry.segmentBytes;
     const isTight = isLowOnSpace() || logFiles < freeLogFiles.tight;
-    // Each trim brings the next round nearer, as if it had written a quarter of a pack. Deleting data writes little, and might otherwise never trigger a round.
+    // Each trim brings the next round nearer, as if it had written a quarter of a pack. Deleting data writes little,
+    // and might otherwise never trigger a round.
     this.dueAtBytes -= packs.packBytes() / 4;
     if (!isTight && logFiles >= freeLogFiles.eager && packs.addedBytes < this.dueAtBytes) return;
     this.dueAtBytes = packs.addedBytes + packs.files.sizeBytes * writtenShare;

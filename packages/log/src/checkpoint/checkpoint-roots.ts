@@ -52,8 +52,9 @@ export class CheckpointRoots {
   private readonly options: CheckpointRootsOptions;
   private readonly known = new Map<Source['key'], CheckpointRoot>();
   /**
-   * The files that the last trim spared although the replica does not keep them, such as that of an abandoned transfer. An incomplete
-   * one is no root, because it would stop all reclaiming. The replica holds and walks such a checkpoint before it uses it.
+   * The files that the last trim spared although the replica does not keep them, such as that of an abandoned transfer.
+   * An incomplete one is no root, because it would stop all reclaiming. The replica holds and walks such a checkpoint
+   * before it uses it.
    */
   private readonly leftovers = new Map<Source['key'], Verdict | null>();
 

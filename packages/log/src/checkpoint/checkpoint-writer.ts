@@ -52,8 +52,8 @@ class PartCutter {
   }
 
   /**
-   * The next `count` parts: fewer bytes at the end, none after it. The bytes last until the next call. Null asks for a pause,
-   * after which the caller repeats the call with the same count.
+   * The next `count` parts: fewer bytes at the end, none after it. The bytes last until the next call. Null asks for a
+   * pause, after which the caller repeats the call with the same count.
    */
   next(count: number): Uint8Array | null {
     const wantedBytes = count * checkpointPartBytes;
@@ -107,8 +107,8 @@ export class CheckpointWriter {
   /** Bytes appended to the log since parts were last encoded. */
   private loggedBytes = 0;
   /**
-   * The last checkpoint's buffer, for the next. Small allocations would split its space if it were freed, so every checkpoint
-   * would enlarge the process by a new one.
+   * The last checkpoint's buffer, for the next. Small allocations would split its space if it were freed, so every
+   * checkpoint would enlarge the process by a new one.
    */
   private buffer: Uint8Array = new Uint8Array(0);
   private stopped = false;

@@ -97,7 +97,9 @@ export type FileKind = 'segment' | 'headers';
 export const superblockFile = 'superblock';
 const unfinishedPrefix = 'unfinished-';
 
-/** The latest name of each kind. Every append needs both, and a disk looks up a string that it has seen before faster. */
+/**
+ * The latest name of each kind. Every append needs both, and a disk looks up a string that it has seen before faster.
+ */
 const latestNames = { segment: { sequence: -1, name: '' }, headers: { sequence: -1, name: '' } };
 
 export function fileName(kind: FileKind, sequence: number): string {

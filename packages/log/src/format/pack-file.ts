@@ -2,7 +2,8 @@ import { type Checksum, FixedReader, FixedWriter, type Hasher, type Segment, seg
 
 // A pack is records, an index and a trailer, without padding. Little-endian:
 //
-// Record: magic u32 · length u32 · the name's first eight digits u32 · segment. The frame serves to rebuild a damaged index.
+// Record: magic u32 · length u32 · the name's first eight digits u32 ·
+//   segment. The frame serves to rebuild a damaged index.
 // Index entry, one per record: name 16 · end of the record u32.
 // Trailer: magic u32 · version u32 · entries u32 · checksum 16 of the index and these three fields.
 const recordMagic = 0x5247_4d4b;

@@ -15,8 +15,10 @@ import { type Geometry, isGeometry, isZero, type LogIdentity, superblockFile } f
 import { diskFailure, type LogError } from '../log-error.ts';
 
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
-// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · log file
-// bytes u64 · header slots u32 · trimmed to u64 · lowest log file u32 · erased op + 1 u64, or 0 without packs · zeros; the
+// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 ·
+//   log file
+// bytes u64 · header slots u32 · trimmed to u64 · lowest log file u32 · erased op + 1 u64, or 0 without packs ·
+//   zeros; the
 // payload; zeros. Version 1 ends after the header slots, and means that nothing was trimmed.
 //
 // Releases up to 0.3.0 ignore the erased op, and stop at the protocol version in the payload. They would report another
@@ -45,7 +47,9 @@ export interface Superblock {
   readonly geometry: Geometry;
   /** The start of the log. Files before it are leftovers. */
   readonly trim: Trim;
-  /** Present from before the first pack gets its name. No pack has a segment that only states before `erasedOp` needed. */
+  /**
+   * Present from before the first pack gets its name. No pack has a segment that only states before `erasedOp` needed.
+   */
   readonly packs?: { readonly erasedOp: number };
   readonly payload: Uint8Array;
 }

@@ -65,7 +65,9 @@ function repairHeader({ scrub, file, isCurrent }: Target, ref: CheckpointRef, do
   });
 }
 
-/** Zeroes from `offset` to the end of its block. The content before it is the same in the old sector and the new one. */
+/**
+ * Zeroes from `offset` to the end of its block. The content before it is the same in the old sector and the new one.
+ */
 function repairPadding({ scrub, file, isCurrent }: Target, offset: number, done: Repaired): void {
   const lengthBytes = alignToBlock(offset) - offset;
   if (lengthBytes === 0) return done([]);

@@ -19,7 +19,9 @@ export interface PackScrubStep {
 
 const nothing: PackScrubStep = { readBytes: 0, found: [], isLast: true };
 
-/** Reads every byte of the packs. A round of reclaiming then rewrites the damaged ones, and finds the missing segments. */
+/**
+ * Reads every byte of the packs. A round of reclaiming then rewrites the damaged ones, and finds the missing segments.
+ */
 export class PackScrub {
   private readonly packs: Packs;
   private readonly roots: CheckpointRoots;

@@ -20,7 +20,9 @@ export const rangeOf = ({ offset, lengthBytes }: Location): Range => ({
 export const blocksOf = ({ offset, lengthBytes }: Range): number[] =>
   Array.from({ length: lengthBytes / blockBytes }, (_, i) => offset + i * blockBytes);
 
-/** Zeroes those of the blocks, given by offset, that hold neither a prepare of the log nor the remains of a lost one. */
+/**
+ * Zeroes those of the blocks, given by offset, that hold neither a prepare of the log nor the remains of a lost one.
+ */
 export function clearBlocks(scrub: Scrub, logFile: number, blocks: readonly number[], done: Repaired): void {
   if (blocks.length === 0) return done([]);
   clear(scrub, fileName('segment', logFile), blockBytes, () => unusedBlocks(scrub, logFile, blocks), done);

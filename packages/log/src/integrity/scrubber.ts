@@ -32,9 +32,9 @@ const recordsPerStep = 1024;
 type Reading = (readBytes: number, found: readonly Found[], next: Cursor | null) => void;
 
 /**
- * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, packs, log files, header
- * slots, and the free space after the log. It repairs what the log can rebuild by itself. A damaged prepare leaves the
- * index and a damaged checkpoint is reported: the replica fetches those from its peers.
+ * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, packs, log files,
+ * header slots, and the free space after the log. It repairs what the log can rebuild by itself. A damaged prepare
+ * leaves the index and a damaged checkpoint is reported: the replica fetches those from its peers.
  */
 export class Scrubber {
   private readonly scrub: Scrub;

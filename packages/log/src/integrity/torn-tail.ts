@@ -32,8 +32,9 @@ interface Extent {
 
 export interface Tail {
   /**
-   * Intact records after a gap that looks like a torn write. The reader omits them. They were never acknowledged, unless
-   * a fault zeroed both their header records and the gap, which leaves the same bytes. Callers should report them.
+   * Intact records after a gap that looks like a torn write. The reader omits them. They were never acknowledged,
+   * unless a fault zeroed both their header records and the gap, which leaves the same bytes. Callers should report
+   * them.
    */
   readonly cutOff: readonly (Extent & { readonly op: number })[];
   /** Gaps that no torn write explains. The reader keeps the later prepares, which may have been acknowledged. */

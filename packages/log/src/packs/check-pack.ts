@@ -5,7 +5,9 @@ import { readIndex } from './load-pack.ts';
 import { gapName, type Pack } from './pack.ts';
 import type { PackFiles } from './pack-files.ts';
 
-/** Reads ascending entries of a pack with one call. Returns the intact ones by entry, and records the damage in `pack`. */
+/**
+ * Reads ascending entries of a pack with one call. Returns the intact ones by entry, and records the damage in `pack`.
+ */
 export function* readEntries(files: PackFiles, pack: Pack, entries: readonly number[]): Job<Map<number, Segment>> {
   const segments = new Map<number, Segment>();
   const [first, last] = [entries[0], entries.at(-1)];

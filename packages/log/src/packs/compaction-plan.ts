@@ -70,7 +70,9 @@ export function choosePacks(
   return [...chosen, ...packsToMerge(others, packBytes)];
 }
 
-/** Groups packs whose needed segments fit `bytesMax` together. The cheapest come first, and free space for the others. */
+/**
+ * Groups packs whose needed segments fit `bytesMax` together. The cheapest come first, and free space for the others.
+ */
 export function groupPacks(packs: readonly Pack[], liveBytes: LiveBytes, bytesMax: number): Pack[][] {
   const groups: Pack[][] = [];
   let groupBytes = Infinity;

@@ -33,8 +33,8 @@ export interface CompactionOptions extends MarkPort {
 }
 
 /**
- * One round of reclaiming, which runs beside all writers. Its safety rests on one rule: a pack leaves the table only at a
- * moment when every current root is marked, and each marked segment in it has enough durable copies elsewhere.
+ * One round of reclaiming, which runs beside all writers. Its safety rests on one rule: a pack leaves the table only at
+ * a moment when every current root is marked, and each marked segment in it has enough durable copies elsewhere.
  */
 export class Compaction {
   readonly marking: Marking;
@@ -89,7 +89,8 @@ export class Compaction {
   private *markDespiteFetch(): Job {
     const { marking } = this;
     const { fetching: root, completedWalks } = this.options.files;
-    // Mark the other roots first. If one of them shares a missing branch with the fetched root, that must make the marking incomplete.
+    // Mark the other roots first. If one of them shares a missing branch with the fetched root, that must make the
+    // marking incomplete.
     yield* this.markRoots(root);
     if (root === undefined || !marking.isComplete) return;
     yield* marking.addRoot(root);
@@ -109,7 +110,8 @@ export class Compaction {
       const { names, isComplete } = yield* this.options.roots();
       if (!isComplete) marking.isComplete = false;
       const added = names.filter((root) => root !== except && !marking.hasRoot(root));
-      // Partial marks are unsafe once the fetched root may be in use, or once a new root may share a branch that was only partly followed.
+      // Partial marks are unsafe once the fetched root may be in use, or once a new root may share a branch that was
+      // only partly followed.
       if (partial !== null && (added.length > 0 || this.hasFetchEnded(partial))) marking.isComplete = false;
       if (added.length === 0) return;
       for (const root of added) yield* marking.addRoot(root);
@@ -172,7 +174,9 @@ export class Compaction {
     return (yield* this.options.writer.write(this.addCopies(packs, leaving), () => {})) !== null;
   }
 
-  /** Reads the copies that make entries surplus. Otherwise unnoticed damage could cost a segment its only intact copy. */
+  /**
+   * Reads the copies that make entries surplus. Otherwise unnoticed damage could cost a segment its only intact copy.
+   */
   private *checkSurplus(pack: Pack, first: number, end: number, leaving: ReadonlySet<Pack>): Job {
     const { files } = this.options;
     const staying = entriesBetween(pack, first, end)

@@ -17,12 +17,15 @@ const listingsMax = 16;
 /** Loading packs yields to the event loop once it has indexed this many segment names. */
 const namesAtOnceMax = 65_536;
 
-/** `owner`: only this process changes the packs. `reader`: a running node may. `checker`: a reader that never uses `readNow`. */
+/**
+ * `owner`: only this process changes the packs. `reader`: a running node may. `checker`: a reader that never uses
+ * `readNow`.
+ */
 export type PackRole = 'owner' | 'reader' | 'checker';
 
 /**
- * Tracks and reads a directory's packs. No read error is fatal. A copy that fails a read no longer counts as stored, but it is
- * still tried last, because the error may have been transient.
+ * Tracks and reads a directory's packs. No read error is fatal. A copy that fails a read no longer counts as stored,
+ * but it is still tried last, because the error may have been transient.
  */
 export class PackFiles implements PackOptions {
   readonly disk: Disk;
@@ -35,7 +38,10 @@ export class PackFiles implements PackOptions {
   lastSequence = 0;
   /** See `SegmentStore.hold`. A completed walk clears it. */
   fetching: Checksum | undefined;
-  /** Counts the packs removed while a fetched root was only partly marked. Each may have had segments that a walk has passed. */
+  /**
+   * Counts the packs removed while a fetched root was only partly marked. Each may have had segments that a walk has
+   * passed.
+   */
   blindRemovals = 0;
   /** Counts the walks that have found their root complete. */
   completedWalks = 0;

@@ -36,8 +36,8 @@ interface Draft {
 }
 
 /**
- * Writes segments into new packs, for one job at a time. A pack gets its name once it is synced, and enters the table once
- * that name is durable, so a stored segment is always durable.
+ * Writes segments into new packs, for one job at a time. A pack gets its name once it is synced, and enters the table
+ * once that name is durable, so a stored segment is always durable.
  */
 export class PackWriter {
   private readonly options: PackWriterOptions;
@@ -52,7 +52,10 @@ export class PackWriter {
     this.options = options;
   }
 
-  /** Runs a job that adds segments, and makes them durable. Null if the disk is full or the job throws `SegmentUnavailable`. */
+  /**
+   * Runs a job that adds segments, and makes them durable. Null if the disk is full or the job throws
+   * `SegmentUnavailable`.
+   */
   *write<T>(job: Job<T>, onFull: () => void): Job<{ readonly value: T } | null> {
     assert(this.drafts.length === 0, 'a job finishes or removes its packs before the next begins');
     try {

@@ -18,7 +18,10 @@ const sliceBytesMin = 524_288;
 const sliceBytesMax = 4_194_304;
 /** Changes stay in memory until a checkpoint has stored them, so it must outrun the log by this factor. */
 const bytesPerLoggedByte = 8;
-/** The bytes of a slice that are charged for a millisecond of work without output, and the least that is charged for a segment. */
+/**
+ * The bytes of a slice that are charged for a millisecond of work without output, and the least that is charged for a
+ * segment.
+ */
 const emptyStepBytes = 262_144;
 const stepBytesMin = 2048;
 /** Small packs that `store` may leave before they are merged. */

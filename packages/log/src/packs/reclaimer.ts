@@ -18,8 +18,8 @@ export interface Reclaimed {
 const abandoned: Reclaimed = { isFinished: false, missing: new Map() };
 
 /**
- * What writers may add for each byte of packs that a round has finished. At least a third of a sparse pack is dead, so a round
- * frees more than twice that.
+ * What writers may add for each byte of packs that a round has finished. At least a third of a sparse pack is dead, so
+ * a round frees more than twice that.
  */
 const addedPerFinishedByte = 1 / 8;
 
@@ -51,8 +51,8 @@ export class Reclaimer {
   }
 
   /**
-   * Protects segments that no root leads to yet, until the returned function is called. No round starts meanwhile, and one that
-   * is running keeps new packs and what is passed to `keep`.
+   * Protects segments that no root leads to yet, until the returned function is called. No round starts meanwhile, and
+   * one that is running keeps new packs and what is passed to `keep`.
    */
   protect(): () => void {
     this.writers += 1;

@@ -13,7 +13,10 @@ export interface SegmentWalk {
 export interface SegmentReader {
   /** Whether a durable copy exists that is not known to be damaged. */
   readonly has: (name: Checksum) => boolean;
-  /** Null if it is missing or damaged. The bytes are valid until the next call. V8 may terminate the caller at any point. */
+  /**
+   * Null if it is missing or damaged. The bytes are valid until the next call. V8 may terminate the caller at any
+   * point.
+   */
   readonly readNow: (name: Checksum) => Uint8Array | null;
   /** The bytes belong to the caller. Beside a running node, this also finds a segment that has moved to a new pack. */
   readonly read: (name: Checksum, done: (bytes: Uint8Array | null) => void) => void;
@@ -22,13 +25,15 @@ export interface SegmentReader {
 
 export interface SegmentStore extends SegmentReader {
   /**
-   * Stores segments durably, in any order, and skips those that it has. Calls may overlap, and then share a pack. Completes with
-   * false if the disk is full, or if a segment does not match its name. The bytes must not change until then.
+   * Stores segments durably, in any order, and skips those that it has. Calls may overlap, and then share a pack.
+   * Completes with false if the disk is full, or if a segment does not match its name. The bytes must not change until
+   * then.
    */
   readonly store: (segments: readonly Segment[], done: (stored: boolean) => void) => void;
   /**
-   * Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. `fetching` is one of them that
-   * nothing uses until a walk has found it complete, so its missing branches do not prevent reclaiming on a full disk.
+   * Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. `fetching` is one of
+   * them that nothing uses until a walk has found it complete, so its missing branches do not prevent reclaiming on a
+   * full disk.
    */
   readonly hold: (roots: readonly Checksum[], fetching?: Checksum) => void;
   /** Sets how many packs hold each segment, initially 1. Existing segments follow in the background. */
@@ -39,7 +44,9 @@ export interface SegmentStore extends SegmentReader {
 
 /** Segments in a directory without a log. */
 export interface PackStore extends SegmentStore {
-  /** Stores what `steps` yields, one call at a time. Null if the disk is full or `steps` throws `SegmentUnavailable`. */
+  /**
+   * Stores what `steps` yields, one call at a time. Null if the disk is full or `steps` throws `SegmentUnavailable`.
+   */
   readonly write: <T>(steps: SegmentSteps<T>, done: (written: { readonly value: T } | null) => void) => void;
   /** Frees space that the held roots do not need; with `erase`, every such byte. False if it could not finish. */
   readonly reclaim: (goal: 'space' | 'erase', done: (isFinished: boolean) => void) => void;

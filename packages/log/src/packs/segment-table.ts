@@ -26,8 +26,8 @@ function slotsFor(shard: number, count: number): number {
 }
 
 /**
- * Maps a name to its copies, by linear probing. A slot holds only a pack's id and an entry's number, because the name is in
- * that pack's index. A name's first word selects the shard, and its second the slot.
+ * Maps a name to its copies, by linear probing. A slot holds only a pack's id and an entry's number, because the name
+ * is in that pack's index. A name's first word selects the shard, and its second the slot.
  */
 export class SegmentTable {
   /** The memory of the slots and the packs' indexes. */

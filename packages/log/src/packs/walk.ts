@@ -10,7 +10,10 @@ export const branchesAtOnceMax = 16;
 class Walk {
   private readonly files: PackFiles;
   private readonly root: Checksum;
-  /** The value of `files.blindRemovals` when the walk last started from the root. If it changes, the walk must be repeated. */
+  /**
+   * The value of `files.blindRemovals` when the walk last started from the root. If it changes, the walk must be
+   * repeated.
+   */
   private blindRemovals: number;
   private readonly branches: Checksum[];
   private readonly leaves: Checksum[] = [];

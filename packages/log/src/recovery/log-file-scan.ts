@@ -87,7 +87,8 @@ export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffse
 /** Visits everything after a log file's header block, in order. The bytes are views, valid only during the visit. */
 export function scanLogFile(options: ScanOptions, done: (result: Result<void, DiskError>) => void): void {
   const file = fileName('segment', options.logFile);
-  // Each window reuses the memory of the one before. New memory would cost more than the read, in page faults and collections.
+  // Each window reuses the memory of the one before. New memory would cost more than the read, in page faults and
+  // collections.
   const scanFrom = (offset: number, spare?: Uint8Array): void => {
     if (offset >= options.sizeBytes) return done(ok(undefined));
     const length = Math.min(windowBytes, options.sizeBytes - offset);

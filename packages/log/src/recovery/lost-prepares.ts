@@ -11,7 +11,9 @@ export class LostPrepares {
   private readonly index: LocationIndex;
   /** By op, where the prepare was. Null: the header record is damaged too, so the remains may be anywhere. */
   private readonly places: Map<number, Location | null>;
-  /** The lost prepares that the scrub has yet to report. It cannot find them itself, because they have left the index. */
+  /**
+   * The lost prepares that the scrub has yet to report. It cannot find them itself, because they have left the index.
+   */
   private readonly unreported = new Map<number, Extract<Found, { kind: 'prepare' }>>();
 
   constructor(index: LocationIndex, places: ReadonlyMap<number, Location | null>) {

@@ -472,7 +472,8 @@ function openedLog({ options, files, held, superblock, found, mended, checkpoint
       const whole = state === 'durable' ? slots.aside(op) : null;
       if (whole !== null && id !== null) slots.index.set(op, whole.place, id);
     }
-    // Recovery covers only the slots above the checkpoint. Pass damaged prepares up to the checkpoint to the scrub, which reports them.
+    // Recovery covers only the slots above the checkpoint. Pass damaged prepares up to the checkpoint to the scrub,
+    // which reports them.
     for (const [op, place] of damaged) {
       const record = slots.header(op);
       if (op <= (wanted.base?.op ?? 0) && record.state === 'header') lost.add(op, record.header.id, place);

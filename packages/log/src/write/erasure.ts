@@ -13,8 +13,8 @@ export interface ErasureOptions extends Pick<TrimmingOptions, 'index' | 'files' 
 }
 
 /**
- * Removes the log files that still hold trimmed or superseded prepares: appends their retained prepares again, in a later
- * log file, and then trims. No prepare is overwritten, so a crash at any point leaves an intact copy of each.
+ * Removes the log files that still hold trimmed or superseded prepares: appends their retained prepares again, in a
+ * later log file, and then trims. No prepare is overwritten, so a crash at any point leaves an intact copy of each.
  */
 export class Erasure {
   private readonly options: ErasureOptions;
@@ -46,7 +46,10 @@ export class Erasure {
     });
   }
 
-  /** Whether the log is trimmed past the op, and no write is pending within `pipelineMax` ops after it. Such a write could be of a truncated prepare that must be erased too. */
+  /**
+   * Whether the log is trimmed past the op, and no write is pending within `pipelineMax` ops after it. Such a write
+   * could be of a truncated prepare that must be erased too.
+   */
   private isTrimmed({ op }: OpInView): boolean {
     const { trimming, commit } = this.options;
     return trimming.lowest > op && commit.lowestPending() > op + pipelineMax;

@@ -148,7 +148,9 @@ export class GroupCommit {
     this.write({ prepare, done });
   }
 
-  /** Runs `task` once no write is under way and all header records are durable. Appends wait until it calls `resume`. */
+  /**
+   * Runs `task` once no write is under way and all header records are durable. Appends wait until it calls `resume`.
+   */
   pause(task: (resume: () => void) => void): void {
     if (this.paused !== null) return void this.laterPauses.push(task);
     this.paused = task;
@@ -164,8 +166,8 @@ export class GroupCommit {
   }
 
   /**
-   * Makes appends go to a later log file than this one, if one is ready. It waits for the write under way, whose prepares
-   * are not in the index yet, so that a trim cannot remove them with their log file.
+   * Makes appends go to a later log file than this one, if one is ready. It waits for the write under way, whose
+   * prepares are not in the index yet, so that a trim cannot remove them with their log file.
    */
   leaveLogFile(logFile: number, done: (hasLeft: boolean) => void): void {
     const { files } = this.options;

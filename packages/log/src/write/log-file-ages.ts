@@ -5,8 +5,8 @@ export interface OpInView {
 }
 
 /**
- * Whether erasing up to the committed op `point` must remove a record. Views never decrease along the log, so a later op
- * of an earlier view was truncated and can never return.
+ * Whether erasing up to the committed op `point` must remove a record. Views never decrease along the log, so a later
+ * op of an earlier view was truncated and can never return.
  */
 export const isErasedBy = (point: OpInView, record: OpInView): boolean =>
   record.op <= point.op || record.view < point.view;

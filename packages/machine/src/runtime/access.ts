@@ -21,7 +21,9 @@ function identityDenial(grant: Grant, id: string): string | null {
   return "the caller's id is not the subject of the token; connect a new client to change the subject";
 }
 
-/** The caller of a query: the id that it claims if its commands could use that id, and otherwise what the token proves. */
+/**
+ * The caller of a query: the id that it claims if its commands could use that id, and otherwise what the token proves.
+ */
 export function queryCaller(holder: Caller | undefined, claimed: string | null): MachineCaller {
   const isAllowed = claimed !== null && (holder === undefined || identityDenial(holder, claimed) === null);
   return { id: isAllowed ? claimed : (holder?.subject ?? anonymousPrefix) };

@@ -11,8 +11,9 @@ import { parseInput, resultJson, unknownName } from './run-command.ts';
 import { installedOrInitial } from './upgrades.ts';
 
 /**
- * A third parameter with a default value is the query's own, such as a limit, and must keep that value. A function's `length` stops
- * at its first default, so a shorter query gets the context only if it fails without one. Queries are pure, and may run twice.
+ * A third parameter with a default value is the query's own, such as a limit, and must keep that value. A function's
+ * `length` stops at its first default, so a shorter query gets the context only if it fails without one. Queries are
+ * pure, and may run twice.
  */
 function withContext(run: (...context: QueryContext[]) => unknown, length: number, context: QueryContext): unknown {
   if (length > 2) return run(context);

@@ -95,7 +95,9 @@ class Run {
     return { type: run.type, json: run.json };
   }
 
-  /** Fires the earliest timer if it is due. The timer is removed even if its command fails, so it cannot fail for ever. */
+  /**
+   * Fires the earliest timer if it is due. The timer is removed even if its command fails, so it cannot fail for ever.
+   */
   fire(): boolean {
     const timer = nextTimer(this.timers);
     if (timer === null || timer.atUs > this.when.timestamp) return false;
@@ -162,7 +164,9 @@ const isAccepted = (end: Answer | Rejected): end is Answer => end.type === 'appl
 /** One line of a run of outcomes. JSON has no line breaks, and never starts with `!`. */
 const lineOf = ({ type, json }: Answer): string => (type === 'applied' ? (json ?? '') : `!${json ?? ''}`);
 
-/** The reply has the table kernel's form. An error from `apply` travels as a result, because it is the machine's answer. */
+/**
+ * The reply has the table kernel's form. An error from `apply` travels as a result, because it is the machine's answer.
+ */
 export function applyCalls(
   program: Program,
   state: MachineState,

@@ -2,8 +2,9 @@ import { commandsPerRequestMax, decodeUtf8, requestBodyBytesMax } from '@kimberl
 import { ByteReader, packStable } from '@kimberlite/wire';
 import { isName } from './requests.ts';
 
-// A request is a list of the table kernel's commands, or a MessagePack list of `{ type: 'Call', name, input, caller }` with the
-// keys in that order. Calls have their own reader, because a general one costs more than applying a small command.
+// A request is a list of the table kernel's commands, or a MessagePack list of `{ type: 'Call', name, input, caller }`
+// with the keys in that order. Calls have their own reader, because a general one costs more than applying a small
+// command.
 
 /** A client's command. */
 export interface Call {
@@ -46,7 +47,9 @@ function takeText(reader: ByteReader, before: Uint8Array): number {
   return reader.take(token & 0x1f);
 }
 
-/** Reads one member of each call. Consecutive calls mostly have the same text, which is then decoded and checked once. */
+/**
+ * Reads one member of each call. Consecutive calls mostly have the same text, which is then decoded and checked once.
+ */
 class RepeatedText {
   private readonly before: Uint8Array;
   private readonly isValid: (text: unknown) => text is string;

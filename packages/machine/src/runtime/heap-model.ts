@@ -3,8 +3,8 @@ import { trialGrowth } from './apply-commands.ts';
 import { type Call, readCalls } from './calls.ts';
 import { type MachineState, type Program, sizeOfState } from './machine-state.ts';
 
-// What `apply` keeps is unknown until it has run. The guard measures the real heap, so an estimate only has to cover the
-// requests in flight.
+// What `apply` keeps is unknown until it has run. The guard measures the real heap, so an estimate only has to cover
+// the requests in flight.
 
 /** Heap bytes that a call may add apart from its input. */
 const callHeapBytes = 256;

@@ -2,9 +2,9 @@ import { Entries, numberKey, numberKeyLength, textKey } from './entries.ts';
 import { effectsMax, historySizeMax } from './limits.ts';
 
 // Recent messages are replicated state, so a subscriber can continue on any replica. A message has two entries:
-// `CHANNEL/ORDER` holds its timestamp and JSON, and `order/ORDER` holds its channel. ORDER is the position, then the effect's index.
-// From protocol version 3, `dropped/CHANNEL` holds the position of a channel's last dropped message, and `dropped` the position
-// since which these entries are kept, then their number.
+// `CHANNEL/ORDER` holds its timestamp and JSON, and `order/ORDER` holds its channel. ORDER is the position, then the
+// effect's index. From protocol version 3, `dropped/CHANNEL` holds the position of a channel's last dropped message,
+// and `dropped` the position since which these entries are kept, then their number.
 
 export interface History {
   readonly entries: Entries;

@@ -1,6 +1,9 @@
 const mebibyte = 1_048_576;
 
-/** Size of the application's state: characters of its JSON, or bytes from its codec. A checkpoint encodes it in one step. */
+/**
+ * Size of the application's state: characters of its JSON, or bytes from its codec. A checkpoint encodes it in one
+ * step.
+ */
 export const stateSizeMax = 64 * mebibyte;
 
 /** Levels of nesting in plain data. It bounds recursion, and so also stops at a cycle. */

@@ -38,7 +38,10 @@ export interface MachineState {
 export const sizeOfState = ({ installed, timers, history }: MachineState): number =>
   (installed?.held.size ?? 0) + timers.size + history.entries.size;
 
-/** Reports a mistake in the application's code, or the error of a timer, which has no caller. The primary logs it like an alert of the table kernel. */
+/**
+ * Reports a mistake in the application's code, or the error of a timer, which has no caller. The primary logs it like
+ * an alert of the table kernel.
+ */
 export interface MachineAlert {
   readonly type: 'TriggerAlert';
   readonly alert: 'MachineFailed' | 'TimerDeclined';
@@ -55,7 +58,9 @@ export const machineAlert = (message: string): MachineAlert => ({
 export const machineAlertIn = (effects: readonly unknown[]): string | null =>
   (effects as readonly Partial<MachineAlert>[]).find(({ alert }) => alert === 'MachineFailed')?.message ?? null;
 
-/** The data needs code that this process lacks. The replica must stop, because any outcome would differ from its peers'. */
+/**
+ * The data needs code that this process lacks. The replica must stop, because any outcome would differ from its peers'.
+ */
 export class WrongMachineError extends Error {
   override readonly name = 'WrongMachineError';
 }

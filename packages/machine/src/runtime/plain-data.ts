@@ -3,7 +3,8 @@ import { Digest, hashSlackBytes } from '@kimberlite/kernel';
 import { depthMax } from './limits.ts';
 
 // Plain data is what JSON restores exactly, so a replica that loads a checkpoint continues like one that never stopped.
-// Checked objects are frozen and remembered. The next check and hash therefore visit only the objects that a command created.
+// Checked objects are frozen and remembered. The next check and hash therefore visit only the objects that a command
+// created.
 
 interface Sealed {
   /** About the length of its JSON. Equal values have equal sizes. */
@@ -17,7 +18,10 @@ const sealed = new WeakMap<object, Sealed>();
 /** The size that a number, boolean or null counts for. */
 const scalarSize = 8;
 
-/** A root up to this size is not remembered. The next command replaces it, and a weak entry costs more than checking it again. */
+/**
+ * A root up to this size is not remembered. The next command replaces it, and a weak entry costs more than checking it
+ * again.
+ */
 const forgottenRootSizeMax = 256;
 
 class NotPlain extends Error {

@@ -3,8 +3,8 @@ import { isRecord } from '@kimberlite/kernel';
 import { unpack } from '@kimberlite/wire';
 import { nameLengthMax } from './limits.ts';
 
-// The bodies that a machine adds to those of the table kernel. All are MessagePack, with the application's values as JSON text.
-// Calls are in calls.ts.
+// The bodies that a machine adds to those of the table kernel. All are MessagePack, with the application's values as
+// JSON text. Calls are in calls.ts.
 
 /** A client's query. Without a name, it asks for the machine's name and the version in force. */
 export interface Ask {

@@ -38,7 +38,10 @@ export function resultJson(value: unknown): string | null {
   throw new RangeError(`the result takes ${utf8Length(json)} bytes, but the limit is ${resultBytesMax}; return less`);
 }
 
-/** Throws for invalid JSON. Deep nesting is refused too: whether it overflows a schema's stack would differ between replicas. */
+/**
+ * Throws for invalid JSON. Deep nesting is refused too: whether it overflows a schema's stack would differ between
+ * replicas.
+ */
 export function parseInput(json: string): unknown {
   const input: unknown = JSON.parse(json);
   if (json.length > 2 * depthMax) seal(input, 'input');

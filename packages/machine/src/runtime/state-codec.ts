@@ -17,7 +17,8 @@ import { decodeHeld, encodeHeld, hashHeld, type HeldState, wasMutated } from './
 import { describeThrown, type MachineState, type Program, requireVersion, WrongMachineError } from './machine-state.ts';
 import { digestText } from './plain-data.ts';
 
-// A state is a list of records, each a kind (u8), a length (u32) and that many bytes. The table kernel's encoding follows the last.
+// A state is a list of records, each a kind (u8), a length (u32) and that many bytes. The table kernel's encoding
+// follows the last.
 
 const kinds = { head: 0xb1, state: 0xb2, timers: 0xb3, history: 0xb4, end: 0xb5 } as const;
 const recordHeaderBytes = 5;
@@ -104,7 +105,9 @@ function heldFrom({ guard }: Program, machine: AnyMachine, bytes: Uint8Array): H
   );
 }
 
-/** Damage is an error result. Intact data of another machine or version throws, so that it is not repaired as damage. */
+/**
+ * Damage is an error result. Intact data of another machine or version throws, so that it is not repaired as damage.
+ */
 export class MachineDecoder implements StateDecoder<MachineState> {
   private readonly program: Program;
   private readonly kernel: StateDecoder<KernelState>;

@@ -28,7 +28,10 @@ export interface ProcessEvents {
   readonly ended: (why: string) => void;
 }
 
-/** Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks apply. */
+/**
+ * Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks
+ * apply.
+ */
 export function runInThisProcess(functions: Functions, events: ProcessEvents, spool: SpoolOptions): ActionProcess {
   const received = (message: SentFromExecutor): FromExecutor => {
     if (message.type !== 'part') return message;
@@ -84,7 +87,8 @@ export class ActionChild implements ActionProcess {
       this.child = spawn(process.execPath, [...flags, mainPath(), String(process.pid), String(memoryBytes)], {
         env,
         stdio: ['ignore', 'inherit', 'inherit', 'pipe', 'pipe'],
-        // Give the child its own process group. It then gets no signals from the terminal, and the programs that it starts can be ended with it.
+        // Give the child its own process group. It then gets no signals from the terminal, and the programs that it
+        // starts can be ended with it.
         detached: hasGroups,
       })
         .on('error', failed)

@@ -57,7 +57,10 @@ const beginsPerIteration = 64;
 const bytesOf = ({ job: { input }, route }: RunRequest): number =>
   runBytes + (typeof input === 'string' ? input.length : (route?.body?.length ?? 0));
 
-/** Whether the run's own mutation may have signed its caller out. The run may then finish its response, but not make calls, sign tokens or read its request. */
+/**
+ * Whether the run's own mutation may have signed its caller out. The run may then finish its response, but not make
+ * calls, sign tokens or read its request.
+ */
 const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
   asking > 0 || performance.now() - mutatedMs < signOutGraceMs;
 
@@ -65,9 +68,9 @@ const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
 const endsSessionsMark = Symbol.for('kimberlite.endsSessions');
 
 /**
- * better-auth makes further calls after it has deleted a session, as when it deletes a user. If the request carries that session's
- * token, aborting would leave this work half done. The route is public and takes its authority from the cookie, so it may go on
- * calling once a mutation has shown that the token was valid.
+ * better-auth makes further calls after it has deleted a session, as when it deletes a user. If the request carries
+ * that session's token, aborting would leave this work half done. The route is public and takes its authority from the
+ * cookie, so it may go on calling once a mutation has shown that the token was valid.
  */
 const mayFinishSignOut = ({ definition, mutatedMs }: Run): boolean =>
   endsSessionsMark in definition && performance.now() - mutatedMs < signOutGraceMs;
@@ -225,10 +228,12 @@ export class ActionRuns {
     if (!this.keepsAccess(run, run.finishesSignOut || (message.type === 'part' && mayHaveSignedOut(run)))) return;
     if (message.type === 'part') return this.respond(run, message);
     if (message.type === 'pull') return void this.pull(run);
-    // Once the response has begun, allow no calls after the token's expiry. A stream of events could otherwise follow the data indefinitely.
+    // Once the response has begun, allow no calls after the token's expiry. A stream of events could otherwise follow
+    // the data indefinitely.
     if (run.hasHead && hasExpired(run)) return this.abort(run.id, tokenExpired);
     const { question, asked } = message;
-    // Count only calls made with the caller's own token. The primary refuses those once the token is revoked, so they cannot return later data.
+    // Count only calls made with the caller's own token. The primary refuses those once the token is revoked, so they
+    // cannot return later data.
     const own = Number(asked.type === 'call' && asked.token === undefined);
     run.asking += own;
     void this.options.answer(run, asked).then((reply) => {

@@ -28,7 +28,10 @@ export interface NodeActionsOptions {
   readonly hasTestClock?: boolean;
 }
 
-/** Started actions may get a second child process. At most this share of the memory that the first child leaves is set aside for it, so a small node keeps most of its cache. */
+/**
+ * Started actions may get a second child process. At most this share of the memory that the first child leaves is set
+ * aside for it, so a small node keeps most of its cache.
+ */
 const startedMemoryShareMax = 0.25;
 
 const definitionsOf = ({ functions = {} }: FunctionSource): [string, Action | Route][] =>
@@ -74,7 +77,10 @@ export class NodeActions {
     metrics.watchGauge('action_runs_waiting', () => this.runs.waiting + this.port.own.waiting);
   }
 
-  /** The memory to leave to the children. Zero if the module needs none. A release loads only after the cache has been sized. */
+  /**
+   * The memory to leave to the children. Zero if the module needs none. A release loads only after the cache has been
+   * sized.
+   */
   get memoryBytes(): number {
     const { processBytes } = this;
     const { deploys, startedActionsProcess } = this.options.config;
@@ -115,7 +121,11 @@ export class NodeActions {
     await Promise.all([this.runs.stop(graceMs), this.port.stop()]);
   }
 
-  /** Returns the routes' runs if the module's started actions share their process, or null if they get their own. A module without an edition shares by default, because it may pass data from a started action to a route in a variable. */
+  /**
+   * Returns the routes' runs if the module's started actions share their process, or null if they get their own. A
+   * module without an edition shares by default, because it may pass data from a started action to a route in a
+   * variable.
+   */
   private sharedWith(functions: object): ActionRuns | null {
     const byEdition = editionHas(functions, 'own-actions-process') ? 'own' : 'shared';
     return (this.options.config.startedActionsProcess ?? byEdition) === 'own' ? null : this.runs;

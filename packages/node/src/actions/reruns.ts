@@ -22,8 +22,9 @@ function split(group: readonly Attempt[]): Attempt[][] {
 }
 
 /**
- * Repeats the attempts of started actions that shared a process when it ended. They run in a spare process, in ever smaller
- * groups, so only one that ends a process alone fails. Otherwise all would retry at the same times, and fail together for good.
+ * Repeats the attempts of started actions that shared a process when it ended. They run in a spare process, in ever
+ * smaller groups, so only one that ends a process alone fails. Otherwise all would retry at the same times, and fail
+ * together for good.
  */
 export class Reruns {
   private readonly open: () => ActionRuns | null;
@@ -37,7 +38,9 @@ export class Reruns {
     this.open = open;
   }
 
-  /** The attempts that wait for the spare process or run in it. They must keep their slots, which bounds their number. */
+  /**
+   * The attempts that wait for the spare process or run in it. They must keep their slots, which bounds their number.
+   */
   get size(): number {
     return this.held.size;
   }

@@ -61,7 +61,8 @@ export class RoutePace<Run extends { readonly account: Account }> {
       this.leave(run);
     }
     if (isFixed) this.gained = 0;
-    // A large response lowers each caller's limit, but not the width of the window. Otherwise the runs that its caller has already begun would fill the narrower window.
+    // A large response lowers each caller's limit, but not the width of the window. Otherwise the runs that its caller
+    // has already begun would fill the narrower window.
     const width = Math.max(runsMin, this.capacity / assumedResponseBytes) + this.gained;
     const own = share.caller * (account.tenant === 'visitors' ? fitting : fitting + this.gained);
     const hasPlace = this.recent.size < width && this.counts.ofTenant(account.tenant) < share.tenant * width;

@@ -22,7 +22,10 @@ type Call = Omit<Extract<Question, { type: 'call' }>, 'type'>;
 /** Reads nothing, but is admitted and ordered like any query. */
 const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined, token: undefined };
 
-/** The most queries that one run has in flight. Each is sent separately, so this bounds what a node's runs send to the primary at once. */
+/**
+ * The most queries that one run has in flight. Each is sent separately, so this bounds what a node's runs send to the
+ * primary at once.
+ */
 const queriesMax = 32;
 
 function senderOf(run: RunRequest, token: string | undefined, ignoresSignOut: boolean): Sender {
@@ -96,7 +99,11 @@ export class RunCalls {
     return stage;
   }
 
-  /** Signs a token for a handler. A linearizable read then checks the caller's own token, so that a revoked one cannot get a successor from a lagging node. The check comes last, so any later revocation of the subject covers the new token too. */
+  /**
+   * Signs a token for a handler. A linearizable read then checks the caller's own token, so that a revoked one cannot
+   * get a successor from a lagging node. The check comes last, so any later revocation of the subject covers the new
+   * token too.
+   */
   private async sign(run: RunRequest, options: SignTokenOptions, seenUs: number): Promise<Reply> {
     const token = await this.options.signer.sign(run.job.tenantId, options, seenUs);
     if (run.holder?.isPerCall !== true) return ok(token);

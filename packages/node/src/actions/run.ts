@@ -29,20 +29,29 @@ export interface RunRequest {
   readonly job: Job;
   readonly definition: Action | Route;
   readonly account: Account;
-  /** The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted caller. */
+  /**
+   * The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted
+   * caller.
+   */
   readonly holder?: Caller | undefined;
   /** Returns why the caller has lost its access, or null. The run then ends. */
   readonly lapsed?: ((ignoresSignOut?: boolean) => string | null) | undefined;
   /** When the caller's token expires. The run goes on, because ending it could leave its work half done. */
   readonly expiresAtMs?: number | undefined;
   readonly route?: RouteCaller | undefined;
-  /** The run's latest group of calls. `RunCalls` stores it here and not in a `WeakMap`, which would make each result survive a garbage collection. */
+  /**
+   * The run's latest group of calls. `RunCalls` stores it here and not in a `WeakMap`, which would make each result
+   * survive a garbage collection.
+   */
   lastStage?: Stage | undefined;
   /** Set while the run's calls are exempt from a sign-out of its token. An operator's revocation still ends them. */
   readonly finishesSignOut?: boolean;
 }
 
-/** The node's record of one run. It is a class, because V8 may come to allocate a literal in the old generation, where each run would keep its whole request alive. */
+/**
+ * The node's record of one run. It is a class, because V8 may come to allocate a literal in the old generation, where
+ * each run would keep its whole request alive.
+ */
 export class Run implements RunRequest {
   readonly id: number;
   readonly resolve: (end: RunEnd) => void;

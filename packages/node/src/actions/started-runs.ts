@@ -9,12 +9,20 @@ import type { RunEnd } from './protocol/messages.ts';
 import { Reruns } from './reruns.ts';
 import type { Launch } from './supervisor.ts';
 
-/** The process ends after this long without work. It is long, because the next attempt then waits for the module to load. */
+/**
+ * The process ends after this long without work. It is long, because the next attempt then waits for the module to
+ * load.
+ */
 const idleMsMax = 600_000;
-/** Jitter spreads the retries of a batch. It only adds, so that the attempts still span the outage that they were chosen for. */
+/**
+ * Jitter spreads the retries of a batch. It only adds, so that the attempts still span the outage that they were chosen
+ * for.
+ */
 const jitterPermilleMax = 500;
 
-/** All started actions count as one account for a node's slots. The dispatcher divides that share between the tenants. */
+/**
+ * All started actions count as one account for a node's slots. The dispatcher divides that share between the tenants.
+ */
 const started: Account = { tenant: 'started', caller: 'started' };
 
 function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
@@ -41,7 +49,10 @@ function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
 
 /** Runs the attempts of started actions. A process of their own exists only while there is such work. */
 export class StartedRuns implements ActionPort {
-  /** The attempts that run in the separate process for started actions. Some may remain after a reload to a module that uses no such process. */
+  /**
+   * The attempts that run in the separate process for started actions. Some may remain after a reload to a module that
+   * uses no such process.
+   */
   readonly own: ActionRuns;
   private shared: ActionRuns | null;
   private readonly reruns: Reruns;

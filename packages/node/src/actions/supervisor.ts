@@ -38,7 +38,10 @@ export class Supervisor {
     return [{ code: 'actions-unavailable', message: `${waiting} are waiting: their process ${this.problem}` }];
   }
 
-  /** Starts the process for a later `replace` with the same module, and resolves once it is ready. The current one serves on. */
+  /**
+   * Starts the process for a later `replace` with the same module, and resolves once it is ready. The current one
+   * serves on.
+   */
   prepare(launch: Launch): Promise<void> {
     this.discardNext();
     return new Promise((resolve, reject) => {

@@ -31,7 +31,9 @@ export class TokenSigner {
     this.options = options;
   }
 
-  /** The token is issued after `seenUs`, the log time that the run has seen, so that no earlier revocation covers it. */
+  /**
+   * The token is issued after `seenUs`, the log time that the run has seen, so that no earlier revocation covers it.
+   */
   async sign(tenantId: number, given: SignTokenOptions, seenUs = 0): Promise<string> {
     const { config, problemOf, issuedTokens } = this.options;
     // A subject is required, because all tokens without one would share one identity.
@@ -40,7 +42,8 @@ export class TokenSigner {
         'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
       );
     const key = await this.key();
-    // Wait until this node's clock has passed the log time that the run has seen. If that is too far ahead, revocations carry the wall time instead, so it is enough to let the current millisecond pass.
+    // Wait until this node's clock has passed the log time that the run has seen. If that is too far ahead, revocations
+    // carry the wall time instead, so it is enough to let the current millisecond pass.
     const behindMs = Math.max(0, seenUs / 1000 - Date.now());
     if (seenUs > 0) await sleep((behindMs <= clockWaitMsMax ? behindMs : 0) + 2);
     const token = await createToken({
@@ -61,7 +64,10 @@ export class TokenSigner {
     return token;
   }
 
-  /** A secret for a tenant's sign-in, which nodes with the same key share and no backup holds. It is empty without a key. */
+  /**
+   * A secret for a tenant's sign-in, which nodes with the same key share and no backup holds. It is empty without a
+   * key.
+   */
   async derivedSecret(tenantId: number): Promise<string> {
     const { config } = this.options;
     if (authModeOf(config) === null || config.authSigningKey === undefined) return '';

@@ -111,7 +111,8 @@ export class AdminHttp {
         return reply(response, 403, 'text/plain', why);
       }
       response.setHeader('access-control-allow-origin', origin);
-      // Allow only the Authorization header across origins, which the dashboard needs to ask the other nodes. Web pages must not send the action header.
+      // Allow only the Authorization header across origins, which the dashboard needs to ask the other nodes. Web pages
+      // must not send the action header.
       if (request.method === 'OPTIONS' && request.headers['access-control-request-headers'] === 'authorization') {
         const allowed = { 'access-control-allow-headers': 'authorization', 'access-control-max-age': '600' };
         return void response.writeHead(204, allowed).end();

@@ -16,8 +16,8 @@ function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
 }
 
 /**
- * The output of handlers for the dashboard, as one line of JSON per second. A browser cannot put its token on the WebSocket of
- * `kimberlite logs`, and each poll would add a line to the audit log.
+ * The output of handlers for the dashboard, as one line of JSON per second. A browser cannot put its token on the
+ * WebSocket of `kimberlite logs`, and each poll would add a line to the audit log.
  */
 export function logsRoute(
   output: HandlerOutput,

@@ -8,7 +8,8 @@ import { type ActionRequest, actionTimeoutMs } from './action-socket.ts';
 import type { AccessRefusal } from './admin-access.ts';
 import { actionHeader } from './admin-actions.ts';
 
-// The output of handlers, over the client port. The reader sends a cursor as JSON, and gets one batch before it asks again.
+// The output of handlers, over the client port. The reader sends a cursor as JSON, and gets one batch before it asks
+// again.
 
 export const logsPath = '/admin/logs';
 

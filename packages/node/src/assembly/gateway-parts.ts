@@ -47,7 +47,8 @@ export function createGateway(node: NodeAssembly): { readonly gateway: Gateway; 
     newClient,
     hasher: nodeHasher,
     nowMs: () => performance.now(),
-    // Run a timeout only after the sockets have been read: after a stall of this process, the reply may be waiting there.
+    // Run a timeout only after the sockets have been read: after a stall of this process, the reply may be waiting
+    // there.
     after: (delayMs, work) => (delayMs === 0 ? setImmediate(work) : setTimeout(() => setImmediate(work), delayMs)),
   });
   const gateway = new Gateway({

@@ -101,7 +101,8 @@ function reportLate(node: NodeAssembly, fault: LateFault): void {
 
 async function stop(node: NodeAssembly): Promise<void> {
   const graceMs = node.settings.current.stopGraceMs;
-  // All waits below share this deadline, because the stop timeouts of existing deployments allow only for two grace periods.
+  // All waits below share this deadline, because the stop timeouts of existing deployments allow only for two grace
+  // periods.
   const untilMs = performance.now() + 2 * graceMs;
   node.zones.stop();
   const drained = Promise.race([node.webhook.drain(), expire(Math.min(graceMs, closeMaxMs))]);

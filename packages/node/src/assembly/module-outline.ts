@@ -6,7 +6,9 @@ import type { NodeAssembly } from './node-assembly.ts';
 /** An operator's action on the client port. */
 export const moduleOutlinePath = '/module';
 
-/** What a tool needs to give a new tenant the running application, without having its code. It holds no secret's value. */
+/**
+ * What a tool needs to give a new tenant the running application, without having its code. It holds no secret's value.
+ */
 export interface ModuleOutline {
   readonly ok: true;
   /** The module's hash, as `status` shows it. */

@@ -73,8 +73,8 @@ import { createPeerNetwork } from './peer-port.ts';
 import { createWebhook } from './webhook-parts.ts';
 
 /**
- * Creates the parts of one node. They refer to each other, so each factory gets the unfinished assembly. It may read the
- * parts created before it at once, and the later ones only in callbacks.
+ * Creates the parts of one node. They refer to each other, so each factory gets the unfinished assembly. It may read
+ * the parts created before it at once, and the later ones only in callbacks.
  */
 export class NodeAssembly {
   /** Null for tables, and for data in memory. */

@@ -45,7 +45,10 @@ export interface StartOptions {
    * @default the system's
    */
   readonly clock?: Clock;
-  /** Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants, and adds those that actions sign. */
+  /**
+   * Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants,
+   * and adds those that actions sign.
+   */
   readonly issuedTokens?: Map<string, Caller>;
 }
 
@@ -64,8 +67,8 @@ export interface RunningNode {
   /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
   readonly opened: Promise<void>;
   /**
-   * Starts the timers and expiries that are due by the clock. Returns the log time and the earliest deadline that is not yet
-   * applied, in microseconds since 1970. Call it only after `opened`.
+   * Starts the timers and expiries that are due by the clock. Returns the log time and the earliest deadline that is
+   * not yet applied, in microseconds since 1970. Call it only after `opened`.
    */
   readonly checkDue: () => { readonly nowUs: number; readonly dueUs: number | null };
   /** Whether attempts of started actions are running, or about to. */
@@ -74,7 +77,10 @@ export interface RunningNode {
   readonly left: Promise<void>;
   /** Resolves with the error if the replica cannot continue. The process should then exit. */
   readonly failed: Promise<Error>;
-  /** Rereads the settings, certificates, token keys and functions, and fetches the identity provider's keys. It logs the result and never rejects. */
+  /**
+   * Rereads the settings, certificates, token keys and functions, and fetches the identity provider's keys. It logs the
+   * result and never rejects.
+   */
   readonly reload: () => Promise<void>;
   /** Reloads only the module that the `functions` key names. Resolves with null if there is none, and never rejects. */
   readonly reloadFunctions: () => Promise<Reloaded | null>;
@@ -83,8 +89,9 @@ export interface RunningNode {
   /** Like `reportLate`, for an error whose owner is unknown. */
   readonly reportUncaught: (error: unknown) => void;
   /**
-   * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each, and twice that in all),
-   * finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data directory.
+   * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each, and
+   * twice that in all), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
+   * directory.
    */
   readonly stop: () => Promise<void>;
 }

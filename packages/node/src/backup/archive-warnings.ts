@@ -3,7 +3,10 @@ import type { StatusWarning } from '@kimberlite/wire';
 import { type BackupRecords, isPresent, type KnownArchive, type KnownArchiver } from '../storage/backup-records.ts';
 import { readOps, trustedSource } from './source.ts';
 
-/** How long an archiver may be silent before it counts as late. An archiver reports every 30 seconds, and a node that does not answer delays it by a few more. */
+/**
+ * How long an archiver may be silent before it counts as late. An archiver reports every 30 seconds, and a node that
+ * does not answer delays it by a few more.
+ */
 const silenceMsMax = 50_000;
 /** The further time that a standby gets to take over and report. */
 const takeoverMsMax = 40_000;
@@ -17,7 +20,10 @@ const probeEveryMs = 2000;
 const mebibytes = (bytes: number): number => Math.round(bytes / 1_048_576);
 const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
-/** Warns of what would lead to a gap in an archive, or to a failed restore. Each warning names the archive that is furthest behind. */
+/**
+ * Warns of what would lead to a gap in an archive, or to a failed restore. Each warning names the archive that is
+ * furthest behind.
+ */
 export class ArchiveWarnings {
   private readonly records: BackupRecords;
   private readonly host: () => Host<unknown>;

@@ -1,7 +1,10 @@
 import type { ServerResponse } from 'node:http';
 import { frameHead, type Progress, type Refusal } from './protocol.ts';
 
-/** A stream ends after this time, and its caller asks again. That frees the stream's slot, and lets the caller present a renewed token. */
+/**
+ * A stream ends after this time, and its caller asks again. That frees the stream's slot, and lets the caller present a
+ * renewed token.
+ */
 const lifetimeMs = 30_000;
 
 /**
@@ -47,7 +50,10 @@ export class FrameStream {
     this.response.write(Buffer.concat([frameHead('note', json.length), json]));
   }
 
-  /** Whether the caller's token is still accepted. Once false it stays false, because a frame after a dropped one would leave a hole. */
+  /**
+   * Whether the caller's token is still accepted. Once false it stays false, because a frame after a dropped one would
+   * leave a hole.
+   */
   private mayWrite(): boolean {
     this.isCut ||= !this.isAdmitted();
     return !this.isCut;

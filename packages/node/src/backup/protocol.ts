@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
-// What `kimberlite backup` and `tenant move` exchange with a node's admin port. Each request is a POST with the cluster id in
-// `x-kimberlite-action`. A stream that is refused ends with a `refusal` note.
+// What `kimberlite backup` and `tenant move` exchange with a node's admin port. Each request is a POST with the cluster
+// id in `x-kimberlite-action`. A stream that is refused ends with a `refusal` note.
 
 export const paths = {
   offer: '/backup/offer',

@@ -1,6 +1,8 @@
 import type { Checksum } from '@kimberlite/base';
 
-/** How long a checkpoint stays pinned. That is longer than a stream lasts, so the next request renews the pin in time. */
+/**
+ * How long a checkpoint stays pinned. That is longer than a stream lasts, so the next request renews the pin in time.
+ */
 const pinMs = 60_000;
 /**
  * The most roots that can be pinned, since each can keep a whole state on disk. Two allow a single backup beside an
@@ -8,7 +10,10 @@ const pinMs = 60_000;
  */
 const pinsMax = 2;
 
-/** Returns a function that keeps a checkpoint's segments for a while, because newer checkpoints can come faster than a download. */
+/**
+ * Returns a function that keeps a checkpoint's segments for a while, because newer checkpoints can come faster than a
+ * download.
+ */
 export function rootPins(onChange: (roots: readonly Checksum[]) => void): (root: Checksum) => void {
   const timers = new Map<Checksum, NodeJS.Timeout>();
   const drop = (root: Checksum): void => {

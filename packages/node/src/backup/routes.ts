@@ -152,7 +152,9 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
 
 const nameLength = 32;
 
-/** The names in the body of a request for segments, or null if it is invalid. The admin port limits the time to send it. */
+/**
+ * The names in the body of a request for segments, or null if it is invalid. The admin port limits the time to send it.
+ */
 async function readSegmentNames(request: IncomingMessage): Promise<readonly Checksum[] | null> {
   const lengthMax = segmentNamesMax * nameLength;
   let text = '';

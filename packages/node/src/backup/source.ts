@@ -6,11 +6,16 @@ import type { Progress, Refusal } from './protocol.ts';
 
 // What a backup reads from a node. Nothing here changes the replica or keeps a file from being trimmed.
 
-/** The most ops that are read in one batch. Reads share the disk's threads with log writes, so only a few run at once. */
+/**
+ * The most ops that are read in one batch. Reads share the disk's threads with log writes, so only a few run at once.
+ */
 const batchOpsMax = 32;
 /** A batch ends with the prepare that reaches this size, which bounds the memory of a stream. */
 const batchBytesMax = 1_048_576;
-/** How far behind the cluster a replica may be while it counts as caught up: three seconds, plus a margin for clock differences. */
+/**
+ * How far behind the cluster a replica may be while it counts as caught up: three seconds, plus a margin for clock
+ * differences.
+ */
 const stalenessUsMax = 5_000_000;
 
 export interface Source {

@@ -20,7 +20,10 @@ const busyPollMs = 25;
 const idlePollMs = 100;
 /** An idle stream repeats its progress this often, so that the caller can distinguish it from a stalled node. */
 const repeatMs = 1000;
-/** The most segments that a stream reads at once, which also bounds its memory. Reads share the disk's threads with log writes. */
+/**
+ * The most segments that a stream reads at once, which also bounds its memory. Reads share the disk's threads with log
+ * writes.
+ */
 const segmentsAtOnceMax = 8;
 
 /** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */
@@ -75,7 +78,10 @@ export async function streamCheckpoint(
   return null;
 }
 
-/** Sends a frame for each name in order, which is empty if the node lacks the segment. Returns why it ended early, or null. */
+/**
+ * Sends a frame for each name in order, which is empty if the node lacks the segment. Returns why it ended early, or
+ * null.
+ */
 export async function streamSegments(
   host: Host<unknown>,
   stream: FrameStream,

@@ -59,8 +59,8 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
 } satisfies Partial<Record<ErrorCode, number>>;
 
 /**
- * An unknown outcome has a status of its own, because HTTP clients and proxies repeat a request after 503. A handler's failure or
- * rejection keeps its usual status, because the call has ended.
+ * An unknown outcome has a status of its own, because HTTP clients and proxies repeat a request after 503. A handler's
+ * failure or rejection keeps its usual status, because the call has ended.
  */
 export function statusOf({ code, outcome, retryable, scope }: ErrorReport): number {
   if (outcome === 'unknown' && code !== 'FunctionFailed' && code !== 'FunctionRejected') return 504;

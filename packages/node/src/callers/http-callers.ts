@@ -54,7 +54,10 @@ export class HttpCallers {
     return err(code === 'Unauthenticated' ? refusal(401, code, message) : refusal(503, 'Unavailable', message));
   }
 
-  /** Why a caller that was admitted to the tenant has lost its access, as far as this node knows, or null. Expiry does not count. */
+  /**
+   * Why a caller that was admitted to the tenant has lost its access, as far as this node knows, or null. Expiry does
+   * not count.
+   */
   lapseOf({ caller, isVerified, lapsed }: Identity, tenantId: number, ignoresSignOut = false): string | null {
     if (caller.isVisitor === true) return this.options.visitors.admits(tenantId) ? null : notPublicMessage;
     const revocation = this.options.revocationOf({ caller, isVerified });

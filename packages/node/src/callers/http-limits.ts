@@ -22,7 +22,10 @@ export const responseBytesMax = 67_108_864;
 /** A response up to this size is always sent. It fits the system's socket buffer. */
 export const smallResponseBytes = 16_384;
 
-/** Bytes set aside for the row of each command before it runs. They hold a plain success, or the reason why it was not run. */
+/**
+ * Bytes set aside for the row of each command before it runs. They hold a plain success, or the reason why it was not
+ * run.
+ */
 export const rowReserveBytes = 320;
 
 /** Commands whose rows fit a small response. */

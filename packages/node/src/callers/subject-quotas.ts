@@ -48,8 +48,8 @@ const tooBusy = (): Answer =>
   tooMany("this token's subject has too many running requests on this node; wait for some to end", busyRetryMs);
 
 /**
- * Refuses the HTTP requests of a subject that is over its limits. The replica that serves a call counts it too, but that
- * may be another node, and its refusal would only make the request wait.
+ * Refuses the HTTP requests of a subject that is over its limits. The replica that serves a call counts it too, but
+ * that may be another node, and its refusal would only make the request wait.
  */
 export class SubjectQuotas {
   private readonly options: SubjectQuotasOptions;

@@ -71,7 +71,10 @@ export interface ClientNetworkOptions {
   readonly descriptorsMax: number;
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
-  /** The primary of the latest view that this node knows. Undefined if that is this node, and it does not act as one yet. */
+  /**
+   * The primary of the latest view that this node knows. Undefined if that is this node, and it does not act as one
+   * yet.
+   */
   readonly primary: () => number | undefined;
   readonly allowsActions: () => boolean;
   readonly act: Act;
@@ -273,7 +276,8 @@ export class ClientNetwork implements Clients {
     if (this.countRefusal(reason, `${why} ${origin} ${host}`))
       this.options.logger.write('warn', 'refused a client connection', { why, origin, host });
     if (reason !== 'too-many' || origin === undefined) return refuseUpgrade(socket, status, why);
-    // A browser hides the response to a refused upgrade from its page. So accept the WebSocket, and send the reason over it.
+    // A browser hides the response to a refused upgrade from its page. So accept the WebSocket, and send the reason
+    // over it.
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => socket.destroy());
       limitUntilLogin(request.socket);
@@ -312,8 +316,9 @@ export class ClientNetwork implements Clients {
     const primary = this.options.primary() ?? null;
     const served = this.served.size + (forwardTo === undefined ? 1 : 0);
     const forwarded = this.tunnels.size + (forwardTo === undefined ? 0 : 1);
-    // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first connection.
-    // Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that cannot write.
+    // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first
+    // connection. Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that
+    // cannot write.
     const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
     // Only the node that a client is forwarded to knows whether it has logged in, so that node applies both limits to
     // it.
@@ -455,7 +460,10 @@ export class ClientNetwork implements Clients {
     for (const frame of frames) this.schedule(link, frame);
   }
 
-  /** Reserves capacity for a connection that has logged in. Returns why there is none, or null. A visitor takes no slot of `connectionsMax`. */
+  /**
+   * Reserves capacity for a connection that has logged in. Returns why there is none, or null. A visitor takes no slot
+   * of `connectionsMax`.
+   */
   private takeCapacity({ raw, socket, source }: ClientLink, { credentials }: Login): string | null {
     const { visitors, budget } = this.options;
     if (this.served.has(raw)) return null;

@@ -45,7 +45,8 @@ export function securityErrors(config: NodeConfig): readonly ConfigProblem[] {
   if (authModeOf(config) === null && (config.authMode ?? config.authAudience) !== undefined) {
     fail('authKeys', 'is missing, so no token could be verified', 'Set it, or `authJwksUrl`.');
   }
-  // `domains` needs tokens because its ports are public, and TLS because the members send each other the certificate's key.
+  // `domains` needs tokens because its ports are public, and TLS because the members send each other the certificate's
+  // key.
   if (config.domains !== undefined && (tlsModeOf(config) === null || authModeOf(config) !== 'require')) {
     fail('domains', 'needs TLS and required tokens', 'Set `tlsCert` and `authKeys`, as `kimberlite init` does.');
   }
@@ -87,6 +88,9 @@ export function exposures(config: NodeConfig): ReadonlyMap<string, ConfigProblem
   return warnings;
 }
 
-/** Whether to withhold data from this remote caller. An admin port that was opened for probes and metrics must not give away data that the client port keeps local. */
+/**
+ * Whether to withhold data from this remote caller. An admin port that was opened for probes and metrics must not give
+ * away data that the client port keeps local.
+ */
 export const keepsDataFrom = (config: NodeConfig, remoteAddress = ''): boolean =>
   authModeOf(config) !== 'require' && isLoopback(config.client.host) && !isLoopback(remoteAddress);

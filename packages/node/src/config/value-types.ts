@@ -204,7 +204,10 @@ export const name = parsedText<string>(
   (value, refuse) => value || refuse('is empty', 'Give it a value, or remove it.'),
 );
 
-/** Matches the claims that must not decide what a token grants. Supabase, Auth0 and Clerk let users write these parts of their own profile. */
+/**
+ * Matches the claims that must not decide what a token grants. Supabase, Auth0 and Clerk let users write these parts of
+ * their own profile.
+ */
 const userEditable = /(^|[./])(user|unsafe)_metadata(\.|$)/;
 
 export const claimName = parsedText<string>((value, refuse) => {

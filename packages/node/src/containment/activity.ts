@@ -1,5 +1,5 @@
-// The main thread publishes what it is running in shared memory, which the watchdog's thread samples. That takes no system call,
-// unless the watchdog has to be woken.
+// The main thread publishes what it is running in shared memory, which the watchdog's thread samples. That takes no
+// system call, unless the watchdog has to be woken.
 
 /** The index of each word of {@link activity}. */
 export const words = {
@@ -25,7 +25,10 @@ export const words = {
   entry: 9,
 } as const;
 
-/** The node's own code, a call that the node has made into the application, or a callback that the application has left behind. */
+/**
+ * The node's own code, a call that the node has made into the application, or a callback that the application has left
+ * behind.
+ */
 export const kinds = { node: 0, call: 1, late: 2 } as const;
 
 /** How the main thread has the watchdog terminate it. */

@@ -1,7 +1,7 @@
 import { currentTask } from './application-code.ts';
 
-// V8 cannot interrupt a built-in function, and ends the process if one needs too large an array. These traps turn the usual ways
-// to ask for such an array into errors.
+// V8 cannot interrupt a built-in function, and ends the process if one needs too large an array. These traps turn the
+// usual ways to ask for such an array into errors.
 
 /** V8 stores a longer new array as a dictionary, which takes many seconds and gigabytes to fill. */
 export const elementsMax = 2 ** 25;

@@ -2,8 +2,8 @@ import { executionAsyncResource } from 'node:async_hooks';
 import { activity, publishActivity, publishOwner, words, kinds } from './activity.ts';
 import type { Lifetime } from './lifetime.ts';
 
-// Tracks whose code is running. The node names the owner when it calls the application. Each promise, timer, socket or other
-// asynchronous resource then inherits the owner of the code that created it, so late callbacks have one too.
+// Tracks whose code is running. The node names the owner when it calls the application. Each promise, timer, socket or
+// other asynchronous resource then inherits the owner of the code that created it, so late callbacks have one too.
 
 let lastId = 0;
 

@@ -35,7 +35,10 @@ export const isContained = (): boolean => isInstalled;
 
 const waitingForTermination: (() => void)[] = [];
 
-/** Resolves after the next termination, which may have discarded the microtasks of whatever had just called the application. */
+/**
+ * Resolves after the next termination, which may have discarded the microtasks of whatever had just called the
+ * application.
+ */
 export const nextTermination = (): Promise<void> => new Promise((resolve) => waitingForTermination.push(resolve));
 
 /**
@@ -61,15 +64,16 @@ function catchErrors({ report, end }: ContainOptions): void {
   };
   process.on('uncaughtException', (error) => handle(currentTask()?.owner, error));
   process.on('unhandledRejection', (error, promise) => {
-    // A promise that was created on a full stack has no owner, because the async hook could not run. Ignore it: the promises of its callers have owners, and report the overflow.
+    // A promise that was created on a full stack has no owner, because the async hook could not run. Ignore it: the
+    // promises of its callers have owners, and report the overflow.
     if (!(taskKey in promise) && describeThrown(error).message === stackOverflow) return;
     handle((promise as Resource)[taskKey]?.owner, error);
   });
 }
 
 /**
- * Keeps an application's errors, exits and late callbacks from ending or hanging this process. It changes the process for good, so
- * only the process's main task may call it, before it loads the application's module.
+ * Keeps an application's errors, exits and late callbacks from ending or hanging this process. It changes the process
+ * for good, so only the process's main task may call it, before it loads the application's module.
  */
 export function containApplication(options: ContainOptions): void {
   if (isInstalled) return;
@@ -99,7 +103,10 @@ export function containApplication(options: ContainOptions): void {
   }).enable();
 }
 
-/** {@link containApplication} for callers that need only the errors. `end` receives the node's own, and must end the process. */
+/**
+ * {@link containApplication} for callers that need only the errors. `end` receives the node's own, and must end the
+ * process.
+ */
 export function catchApplicationErrors(report: (error: unknown) => void, end: (error: unknown) => void): void {
   containApplication({ report: (_, thrown) => report(thrown), end, warn: (message) => process.emitWarning(message) });
 }

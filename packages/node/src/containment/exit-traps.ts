@@ -43,7 +43,10 @@ const refuseApplication = (message: string): Error | null => (currentTask() === 
 
 let isInstalled = false;
 
-/** Makes the application's attempts to end this process throw. Call it before the application can keep an original function. */
+/**
+ * Makes the application's attempts to end this process throw. Call it before the application can keep an original
+ * function.
+ */
 export function installExitTraps(): void {
   isInstalled = true;
   trapExits(Reflect.set, refuseApplication);

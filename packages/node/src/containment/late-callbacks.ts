@@ -5,12 +5,18 @@ import type { LateBudget } from './late-budget.ts';
 import { threadCpuMs } from './thread-time.ts';
 import { sampleMs, type Watchdog } from './watchdog.ts';
 
-// A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica. The limits
-// count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
+// A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica.
+// The limits count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
 
-/** One task's callbacks count as endless if they run for this long in one iteration of the event loop. A file's top level has as long. */
+/**
+ * One task's callbacks count as endless if they run for this long in one iteration of the event loop. A file's top
+ * level has as long.
+ */
 export const endlessMsDefault = 5_000;
-/** The limit of an owner that has had a termination, and of a callback that fills the memory. A primary that is silent for 200 ms is replaced. */
+/**
+ * The limit of an owner that has had a termination, and of a callback that fills the memory. A primary that is silent
+ * for 200 ms is replaced.
+ */
 const suspectMsMax = 100;
 /** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */
 const growthBytesMax = 256 * 1_048_576;
@@ -36,7 +42,9 @@ const terminations = new WeakSet<object>();
 /** Whether the error reports a terminated callback. Unlike `instanceof`, it runs no code of a thrown value. */
 export const isTermination = (error: unknown): boolean => terminations.has(error as object);
 
-/** What one task has used in this iteration of the event loop. Many short timers are no fault; the budget delays them. */
+/**
+ * What one task has used in this iteration of the event loop. Many short timers are no fault; the budget delays them.
+ */
 interface Usage {
   runningMs: number;
   loadingMs: number;
@@ -47,7 +55,10 @@ interface Usage {
   readonly rssBytesMax: number;
 }
 
-/** Starts a task's usage at its first interrupt. That follows the watchdog's second sample, so the task has already run for one interval. */
+/**
+ * Starts a task's usage at its first interrupt. That follows the watchdog's second sample, so the task has already run
+ * for one interval.
+ */
 const newUsage = (): Usage => ({
   runningMs: sampleMs,
   loadingMs: 0,
@@ -136,12 +147,16 @@ export class LateCallbacks {
     // V8 discards the pending microtasks, so the load's promise has to be rejected later.
     const { failLoad } = task.owner;
     if (failLoad !== null) runAs(null, () => setImmediate(failLoad, error));
-    // As after an uncaught error, this emits `uncaughtException` and resets Node's stack of async ids. Node aborts without that.
+    // As after an uncaught error, this emits `uncaughtException` and resets Node's stack of async ids. Node aborts
+    // without that.
     Reflect.get(process, '_fatalException').call(process, error);
   }
 }
 
-/** Whether enough stack is left to terminate a callback. If the termination overflowed the stack halfway, the callback would go on without its owner. */
+/**
+ * Whether enough stack is left to terminate a callback. If the termination overflowed the stack halfway, the callback
+ * would go on without its owner.
+ */
 function hasStackLeft(): boolean {
   try {
     Reflect.apply(() => {}, undefined, stackProbe);

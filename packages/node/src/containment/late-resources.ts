@@ -3,8 +3,8 @@ import { type Owner, type Resource, runAs, type Task, taskKey } from './applicat
 import { type LateBudget, waitingMax } from './late-budget.ts';
 import { isShared, trackResource } from './stoppable-resources.ts';
 
-// Wraps the callbacks that the application schedules, so that they can be delayed and cancelled. The fields are those of Node's
-// `Timeout`, `Immediate` and `TickObject`, which covers every way to create one.
+// Wraps the callbacks that the application schedules, so that they can be delayed and cancelled. The fields are those
+// of Node's `Timeout`, `Immediate` and `TickObject`, which covers every way to create one.
 
 type Callback = (this: unknown, ...args: unknown[]) => void;
 
@@ -23,7 +23,10 @@ export interface LateResourceOptions {
 
 const runInTick = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
 
-/** What to do in the next tick for all the timers that were postponed or dropped in this one. A flood of them must stay cheap. */
+/**
+ * What to do in the next tick for all the timers that were postponed or dropped in this one. A flood of them must stay
+ * cheap.
+ */
 let afterTimers: { readonly restores: (() => void)[]; readonly dropped: Map<Owner, number> } | null = null;
 
 function finishTimers({ report }: LateResourceOptions): void {
@@ -54,7 +57,8 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
   const task: Task = { owner: parent.owner, isTimer: true, terminations: 0, lifetime: parent.lifetime };
   const { _onTimeout: callback } = timer;
   const { terminations } = parent;
-  // Also stop a timer if the callback that set it has since been terminated. One that sets its next timer and then loops would otherwise repeat forever.
+  // Also stop a timer if the callback that set it has since been terminated. One that sets its next timer and then
+  // loops would otherwise repeat forever.
   const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations !== terminations);
   let isWaiting = false;
   timer[taskKey] = task;
@@ -66,7 +70,8 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();
-    // `restore` puts the timer's callback back while it waits. Node 24 removes it once the timer has fired, and a later `clearTimeout` could then not be detected.
+    // `restore` puts the timer's callback back while it waits. Node 24 removes it once the timer has fired, and a later
+    // `clearTimeout` could then not be detected.
     isWaiting = postpone(options, task, run, restore);
   };
   const restore = (): void => {

@@ -11,8 +11,8 @@ const sweepSizeMin = 64;
 /** What one load of a module has started in the node's process, so that the node can stop it. */
 export class Lifetime {
   /**
-   * Set for a module that is loaded from files. Its packages load only once, and may share a timer or connection between
-   * loads, so it owns only what its own files start directly.
+   * Set for a module that is loaded from files. Its packages load only once, and may share a timer or connection
+   * between loads, so it owns only what its own files start directly.
    */
   readonly isOfFiles: boolean;
   /** Whether it stops once another release replaces it. Otherwise it is abandoned, and runs until the process ends. */

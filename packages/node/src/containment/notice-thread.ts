@@ -2,7 +2,9 @@ import type { LookupAddress } from 'node:dns';
 import type { LookupFunction, Socket } from 'node:net';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 
-/** What the watchdog reports to the peers, as one line of JSON. A function is named by its line in the file of crashes. */
+/**
+ * What the watchdog reports to the peers, as one line of JSON. A function is named by its line in the file of crashes.
+ */
 export interface CrashNotice {
   /** The function whose run may come to endanger the sender, or null once that run has ended. */
   readonly running?: string | null | undefined;
@@ -39,8 +41,8 @@ export interface NoticeLinks {
 }
 
 /**
- * The watchdog's connections to the peers. They are opened ahead, because a process can die faster than a handshake ends. Like
- * `watchdogThread`, this runs from its source text.
+ * The watchdog's connections to the peers. They are opened ahead, because a process can die faster than a handshake
+ * ends. Like `watchdogThread`, this runs from its source text.
  */
 export function noticeLinks(
   hasName: (names: string | undefined, name: string) => boolean,

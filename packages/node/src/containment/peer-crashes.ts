@@ -10,8 +10,9 @@ import type { CrashNotice } from './notice-thread.ts';
 const peerCrashFile = 'crashed-peers';
 
 /**
- * How long a peer's run holds its function, because a peer that hangs or loses power closes no connection. A run that is still not blamed
- * by then is only blocked, so its function runs again. The function of a blamed run is refused, which `status` shows and a reload ends.
+ * How long a peer's run holds its function, because a peer that hangs or loses power closes no connection. A run that
+ * is still not blamed by then is only blocked, so its function runs again. The function of a blamed run is refused,
+ * which `status` shows and a reload ends.
  */
 const holdMsMax = { unblamed: 3_000, blamed: 30_000 } as const;
 

@@ -3,8 +3,8 @@ import { currentTask, type Owner, runAs, type Task } from './application-code.ts
 import { applicationSandbox } from './application-sandbox.ts';
 import { isTermination, limitOf } from './late-callbacks.ts';
 
-// Node calls the listeners of `process` from the node's own callbacks. So each one that the application adds runs in a sandbox, and
-// the application can remove only its own.
+// Node calls the listeners of `process` from the node's own callbacks. So each one that the application adds runs in a
+// sandbox, and the application can remove only its own.
 
 type Listener = (...args: unknown[]) => unknown;
 /** As in Node's `once`, `listener` lets `listeners` show the original. */
@@ -62,7 +62,8 @@ function containAdding(report: Report, endlessMs: number): void {
         call(task, event, () => Reflect.apply(listener, process, args));
       };
       wrappers.add(Object.assign(wrapper, { listener }));
-      // Add the listener as the node's own code. The first listener of a signal creates a handle that the node's listeners share, so the application must not own it.
+      // Add the listener as the node's own code. The first listener of a signal creates a handle that the node's
+      // listeners share, so the application must not own it.
       runAs(null, () => emitter[adder](event as string, wrapper));
       // The listener may belong to a package that would not add it again.
       if (task.lifetime?.isOfFiles) return process;
@@ -100,7 +101,8 @@ export function containProcessListeners(report: Report, endlessMs: number): void
     if (!stopEvents.includes(event)) return original(event, ...args);
     return applicationListeners(event).map((listener) => listener(...args)).length > 0;
   });
-  // Ignore this method. Its callback would receive the node's own errors too, in place of the listener that ends the process.
+  // Ignore this method. Its callback would receive the node's own errors too, in place of the listener that ends the
+  // process.
   intercept('setUncaughtExceptionCaptureCallback', () => {});
   syncBuiltinESMExports();
 }

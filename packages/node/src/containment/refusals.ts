@@ -8,8 +8,9 @@ import { PeerCrashes, readLines } from './peer-crashes.ts';
 import { placeOf } from './places.ts';
 import { watchdog } from './watchdog.ts';
 
-// The watchdog appends a line to this file while a function is stuck inside V8 or has taken much memory, and removes the line when
-// the process has survived it. So a line that a starting node finds names a function in which the process has died.
+// The watchdog appends a line to this file while a function is stuck inside V8 or has taken much memory, and removes
+// the line when the process has survived it. So a line that a starting node finds names a function in which the process
+// has died.
 
 export const crashFile = 'crashed-functions';
 

@@ -48,9 +48,9 @@ Error.prepareStackTrace = (_error, frames) => frames;
 let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
 
 /**
- * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a log may start
- * its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource must outlive the release.
- * So must that of a package which the next load will use too.
+ * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a
+ * log may start its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource
+ * must outlive the release. So must that of a package which the next load will use too.
  * @param hook The function that the async hook has called.
  */
 export function isShared(type: string, hook: Hook, { isOfFiles }: Lifetime): boolean {
@@ -99,7 +99,8 @@ function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetim
   const isActive = (): boolean => isOpen() && !holder()._isStdio;
   const close = (): void => {
     if (!isActive()) return;
-    // Silence a socket that was opened after the release had stopped. Otherwise a client that reconnects on every close would loop forever.
+    // Silence a socket that was opened after the release had stopped. Otherwise a client that reconnects on every close
+    // would loop forever.
     if (isLate) holder().emit = () => false;
     try {
       Reflect.get(holder(), method).apply(holder(), args);

@@ -4,7 +4,10 @@ const msOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 10
 
 const line = Buffer.alloc(64);
 
-/** Reads this thread's scheduler statistics without `readFileSync`. That would call `fstat`, whose result overwrites that of any `stat` which the watchdog has just interrupted. */
+/**
+ * Reads this thread's scheduler statistics without `readFileSync`. That would call `fstat`, whose result overwrites
+ * that of any `stat` which the watchdog has just interrupted.
+ */
 function readSchedstat(): string {
   const file = openSync('/proc/thread-self/schedstat', 'r');
   try {

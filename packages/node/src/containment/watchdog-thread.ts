@@ -33,10 +33,16 @@ export type WatchdogOrder =
   | { readonly pauseMs: number }
   | { readonly survived: number };
 
-/** What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has ended. */
+/**
+ * What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has
+ * ended.
+ */
 export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean } | { readonly ended: number };
 
-/** The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this file. */
+/**
+ * The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this
+ * file.
+ */
 export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boolean) => void) => NoticeLinks): void {
   const fs = process.getBuiltinModule('node:fs/promises');
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
@@ -44,7 +50,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     workerData as WatchdogData;
   /** A run that has computed for this long beyond its limit is inside V8, which would otherwise have terminated it. */
   const overrunMs = 200;
-  /** A run that lasts `afterMs` may cause a failover, so the peers are told about it at a smaller growth of memory than usual. */
+  /**
+   * A run that lasts `afterMs` may cause a failover, so the peers are told about it at a smaller growth of memory than
+   * usual.
+   */
   const early = { afterMs: 100, growthBytes: growthBytesMax / 4 };
   /** The thread sleeps after this many samples without the application's code. */
   const idleSamplesMax = 100;
@@ -67,7 +76,8 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   function judgeDanger(): void {
     const grownBytes = process.memoryUsage.rss() - run.rssBytes;
     if (grownBytes > growthBytesMax) return name(true);
-    // Do not replace a run that is already blamed. This one may only be slow because V8 is collecting the other's garbage.
+    // Do not replace a run that is already blamed. This one may only be slow because V8 is collecting the other's
+    // garbage.
     if (named?.isBlamed === true) return;
     const { user, system } = process.cpuUsage(run.cpu);
     const [tookMs, limitMs] = [run.samples * sampleMs, read(words.limitMs)];
@@ -89,7 +99,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     void publish({ running: null });
   }
 
-  /** This thread must never block on the disk, because it alone ends an endless handler. A notice replaces any that still waits. */
+  /**
+   * This thread must never block on the disk, because it alone ends an endless handler. A notice replaces any that
+   * still waits.
+   */
   async function publish(latest: CrashNotice): Promise<void> {
     const isPublishing = unpublished !== null;
     unpublished = latest;
@@ -130,13 +143,17 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       if (isRunning) judgeDanger();
       return;
     }
-    // What a run has kept can end V8 in its next collection, so the blame lasts until the main thread has checked the heap.
+    // What a run has kept can end V8 in its next collection, so the blame lasts until the main thread has checked the
+    // heap.
     if (named?.isBlamed === false) clearName();
     else if (named?.serial === run.serial) parentPort?.postMessage({ ended: run.serial });
     run = { serial, samples: 0, cpu: process.cpuUsage(), rssBytes: isRunning ? process.memoryUsage.rss() : Infinity };
   }
 
-  /** Sends one inspector command to the main thread. It disconnects afterwards, because Node would wait for an open session at its exit. */
+  /**
+   * Sends one inspector command to the main thread. It disconnects afterwards, because Node would wait for an open
+   * session at its exit.
+   */
   function send(method: string, params?: object): void {
     const session = new (process.getBuiltinModule('node:inspector').Session)();
     session.connectToMainThread();
@@ -163,7 +180,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     }
   }
 
-  /** Terminates the running entry if it is overdue, and otherwise returns the time that it has left. See watched-entry.ts. */
+  /**
+   * Terminates the running entry if it is overdue, and otherwise returns the time that it has left. See
+   * watched-entry.ts.
+   */
   function enforceDeadline(): number {
     const id = read(words.entry);
     if (id <= entryStates.none) return Infinity;

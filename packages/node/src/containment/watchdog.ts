@@ -12,15 +12,19 @@ export const sampleMs = 10;
 
 /** How long the main thread waits for the watchdog to take up a termination. */
 const answerMsMax = 1_000;
-/** The allocations that end V8 at once need more than this before they fail, and a node keeps more than this share of its heap free. */
+/**
+ * The allocations that end V8 at once need more than this before they fail, and a node keeps more than this share of
+ * its heap free.
+ */
 const dangerousGrowth = { bytes: 96 * 1_048_576, heapShare: 0.25 } as const;
 /** With this share of the heap in use, only a collection shows whether the process can go on. */
 const doubtfulHeapShare = 0.9;
 const interruptKey = 'kimberlite.interrupt';
 
 /**
- * A thread that watches the application's code. It ends overdue handlers and late callbacks through Node's inspector, which opens no port,
- * and it names a function on disk and to the peers while V8 may be about to die in it. Under TLS it also sends pause notices.
+ * A thread that watches the application's code. It ends overdue handlers and late callbacks through Node's inspector,
+ * which opens no port, and it names a function on disk and to the peers while V8 may be about to die in it. Under TLS
+ * it also sends pause notices.
  */
 export class Watchdog {
   /** Called on top of a late callback that has been running for a while. */
@@ -65,15 +69,16 @@ export class Watchdog {
   };
 
   /**
-   * Has the interrupted callback terminated as soon as the interrupt returns, without its `catch` and `finally` blocks. The watchdog
-   * sends the request, because one from this thread could end the interrupt instead.
+   * Has the interrupted callback terminated as soon as the interrupt returns, without its `catch` and `finally` blocks.
+   * The watchdog sends the request, because one from this thread could end the interrupt instead.
    * @returns False if the watchdog does not answer.
    */
   terminate(): boolean {
     const untilMs = performance.now() + answerMsMax;
     Atomics.store(activity, words.termination, steps.asked);
     Atomics.notify(activity, words.termination);
-    // Spin instead of calling `Atomics.wait`: the interrupted callback may itself be inside that call, which cannot be nested.
+    // Spin instead of calling `Atomics.wait`: the interrupted callback may itself be inside that call, which cannot be
+    // nested.
     while (Atomics.load(activity, words.termination) !== steps.none) {
       if (performance.now() < untilMs) continue;
       if (Atomics.compareExchange(activity, words.termination, steps.asked, steps.none) === steps.asked) return false;

@@ -4,13 +4,15 @@ import { tapOutput } from '../logging/handler-output.ts';
 import { activity, entryDeadlineMs, entryStates, words } from './activity.ts';
 import { runAs } from './application-code.ts';
 
-// The timeout of `vm` starts and joins a thread for each entry into the application's code. Here the watchdog keeps the time instead,
-// and terminates an overdue entry through the inspector. Two rules keep that termination from the node's own code:
+// The timeout of `vm` starts and joins a thread for each entry into the application's code. Here the watchdog keeps the
+// time instead, and terminates an overdue entry through the inspector. Two rules keep that termination from the node's
+// own code:
 //
-// - The entry runs inside `Runtime.evaluate` of a session on this thread. V8 unwinds the stack as far as that call, and cancels the
-//   termination there (see `V8InspectorImpl::EvaluateScope`).
-// - The entry and the watchdog compete for one shared word. If the entry releases it first, the watchdog sends nothing. If the watchdog
-//   claims it first, the entry stays inside the evaluation until the termination arrives, even if its work has ended.
+// - The entry runs inside `Runtime.evaluate` of a session on this thread. V8 unwinds the stack as far as that call, and
+//   cancels the termination there (see `V8InspectorImpl::EvaluateScope`).
+// - The entry and the watchdog compete for one shared word. If the entry releases it first, the watchdog sends nothing.
+//   If the watchdog claims it first, the entry stays inside the evaluation until the termination arrives, even if its
+//   work has ended.
 
 const entryKey = 'kimberlite.entry';
 const evaluation = { expression: `this['${entryKey}']()`, allowUnsafeEvalBlockedByCSP: false };
@@ -24,7 +26,10 @@ const arrival = { waits: 20, eachMs: 1 } as const;
 // Capture these functions now, because the application can replace globals.
 const { compareExchange, load, store, wait } = Atomics;
 const nowMs = performance.now.bind(performance);
-/** Converts `nowMs` to the clock that all threads share. A stall between the two readings makes deadlines late, so the least one counts. */
+/**
+ * Converts `nowMs` to the clock that all threads share. A stall between the two readings makes deadlines late, so the
+ * least one counts.
+ */
 const clockOffsetMs = Math.min(...[1, 2, 3].map(() => -nowMs() + Number(process.hrtime.bigint()) / 1e6));
 
 interface Entry {
@@ -42,7 +47,9 @@ let hasPrinted = false;
 /** After a termination that did not reach the evaluation, V8 refuses further ones until the stack has been empty. */
 let hasLostTermination = false;
 
-/** Returns only if the watchdog could not send the termination, or if a `vm` timeout inside the work has cancelled it. */
+/**
+ * Returns only if the watchdog could not send the termination, or if a `vm` timeout inside the work has cancelled it.
+ */
 function awaitTermination(): void {
   while (load(activity, words.entry) === entryStates.claimed)
     wait(activity, words.entry, entryStates.claimed, arrival.eachMs);
@@ -67,7 +74,9 @@ function runCurrent(): void {
   if (compareExchange(activity, words.entry, id, entryStates.none) !== id) awaitTermination();
 }
 
-/** While a session is connected, V8 keeps the arguments of the last thousand calls of `console`, however large they are. */
+/**
+ * While a session is connected, V8 keeps the arguments of the last thousand calls of `console`, however large they are.
+ */
 function discardPrinted(): void {
   hasPrinted = current !== null;
   if (hasPrinted || inspector?.url() !== undefined) return;
@@ -99,8 +108,9 @@ function usableSession(): Session | null {
 }
 
 /**
- * Runs `work` under the watchdog's timeout, or returns `unavailable` without running it. Call it inside `runWatched`, which wakes the
- * watchdog, and never inside another timeout, which could end the evaluation before the watchdog's termination has arrived.
+ * Runs `work` under the watchdog's timeout, or returns `unavailable` without running it. Call it inside `runWatched`,
+ * which wakes the watchdog, and never inside another timeout, which could end the evaluation before the watchdog's
+ * termination has arrived.
  */
 export function enterWatched(work: () => void, timeoutMs: number): 'done' | 'terminated' | 'unavailable' {
   const usable = usableSession();

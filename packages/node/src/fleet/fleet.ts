@@ -53,7 +53,9 @@ export class Fleet {
     return problem && { ...problem, outcome: 'not-applied' };
   }
 
-  /** The moves in which this cluster has stopped serving the tenant, and has not learnt whether the target serves it. */
+  /**
+   * The moves in which this cluster has stopped serving the tenant, and has not learnt whether the target serves it.
+   */
   *releases(): Generator<Release> {
     for (const at = this.options.state()?.moves.ascend(); at?.key !== undefined; at.next()) {
       const { phase, tenantId, move, copy, digest, position, timestamp } = at.value;
@@ -87,7 +89,9 @@ export class Fleet {
     };
   }
 
-  /** The signed proof that a forwarded request comes from this cluster. It has no relay key, so it cannot open a relay. */
+  /**
+   * The signed proof that a forwarded request comes from this cluster. It has no relay key, so it cannot open a relay.
+   */
   get proof(): string {
     if (Math.abs(Date.now() - this.own.createdMs) > proofMs.used)
       this.own = { proof: this.sign({}), createdMs: Date.now() };
@@ -108,7 +112,8 @@ export class Fleet {
   /** Whether a cluster may still be running actions that it began while the tenant was its own. */
   mayActFor(cluster: string, tenantId: number): boolean {
     const record = this.recordOf(tenantId);
-    // The tenant has not arrived, so it still belongs to that cluster. Admit the call, which gets `TenantMoved` unless the activation commits first.
+    // The tenant has not arrived, so it still belongs to that cluster. Admit the call, which gets `TenantMoved` unless
+    // the activation commits first.
     if (record?.cluster === cluster && (record.phase === 'arriving' || record.phase === 'discarded')) return true;
     const arrival = record?.phase === 'arrived' ? record : record?.arrival;
     const sinceMs = Date.now() - (arrival?.timestamp ?? 0) / 1000;
@@ -130,7 +135,8 @@ export class Fleet {
     const endpoints = signer === null ? undefined : this.endpointsOf(cluster);
     if (signer === null || endpoints === undefined) return false;
     if (hasName(signer.subjectAltName, clusterUri(cluster))) return true;
-    // With `tlsPeerName`, certificates do not name their cluster. Require one that is valid for an endpoint of that cluster instead.
+    // With `tlsPeerName`, certificates do not name their cluster. Require one that is valid for an endpoint of that
+    // cluster instead.
     return config.tlsPeerName !== undefined && endpoints.some((endpoint) => coversUrl(signer, endpoint));
   }
 

@@ -29,7 +29,10 @@ export type Forwarded = z.output<typeof schema>;
 export const formatForwarded = (forwarded: Forwarded): string =>
   Buffer.from(JSON.stringify(forwarded)).toString('base64url');
 
-/** Null unless the request was forwarded. Only a proven node can name the caller's address, its URL and the site's origin. */
+/**
+ * Null unless the request was forwarded. Only a proven node can name the caller's address, its URL and the site's
+ * origin.
+ */
 export function forwardedOf(request: HttpRequest, fleet: Fleet): Forwarded | null {
   const text = request.headers[forwardedHeader];
   if (typeof text !== 'string') return null;

@@ -3,12 +3,13 @@ import { isHex128 } from '@kimberlite/base';
 import { z } from 'zod';
 import { type Certificates, isTrusted } from '../security/certificates.ts';
 
-// How a node shows another cluster whose node it is. The client port asks for no certificates and may be behind a proxy, so the
-// node signs its claims with the key of its peer certificate, and sends them in a header.
+// How a node shows another cluster whose node it is. The client port asks for no certificates and may be behind a
+// proxy, so the node signs its claims with the key of its peer certificate, and sends them in a header.
 //
-// The target of a move accepts the proof if a record in `$moves` names that cluster, and the certificate comes from a trusted CA and
-// identifies that cluster. It then trusts the old node to identify visitors. It also trusts it to identify the callers of the moved
-// tenant's actions, until about five minutes after the module's longest timeout has passed.
+// The target of a move accepts the proof if a record in `$moves` names that cluster, and the certificate comes from a
+// trusted CA and identifies that cluster. It then trusts the old node to identify visitors. It also trusts it to
+// identify the callers of the moved tenant's actions, until about five minutes after the module's longest timeout has
+// passed.
 
 /** The fields with which a source has released a tenant, and with which the target activates its copy. */
 const releaseSchema = z.object({

@@ -2,11 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { type Caller, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
 import { z } from 'zod';
 
-// A relay is an SDK client inside a node that calls functions for many callers. In place of a token, its calls may carry the caller
-// itself as JSON. Before protocol version 5 it reaches the node's own cluster, by a local socket that a forwarding node proves to its
-// peer. It also finishes an action whose tenant has just moved: it follows with its node's proof, and is trusted for that tenant.
+// A relay is an SDK client inside a node that calls functions for many callers. In place of a token, its calls may
+// carry the caller itself as JSON. Before protocol version 5 it reaches the node's own cluster, by a local socket that
+// a forwarding node proves to its peer. It also finishes an action whose tenant has just moved: it follows with its
+// node's proof, and is trusted for that tenant.
 
-/** The secret prefix of the tokens in which this node's relay names a caller. A user does not know it, so a token that the relay only passes on can never name one. */
+/**
+ * The secret prefix of the tokens in which this node's relay names a caller. A user does not know it, so a token that
+ * the relay only passes on can never name one.
+ */
 export const ownRelayKey = randomBytes(16).toString('hex');
 
 /** The rights of a relay's own connection, which allow only asking for the kinds of the functions. */
@@ -20,7 +24,10 @@ export const relayCaller: Caller = {
   ...withoutToken,
 };
 
-/** The `token` of a relay's call for this caller. A run's caller must name the run's tenant, because another cluster accepts no other. */
+/**
+ * The `token` of a relay's call for this caller. A run's caller must name the run's tenant, because another cluster
+ * accepts no other.
+ */
 export function vouchFor(caller: Caller, tenantId: number): string {
   const coversAllTenants = caller.internalRole !== undefined && caller.tenantId === 'all';
   const named = coversAllTenants ? { ...caller, tenantId, coversAllTenants } : caller;
@@ -55,7 +62,10 @@ const foreignSchema = z.union([
   }),
 ]);
 
-/** The caller that another cluster's relay names, or null. It can name only a visitor, or the caller of a run that `mayActFor` allows. */
+/**
+ * The caller that another cluster's relay names, or null. It can name only a visitor, or the caller of a run that
+ * `mayActFor` allows.
+ */
 export function foreignCaller(json: string, mayActFor: (tenantId: number) => boolean): Caller | null {
   try {
     const named = foreignSchema.parse(JSON.parse(json));

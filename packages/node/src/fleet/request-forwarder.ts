@@ -91,12 +91,14 @@ export class RequestForwarder {
   async forward(given: MovedRequest): Promise<Answer | null> {
     const { request, response, moved } = given;
     const { fleet } = this.options;
-    // Without endpoints there is nowhere to forward to. The node's client gives such an error to a call that was overtaken during an aborted move.
+    // Without endpoints there is nowhere to forward to. The node's client gives such an error to a call that was
+    // overtaken during an aborted move.
     if (moved['endpoints'] === undefined) return errorAnswer(moved);
     nameEndpoints(response, moved);
     const hops = forwardedOf(request, fleet)?.hops ?? 0;
     const phase = fleet.recordOf(Number(moved['tenantId']))?.phase;
-    // Refuse to forward in a loop. While a move switches over, each of the two clusters names the other as the tenant's home.
+    // Refuse to forward in a loop. While a move switches over, each of the two clusters names the other as the tenant's
+    // home.
     if (hops >= hopsMax || (hops > 0 && phase !== 'released' && phase !== 'moved'))
       return { ...errorAnswer({ ...moved, retryable: true }), headers: { [forwardedHeader]: 'refused' } };
     const crowded = this.admit(moved, given.signal);

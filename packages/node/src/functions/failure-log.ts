@@ -4,7 +4,9 @@ import type { LateFault } from '../containment/contain-application.ts';
 import { applicationPlaces, placeOf, placesOf } from '../containment/places.ts';
 import type { HandlerOutput } from '../logging/handler-output.ts';
 
-/** Each function may log this many failures in this time, so that a hot one neither fills the disk nor hides the others. */
+/**
+ * Each function may log this many failures in this time, so that a hot one neither fills the disk nor hides the others.
+ */
 const linesMax = 5;
 const windowMs = 10_000;
 
@@ -13,7 +15,10 @@ interface Window {
   failures: number;
 }
 
-/** Logs the failures of an application's code. Its own text stays out of `msg` and `stack`, of which `sysdump` copies parts. */
+/**
+ * Logs the failures of an application's code. Its own text stays out of `msg` and `stack`, of which `sysdump` copies
+ * parts.
+ */
 export class FailureLog {
   /** The current window of each function. A function's late errors have a separate one. */
   private readonly windows = new Map<string, Window>();
@@ -34,7 +39,10 @@ export class FailureLog {
     this.logger.write('warn', 'a function failed', { ...fields, ...admitted });
   }
 
-  /** Logs an error of a callback that a handler or a module has left behind. The error of a socket has no frame of its creator. */
+  /**
+   * Logs an error of a callback that a handler or a module has left behind. The error of a socket has no frame of its
+   * creator.
+   */
   late({ owner, message, stack }: LateFault, module: string): void {
     const admitted = this.admit(`late ${owner?.name ?? ''}`);
     this.keep(owner?.name, undefined, message, admitted === null ? undefined : stack);

@@ -52,7 +52,10 @@ export interface Reloaded {
   readonly files: readonly string[];
 }
 
-/** The part of the node that runs actions and routes. It must switch to a new module at the same moment as the mutations and queries that they call. */
+/**
+ * The part of the node that runs actions and routes. It must switch to a new module at the same moment as the mutations
+ * and queries that they call.
+ */
 interface Follower {
   /** Gets ready to use a module. A reload waits for this, and fails if it rejects. */
   readonly prepare: (source: FunctionSource) => Promise<void>;
@@ -168,7 +171,10 @@ export class NodeFunctions {
     return this.warning === null ? [] : [this.warning];
   }
 
-  /** Loads the module again: from its files, or for a deployed release from the same texts. Resolves with null if there is no module, and never rejects. */
+  /**
+   * Loads the module again: from its files, or for a deployed release from the same texts. Resolves with null if there
+   * is no module, and never rejects.
+   */
   reload(rereadSecrets?: () => SecretsChange | null): Promise<Reloaded | null> {
     return this.inTurn(async () => {
       const secrets = rereadSecrets?.();
@@ -180,7 +186,9 @@ export class NodeFunctions {
     });
   }
 
-  /** Loads a module for `adopt`, and starts its process. It stops any that was staged before. The current one serves on. */
+  /**
+   * Loads a module for `adopt`, and starts its process. It stops any that was staged before. The current one serves on.
+   */
   stage(load: (lifetime: Lifetime) => Promise<FunctionSource>): Promise<FunctionSource> {
     return this.inTurn(async () => {
       watchRandomSources();
@@ -190,7 +198,8 @@ export class NodeFunctions {
       try {
         const source = await this.announcing(() => load(lifetime));
         await this.follower?.prepare(source);
-        // Deploying the release in force again causes no switch. Still keep what this load has started, because it may have taken over the timers of the running copy.
+        // Deploying the release in force again causes no switch. Still keep what this load has started, because it may
+        // have taken over the timers of the running copy.
         const isInForce = 'path' in source && source.hash === this.module?.hash;
         if (isInForce && !editionHas(source.functions, 'stopped-releases')) lifetime.putInForce(false);
         return source;
@@ -223,7 +232,10 @@ export class NodeFunctions {
     return result;
   }
 
-  /** Sends pause notices to the peers while `load` runs, because the top level of a large package can outlast the failure timeout. */
+  /**
+   * Sends pause notices to the peers while `load` runs, because the top level of a large package can outlast the
+   * failure timeout.
+   */
   private announcing<T>(load: () => Promise<T>): Promise<T> {
     const announce = (): void => this.mayBlock?.(loadNotice.pauseMs);
     const timer = setInterval(announce, loadNotice.everyMs).unref();
@@ -236,14 +248,16 @@ export class NodeFunctions {
     const { functions = {} } = source;
     const lifetime = 'path' in source ? source.lifetime : undefined;
     this.use(functions, lifetime);
-    // Mutations and queries are synchronous, and running actions have their own process, so no run needs what stops here.
+    // Mutations and queries are synchronous, and running actions have their own process, so no run needs what stops
+    // here.
     this.module?.lifetime.end();
     lifetime?.putInForce(editionHas(functions, 'stopped-releases'));
     this.source = source;
     this.follower?.use(source);
     this.warning = null;
     if (!('path' in source)) return;
-    // A reload accepts all functions again. The first load must not, because the previous process may have died in this very module.
+    // A reload accepts all functions again. The first load must not, because the previous process may have died in this
+    // very module.
     if (!isFirst) this.refusals.clear();
     this.refusals[isFirst ? 'start' : 'watch'](source.hash, [...this.owners.values()]);
     this.refusals.announce();

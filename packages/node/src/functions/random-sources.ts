@@ -2,8 +2,9 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { noteRandomDraw } from '@kimberlite/functions/runtime';
 
-// The viewers of a live query must not share a run that has drawn a random value. These wrappers report each draw, and change no
-// result. They are permanent, because a library may keep the function that it finds when it loads, as lodash does.
+// The viewers of a live query must not share a run that has drawn a random value. These wrappers report each draw, and
+// change no result. They are permanent, because a library may keep the function that it finds when it loads, as lodash
+// does.
 
 /** The synchronous sources of randomness in `crypto`. A query's handler cannot wait for the asynchronous ones. */
 const cryptoSources = [

@@ -6,9 +6,15 @@
 
 import type { Logger } from '@kimberlite/host';
 
-/** Only a busy cluster gains from a warm-up. It begins once the replica has applied `commandsMin` commands between two checks. */
+/**
+ * Only a busy cluster gains from a warm-up. It begins once the replica has applied `commandsMin` commands between two
+ * checks.
+ */
 const busy = { checkMs: 1000, commandsMin: 100 } as const;
-/** The steps of a warm-up, which are enough to trigger V8's quick compilers. More would start its slow one, most of whose code would not fit the real application. */
+/**
+ * The steps of a warm-up, which are enough to trigger V8's quick compilers. More would start its slow one, most of
+ * whose code would not fit the real application.
+ */
 const steps = 120;
 /** The pause between two steps, each of which takes a few milliseconds. */
 const pauseMs = 10;

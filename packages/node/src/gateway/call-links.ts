@@ -10,8 +10,9 @@ import { clientSilentTicksMax, livenessTickMs, serverSocketOptions } from '../ne
 import type { Upgrade } from '../network/websocket-upgrade.ts';
 import type { CallServer } from './call-server.ts';
 
-// A link carries all of a node's deliveries to one other node. Each WebSocket message is a line of JSON and then a frame of the client
-// protocol: `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and `[id]` with the reply.
+// A link carries all of a node's deliveries to one other node. Each WebSocket message is a line of JSON and then a
+// frame of the client protocol: `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and
+// `[id]` with the reply.
 
 export interface Wire {
   readonly socket: WebSocket;

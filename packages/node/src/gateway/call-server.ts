@@ -103,7 +103,8 @@ export class CallServer {
   private login({ sender, message }: Delivery): Verdict | Promise<Verdict> {
     const { authenticator } = this.options;
     const { token, caller, address } = sender;
-    // Request 0 registers a session. That session belongs to the node, so the request counts against no sender's limits.
+    // Request 0 registers a session. That session belongs to the node, so the request counts against no sender's
+    // limits.
     if (message.type === 'request' && message.request.number === 0) return ok(undefined);
     if (caller !== undefined)
       return Date.now() < caller.expiresAtMs

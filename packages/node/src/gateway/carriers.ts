@@ -43,7 +43,9 @@ export type Finish<T> = (result: CallResult) => Awaitable<T>;
 /** Takes a call to a replica that serves it, through refusals and failovers. */
 export type Carrier = <T>(to: Addressed, call: Outgoing, finish: Finish<T>) => Promise<T>;
 
-/** The usual carrier. It needs no connection for each sender, but reaches only this cluster, from protocol version 5. */
+/**
+ * The usual carrier. It needs no connection for each sender, but reaches only this cluster, from protocol version 5.
+ */
 export function flightCarrier(flights: Flights): Carrier {
   return ({ sender, deadlineMs }, call, finish) =>
     new Promise((resolve) => {

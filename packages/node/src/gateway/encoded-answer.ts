@@ -25,6 +25,8 @@ export const decodeLazily: typeof decodeQueryAnswer = (body) => {
   return answer === null ? decodeQueryAnswer(body) : ok(ok(new EncodedAnswer(answer)));
 };
 
-/** The UTF-8 of a query function's encoded result, if it is at hand. It is a view of a larger buffer, so do not keep it. */
+/**
+ * The UTF-8 of a query function's encoded result, if it is at hand. It is a view of a larger buffer, so do not keep it.
+ */
 export const resultBytesOf = (result: CallResult): Buffer | undefined =>
   result.type === 'answer' && result.answer instanceof EncodedAnswer ? result.answer.json : undefined;

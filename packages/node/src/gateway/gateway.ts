@@ -41,7 +41,10 @@ const hasCode = (result: CallResult, code: string): boolean =>
 
 const unchanged: Finish<CallResult> = (result) => result;
 
-/** Where HTTP requests and the calls of actions and routes enter the cluster. See docs/internals/requests.md#the-gateway. */
+/**
+ * Where HTTP requests and the calls of actions and routes enter the cluster. See
+ * docs/internals/requests.md#the-gateway.
+ */
 export class Gateway {
   readonly clients: SdkClients;
   private readonly options: GatewayOptions;
@@ -136,7 +139,8 @@ export class Gateway {
       return this.byClient(to, call, finish);
     return this.byFlight(to, call, (result) => {
       if (to.tenantId === 0 || !hasCode(result, 'TenantMoved')) return finish(result);
-      // The tenant has moved, so retry through an SDK client. Defer that, because this callback runs inside the host's flush.
+      // The tenant has moved, so retry through an SDK client. Defer that, because this callback runs inside the host's
+      // flush.
       return Promise.resolve().then(() => this.byClient(to, call, finish));
     });
   }

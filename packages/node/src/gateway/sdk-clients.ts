@@ -44,7 +44,10 @@ interface Pooled {
 const nameOf = ({ token, isEncrypted }: Sender, purpose: Purpose): string =>
   JSON.stringify([token, isEncrypted, purpose]);
 
-/** Reaches the primaries that take no deliveries from this node: that of another cluster, and one from before protocol version 5. */
+/**
+ * Reaches the primaries that take no deliveries from this node: that of another cluster, and one from before protocol
+ * version 5.
+ */
 export class SdkClients {
   private readonly options: SdkClientsOptions;
   private readonly sizeMax: number;
@@ -76,7 +79,8 @@ export class SdkClients {
     };
     this.pooled.delete(name);
     this.pooled.set(name, entry);
-    // The tenant is here now, so forget where the client had followed it to. That cluster may be retired, or may have forgotten the tenant.
+    // The tenant is here now, so forget where the client had followed it to. That cluster may be retired, or may have
+    // forgotten the tenant.
     if (this.options.fleet.hasArrived(tenantId)) entry.driver.router.routes.delete(tenantId);
     const token = sender.caller === undefined ? sender.token : vouchFor(sender.caller, tenantId);
     entry.users += 1;
@@ -110,7 +114,8 @@ export class SdkClients {
 
   private open({ token, isEncrypted, isOfRun }: Sender, purpose: Purpose, isRelay: boolean): Driver {
     const { fleet, openStream } = this.options;
-    // The client of an HTTP call does not follow a moved tenant. The whole request is forwarded instead, because only the other cluster can vouch for its caller.
+    // The client of an HTTP call does not follow a moved tenant. The whole request is forwarded instead, because only
+    // the other cluster can vouch for its caller.
     const follows = isOfRun === true || purpose !== 'call';
     const moved = follows ? fleet.access(isEncrypted, isRelay ? ownRelayKey : undefined) : undefined;
     return embeddedDriver(isRelay ? undefined : token, () => openStream(isEncrypted, isRelay), moved);

@@ -6,7 +6,8 @@ import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';
 
-// `POST /v1/call/NAME` for an action. It may run for minutes, so it has the limits of actions in place of those of HTTP requests.
+// `POST /v1/call/NAME` for an action. It may run for minutes, so it has the limits of actions in place of those of HTTP
+// requests.
 
 export interface CallActionOptions extends Pick<CallOptions, 'budget' | 'resize'> {
   readonly timeoutMs: number;

@@ -21,7 +21,9 @@ function moveOf(fleet: Fleet, { tenantId, isRevocation }: EncodedCommand): strin
   return record.phase === 'moved' ? `cluster ${record.cluster}` : `tenant ${tenantId}`;
 }
 
-/** Keeps a queue for each token and tenant with running jobs, so that a fence or an unreachable cluster delays no other. */
+/**
+ * Keeps a queue for each token and tenant with running jobs, so that a fence or an unreachable cluster delays no other.
+ */
 export class CommandLanes {
   private readonly options: CommandLanesOptions;
   private readonly lanes = new Map<string, { readonly queue: CommandQueue; jobs: number }>();

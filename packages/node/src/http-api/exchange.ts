@@ -10,7 +10,10 @@ export class Exchange {
   /** Sets the size with which the response is counted. */
   readonly resize: (bytes: number) => void;
   hasEnded = false;
-  /** The capacity that the request has taken. It is released when the work has ended, which can be after the caller has left. */
+  /**
+   * The capacity that the request has taken. It is released when the work has ended, which can be after the caller has
+   * left.
+   */
   admission: { release(): void } | undefined;
   private readonly listeners: (() => void)[] = [];
   private controller: AbortController | undefined;

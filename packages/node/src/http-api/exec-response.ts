@@ -76,7 +76,8 @@ export class ExecResponse {
 
   /** Why a command must not run, or null. */
   readonly objection = ({ replyShare }: EncodedCommand): ErrorReport | null => {
-    // Do not cut a retried request short while its commands are replays of the first attempt. That would report commands as not run although they took effect.
+    // Do not cut a retried request short while its commands are replays of the first attempt. That would report
+    // commands as not run although they took effect.
     if (this.bytes >= this.bytesMax && this.isPastReplays) return tooLarge(this.bytesMax);
     const isWithinReserve = replyShare === 0 && this.bytes <= smallResponseBytes + this.rows * rowReserveBytes;
     return isWithinReserve || this.options.budget.allowsGrowth(this.expectedBytes) ? null : tooManyResponses;
@@ -89,7 +90,10 @@ export class ExecResponse {
     this.append(results.map((result) => rowOf(result, isFull)));
   };
 
-  /** `notRun` is the error of each command without a result. Apart from 504, an error status means that none took effect. */
+  /**
+   * `notRun` is the error of each command without a result. Apart from 504, an error status means that none took
+   * effect.
+   */
   finish(notRun: ErrorReport | null): Answer {
     const missing = this.options.count - this.rows - this.invalid.size;
     this.append(notRun === null ? [] : new Array<Row>(missing).fill(failedRow(notRun)));

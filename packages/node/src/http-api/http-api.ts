@@ -127,7 +127,10 @@ function workOf(purpose: Purpose, path: string, search: string, ownTenant: Calle
   return timeoutMs.ok ? ok({ purpose, target: target.value, timeoutMs: timeoutMs.value }) : timeoutMs;
 }
 
-/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query`, `POST /v1/call/NAME` and the application's routes and site. */
+/**
+ * The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query`, `POST /v1/call/NAME` and the application's
+ * routes and site.
+ */
 export class HttpApi {
   readonly callers: HttpCallers;
   private readonly options: HttpApiOptions;

@@ -17,8 +17,8 @@ import { commandsMax } from '../callers/http-limits.ts';
 import { sizeProblem } from './read-body.ts';
 
 // A single command takes the `Idempotency-Key` as its id. For an array, a ClaimKey with a fingerprint of the whole body
-// takes it first, and the commands have the ids KEY#0, KEY#1 and so on. So every other body meets the key before it runs.
-// Before protocol version 3 there is no claim, and the first command of an array takes the key itself.
+// takes it first, and the commands have the ids KEY#0, KEY#1 and so on. So every other body meets the key before it
+// runs. Before protocol version 3 there is no claim, and the first command of an array takes the key itself.
 
 export const keyLengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length;
 

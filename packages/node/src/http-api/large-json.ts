@@ -2,8 +2,8 @@ import { err, nestingMax, ok, type Result } from '@kimberlite/base';
 import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import type { Steps } from '../network/client/input-scheduler.ts';
 
-// Parses JSON of any size in short steps. It finds only the brackets and commas itself, and gives each run of members to
-// `parseJson`, so it accepts the same texts and returns the same values.
+// Parses JSON of any size in short steps. It finds only the brackets and commas itself, and gives each run of members
+// to `parseJson`, so it accepts the same texts and returns the same values.
 
 /** Characters that are parsed at once, roughly. The costliest content takes a few milliseconds. */
 const pieceLengthDefault = 8_192;

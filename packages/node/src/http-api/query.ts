@@ -31,7 +31,9 @@ export interface QueryOptions {
   readonly resize: (bytes: number) => void;
 }
 
-/** `POST /v1/query`. The steps end when the query has been validated and encoded, so the parsed body is garbage then. */
+/**
+ * `POST /v1/query`. The steps end when the query has been validated and encoded, so the parsed body is garbage then.
+ */
 export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answer>> {
   const parsed = yield* parseBody(body, false);
   if (!parsed.ok) return Promise.resolve(parsed.error);

@@ -54,7 +54,10 @@ function arrivedChunk(request: HttpRequest): Chunk | null {
   return chunk !== null || request.complete ? ok(chunk ?? undefined) : null;
 }
 
-/** Resolves with what has arrived of the body, or with undefined at its end. Only silence times out, so a slow caller can finish. */
+/**
+ * Resolves with what has arrived of the body, or with undefined at its end. Only silence times out, so a slow caller
+ * can finish.
+ */
 export function readChunk(request: HttpRequest): Promise<Chunk> {
   const { socket } = request;
   return new Promise((resolve) => {
@@ -78,8 +81,8 @@ export function readChunk(request: HttpRequest): Promise<Chunk> {
 type Body = Result<Buffer, Answer>;
 
 /**
- * `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded.
- * Returns a promise only if it has to wait.
+ * `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is
+ * discarded. Returns a promise only if it has to wait.
  */
 export function readBody(
   request: HttpRequest,
@@ -114,7 +117,10 @@ export function readBody(
   return first ?? takeRest();
 }
 
-/** Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped listening. */
+/**
+ * Drops the rest of the body. A `resume` alone would have no effect in the tick in which `readChunk` has stopped
+ * listening.
+ */
 export function discardBody(request: HttpRequest): void {
   if (!(request instanceof SimpleRequest)) request.on('data', () => {}).resume();
 }
@@ -150,7 +156,9 @@ export function* parseBody(body: Buffer, acceptsLines: boolean): Steps<Result<un
   return Array.isArray(parsed.value) && parsed.value.length > commandsMax ? err(tooManyCommands()) : parsed;
 }
 
-/** A body with more values than this cannot be a call to a function, which has five members and takes its input as text. */
+/**
+ * A body with more values than this cannot be a call to a function, which has five members and takes its input as text.
+ */
 const callValuesMax = 64;
 
 /** Refuses a large command or query that the role cannot allow, before the cost of validating and encoding it. */

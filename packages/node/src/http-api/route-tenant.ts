@@ -10,8 +10,9 @@ const overridden =
 const throttle = new LogThrottle();
 
 /**
- * The tenant that a route's request names, or else `fallback`. A proxy sets the header for each host name, and handlers build links
- * from that name. A parameter that overrode the header would therefore send one tenant's links to the host of another.
+ * The tenant that a route's request names, or else `fallback`. A proxy sets the header for each host name, and handlers
+ * build links from that name. A parameter that overrode the header would therefore send one tenant's links to the host
+ * of another.
  */
 export function routeTenant(
   { parameter, headers }: { readonly parameter: string | null; readonly headers: IncomingHttpHeaders },

@@ -46,7 +46,10 @@ function urlOf({ url = '', headers, socket }: HttpRequest): URL | null {
   }
 }
 
-/** The URL, its origin if links may point there, and the headers that the caller has sent, also if another cluster has forwarded them. */
+/**
+ * The URL, its origin if links may point there, and the headers that the caller has sent, also if another cluster has
+ * forwarded them.
+ */
 function asSent(
   request: HttpRequest,
   url: URL,
@@ -74,7 +77,10 @@ function find(method: string, url: URL, { actions }: ActionCallers): Result<Targ
   return err({ ...refusal(405, 'WrongUsage', `this path takes only ${allow}`), headers: { allow } });
 }
 
-/** Whether a route takes precedence over a file of the site. One that begins with `*` or a parameter does not, or it would hide all the files. */
+/**
+ * Whether a route takes precedence over a file of the site. One that begins with `*` or a parameter does not, or it
+ * would hide all the files.
+ */
 const hidesFile = ({ route }: Target): boolean => !/ \/[*:]/.test(route.pattern);
 
 function mayBeFile({ method, headers, socket }: HttpRequest, found: Target | null, options: RoutesOptions): boolean {
@@ -83,7 +89,10 @@ function mayBeFile({ method, headers, socket }: HttpRequest, found: Target | nul
   return options.access.hostAllowed(headers.host, socket.localAddress);
 }
 
-/** With it, the route of `kimberlite/better-auth` lists the paths, less their last segment, to which providers send their users. */
+/**
+ * With it, the route of `kimberlite/better-auth` lists the paths, less their last segment, to which providers send
+ * their users.
+ */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
 function isCallback({ pathname }: URL, route: Route): boolean {
@@ -104,7 +113,8 @@ function checkOrigin(
   const asked = wanted === undefined || url === null ? null : find(wanted, url, options.actionCallers);
   const origins = (asked?.ok === true ? asked.value : found)?.route.origins ?? [];
   const problem = options.access.problem(headers, socket.localAddress, isEncrypted(socket));
-  // Admit any origin to a sign-in callback, but without CORS headers. The provider's page can then post its form, but read nothing.
+  // Admit any origin to a sign-in callback, but without CORS headers. The provider's page can then post its form, but
+  // read nothing.
   if (problem?.header === 'origin' && wanted === undefined && url && found && isCallback(url, found.route)) return null;
   if (problem !== null && (problem.header === 'host' || (origins !== '*' && !origins.includes(String(origin)))))
     return refusal(403, 'PermissionDenied', problem.message);
@@ -112,7 +122,8 @@ function checkOrigin(
   if (found?.route.origins === '*' && origins === '*' && (wanted === undefined || found.route.public === true))
     return null;
   response.setHeader('vary', 'origin');
-  // Send no CORS headers for the origin `null` unless it is listed. The site's own forms can have that origin, but so does any sandboxed page.
+  // Send no CORS headers for the origin `null` unless it is listed. The site's own forms can have that origin, but so
+  // does any sandboxed page.
   if (origin === undefined || (origin === 'null' && problem === null && !options.access.originAllowed(origin)))
     return null;
   response.setHeader('access-control-allow-origin', origin);
@@ -134,7 +145,8 @@ function identify(
 ): Awaitable<Result<Identity | undefined, Answer>> {
   const token = bearerToken(headers);
   if (route.public !== true || token === undefined) return callers.identify(token, address);
-  // On a public route, treat a bearer token that is no JWT as absent. The sender of a webhook may use the header for a secret of its own.
+  // On a public route, treat a bearer token that is no JWT as absent. The sender of a webhook may use the header for a
+  // secret of its own.
   if (token.split('.').length !== 3) return callers.identify(undefined, address);
   return andThen(callers.identify(token, address), (login) =>
     !login.ok && login.error.status === 401 ? callers.identify(undefined, address) : login,
@@ -229,7 +241,8 @@ export function serveRoute(exchange: Exchange, options: RoutesOptions): Awaitabl
   const found = target?.ok === true ? target.value : null;
   if (url === null || !mayBeFile(request, found, options)) return serveTarget(exchange, url, target, options);
   const hasRoute = target?.ok !== false || target.error.status !== 404;
-  // Fall back to the site's page even if the path has a route for another method: a page may share its path with the route that takes its form.
+  // Fall back to the site's page even if the path has a route for another method: a page may share its path with the
+  // route that takes its form.
   const hasFallback = !hasRoute || (found === null && headers.accept?.includes('text/html') === true);
   const isGuarded = (path: string): boolean => {
     const guard = find(method, new URL(path, url), options.actionCallers);

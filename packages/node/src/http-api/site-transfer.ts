@@ -41,7 +41,10 @@ export class SiteTransfer {
     exchange.onEnd(() => this.wake());
   }
 
-  /** Resolves with null once it has sent a file, or the caller has left. `isGuarded` tells whether a route comes before a path's file. */
+  /**
+   * Resolves with null once it has sent a file, or the caller has left. `isGuarded` tells whether a route comes before
+   * a path's file.
+   */
   async run(
     { pathname, search }: URL,
     hasFallback: boolean,

@@ -20,7 +20,10 @@ const input = workerData as OrderInput;
 const port = parentPort as MessagePort;
 const report = (step: OrderStep): void => port.postMessage(step, []);
 
-/** The status and `Retry-After` of the last response, which the library's results and errors omit. The status is 0 if the last request had no response. */
+/**
+ * The status and `Retry-After` of the last response, which the library's results and errors omit. The status is 0 if
+ * the last request had no response.
+ */
 let last = { status: 0, retryAfterMs: 0 };
 
 function configureRequests(): void {
@@ -53,7 +56,10 @@ function detailOf(problem: unknown): string | undefined {
   return typeof detail === 'string' ? detail : undefined;
 }
 
-/** Looks for the account first, because the library would otherwise send an existing one an empty update, which a CA may refuse. */
+/**
+ * Looks for the account first, because the library would otherwise send an existing one an empty update, which a CA may
+ * refuse.
+ */
 async function openAccount(): Promise<Client> {
   const { directory: directoryUrl, accountKey, email } = input;
   const client = new acme.Client({ directoryUrl, accountKey });

@@ -109,7 +109,10 @@ export function mergeRecords(records: readonly CertificateRecord[], wanted: Subj
   return merged.sort((a, b) => rank(b) - rank(a)).slice(0, recordsMax);
 }
 
-/** After a change of the names or the CA, an earlier certificate serves the names that it covers until the new one arrives. */
+/**
+ * After a change of the names or the CA, an earlier certificate serves the names that it covers until the new one
+ * arrives.
+ */
 export function certificateToServe(
   records: readonly CertificateRecord[],
   wanted: Subject,

@@ -15,7 +15,9 @@ const problemBytesMax = 1000;
 
 export const noMajority = 'most voters cannot save the order; check that they run, have `domains` and have disk space';
 
-/** One attempt at an order. A majority saves each step before the CA acts on it, so that any later primary knows of it. */
+/**
+ * One attempt at an order. A majority saves each step before the CA acts on it, so that any later primary knows of it.
+ */
 export class OrderAttempt {
   private readonly shared: SharedRecords;
   private record: CertificateRecord;
@@ -54,7 +56,8 @@ export class OrderAttempt {
   private async issued(pair: Pair): Promise<string | null> {
     const certificate = readCertificate(pair);
     if (certificate === null) return this.fail("the CA's answer is not a certificate for the key that was sent");
-    // Count it as a problem if the new certificate is already due. With a clock that is far ahead, each one would otherwise be renewed at once.
+    // Count it as a problem if the new certificate is already due. With a clock that is far ahead, each one would
+    // otherwise be renewed at once.
     const isDue = Date.now() >= renewalAtMs(certificate);
     const problem = isDue ? "the new certificate is already due for renewal; check the primary's clock" : null;
     await this.save({

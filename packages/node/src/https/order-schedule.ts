@@ -23,8 +23,9 @@ export const failedValidationsPerHour = 5;
 export const certificatesPerWeek = 5;
 
 /**
- * The pause after so many attempts in a row. A CA dials only one of a name's addresses, so with a host down a validation fails by
- * chance, and is worth repeating soon. Let's Encrypt blocks a name after 1,152 failures in a row, and forgives one a day.
+ * The pause after so many attempts in a row. A CA dials only one of a name's addresses, so with a host down a
+ * validation fails by chance, and is worth repeating soon. Let's Encrypt blocks a name after 1,152 failures in a row,
+ * and forgives one a day.
  */
 const pauses: readonly (readonly [attemptsMax: number, pauseMs: number])[] = [
   [1, 5000],
@@ -39,7 +40,10 @@ const pauses: readonly (readonly [attemptsMax: number, pauseMs: number])[] = [
 export const renewalAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 3);
 export const warningAtMs = ({ fromMs, toMs }: Certificate): number => Math.round(toMs - (toMs - fromMs) / 6);
 
-/** Whether a recorded time is less than a day ahead. A time that a wrong clock has recorded must not postpone renewals for years. */
+/**
+ * Whether a recorded time is less than a day ahead. A time that a wrong clock has recorded must not postpone renewals
+ * for years.
+ */
 const isPlausible = (atMs: number, nowMs: number): boolean => atMs < nowMs + dayMs;
 
 /** When fewer than `count` of the times lie within the last `windowMs`. */

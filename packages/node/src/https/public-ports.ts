@@ -25,7 +25,10 @@ const challengePath = '/.well-known/acme-challenge/';
 const httpConnectionMs = 5000;
 const reopenMs = { notReady: 25, failed: 5000 } as const;
 
-/** The HTTPS URL to redirect to, which always has one of `domains`. A caller that named no port gets none, because the standard ports may be mapped to the node's. */
+/**
+ * The HTTPS URL to redirect to, which always has one of `domains`. A caller that named no port gets none, because the
+ * standard ports may be mapped to the node's.
+ */
 export function redirectTarget(host: string, path: string, domains: readonly string[], httpsPort: number): string {
   const [name = '', port = '80'] = host
     .toLowerCase()
@@ -35,7 +38,10 @@ export function redirectTarget(host: string, path: string, domains: readonly str
   return `https://${domains.includes(name) ? name : domains[0]}${suffix}${/^\/[!-~]*$/.test(path) ? path : '/'}`;
 }
 
-/** The HTTPS port, which is a second entrance to the client port, and the HTTP port, which answers challenges and redirects. */
+/**
+ * The HTTPS port, which is a second entrance to the client port, and the HTTP port, which answers challenges and
+ * redirects.
+ */
 export class PublicPorts {
   private readonly options: PublicPortsOptions;
   private readonly https: TcpServer;
@@ -56,8 +62,8 @@ export class PublicPorts {
   }
 
   /**
-   * Rejects with a `ListenError`. A browser tries another node only if this one refuses its connection, so the HTTPS port
-   * closes again until the node is ready.
+   * Rejects with a `ListenError`. A browser tries another node only if this one refuses its connection, so the HTTPS
+   * port closes again until the node is ready.
    */
   async listen(): Promise<void> {
     for (const key of ['https', 'http'] as const) await listenOn(this[key], this.options.addresses[key], key);
@@ -66,7 +72,10 @@ export class PublicPorts {
     this.reopenAfter(reopenMs.notReady);
   }
 
-  /** Refuses new connections at once, so that browsers try another address. Resolves when the client port has ended the others. */
+  /**
+   * Refuses new connections at once, so that browsers try another address. Resolves when the client port has ended the
+   * others.
+   */
   close(): Promise<void> {
     this.isClosed = true;
     this.http.close().closeAllConnections();

@@ -25,7 +25,9 @@ export interface SharedRecordsOptions {
 
 const answerSchema = z.object({ isSaved: z.boolean(), records: z.unknown() });
 
-/** The pause after a failed exchange. A member that restarts does not wait for it, because it begins an exchange itself. */
+/**
+ * The pause after a failed exchange. A member that restarts does not wait for it, because it begins an exchange itself.
+ */
 const retryMs = 10_000;
 
 /** This node's copy of the certificate records, which it keeps on disk and equal to the other members'. */
@@ -52,13 +54,18 @@ export class SharedRecords {
     return this.records.find((record) => isSameSubject(record, this.options.subject));
   }
 
-  /** Takes another member's records, and returns this node's. The peer port also admits a replica that has been removed. */
+  /**
+   * Takes another member's records, and returns this node's. The peer port also admits a replica that has been removed.
+   */
   async answer(records: unknown, from: number): Promise<z.input<typeof answerSchema> | null> {
     if (!this.options.connections().has(from)) return null;
     return { isSaved: await this.merge(parseRecords(records)), records: this.records };
   }
 
-  /** Adds records and exchanges all with every connected member. Resolves to whether a majority of the voters has saved them. */
+  /**
+   * Adds records and exchanges all with every connected member. Resolves to whether a majority of the voters has saved
+   * them.
+   */
   async share(...records: readonly CertificateRecord[]): Promise<boolean> {
     const { replica, connections, voters } = this.options;
     const holders = (await this.merge(records)) ? [replica] : [];

@@ -59,7 +59,10 @@ export class HandlerOutput {
     }
   }
 
-  /** The latest matching entries after a cursor. Unlike `read`, it skips ahead, so a flood does not leave the reader behind. */
+  /**
+   * The latest matching entries after a cursor. Unlike `read`, it skips ahead, so a flood does not leave the reader
+   * behind.
+   */
   tail(after: OutputCursor | null, matches: (entry: OutputEntry) => boolean): LogsBatch {
     const { run, first, next } = this;
     const wanted = after?.run === run ? after.next : 0;

@@ -1,9 +1,14 @@
 const windowMs = 60_000;
-/** The most characters of distinct messages that are logged in one period. A message counts as at least `lineLengthMin`, so at most 100 fit. */
+/**
+ * The most characters of distinct messages that are logged in one period. A message counts as at least `lineLengthMin`,
+ * so at most 100 fit.
+ */
 const lengthMax = 25_600;
 const lineLengthMin = 256;
 
-/** Bounds one kind of log line, so that an untrusted caller cannot fill the disk by repeating or by varying a message. */
+/**
+ * Bounds one kind of log line, so that an untrusted caller cannot fill the disk by repeating or by varying a message.
+ */
 export class LogThrottle {
   /** Oldest first. */
   private readonly atMs = new Map<string, number>();

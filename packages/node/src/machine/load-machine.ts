@@ -20,7 +20,10 @@ export interface LoadedMachine extends Program, Pick<LoadedModule, 'warnings'> {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** Node.js imports a JavaScript module natively. Its hash omits its imports, to match the hashes in existing `state-marks` files. */
+/**
+ * Node.js imports a JavaScript module natively. Its hash omits its imports, to match the hashes in existing
+ * `state-marks` files.
+ */
 async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' | 'hash' | 'warnings'>> {
   if (isTypeScript(path)) return loadModule(path, 'the machine');
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
@@ -35,7 +38,9 @@ async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' 
   }
 }
 
-/** The version of zod that the machine uses. It is read from a schema, because the application may have its own copy. */
+/**
+ * The version of zod that the machine uses. It is read from a schema, because the application may have its own copy.
+ */
 function zodVersionOf({ commands }: AnyMachine): string {
   const [schema] = Object.values(commands);
   const found = (schema as { readonly _zod?: { readonly version?: Record<string, number> } } | undefined)?._zod
@@ -60,7 +65,10 @@ function checkInitial(program: Program, source: string): void {
   }
 }
 
-/** Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is unusable. */
+/**
+ * Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is
+ * unusable.
+ */
 export async function loadMachine(path: string): Promise<LoadedMachine> {
   installPurityGuard();
   const { exports, hash, warnings } = await importModule(path);
@@ -75,7 +83,9 @@ export async function loadMachine(path: string): Promise<LoadedMachine> {
   return { machine, guard, exports, warnings, code: codeVersionsOf(hash, machine) };
 }
 
-/** Prepares a valid definition that the calling process has imported itself. Throws a `StartError` if `initial` fails. */
+/**
+ * Prepares a valid definition that the calling process has imported itself. Throws a `StartError` if `initial` fails.
+ */
 export function adoptMachine(machine: AnyMachine): LoadedMachine {
   const program = { machine, guard: temporaryGuard };
   checkInitial(program, `machine "${machine.name}"`);

@@ -4,15 +4,17 @@ import { Owner, runAs } from '../containment/application-code.ts';
 import { isContained } from '../containment/contain-application.ts';
 import { type Replace, trapExits } from '../containment/exit-traps.ts';
 
-// The guard is active wherever a machine runs, not only in `dev`. A command that one process rejects and another accepts would
-// make replicas and replays differ.
+// The guard is active wherever a machine runs, not only in `dev`. A command that one process rejects and another
+// accepts would make replicas and replays differ.
 
 /** Owns whatever a machine's commands leave behind. */
 const { task } = new Owner('the machine');
 
 let isGuarding = false;
 let isInstalled = false;
-/** The first violation under the current guard. The machine may catch it, or an async function turn it into a rejection. */
+/**
+ * The first violation under the current guard. The machine may catch it, or an async function turn it into a rejection.
+ */
 let violation: Error | null = null;
 
 const useTimestamp = 'use the timestamp that apply receives';
@@ -100,8 +102,8 @@ export function guard<T>(run: () => T): T {
 }
 
 /**
- * Like {@link guard}, for a process that the node does not own. The traps exist only during `run`, so the process's other
- * code sees its own globals, and may mock them.
+ * Like {@link guard}, for a process that the node does not own. The traps exist only during `run`, so the process's
+ * other code sees its own globals, and may mock them.
  */
 export function temporaryGuard<T>(run: () => T): T {
   if (isGuarding) return guard(run);

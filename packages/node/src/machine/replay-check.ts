@@ -55,8 +55,8 @@ export interface ReplayCheck {
 }
 
 /**
- * Replays the log as the replica is about to, but writes nothing. Rejects with a `StartError` if that does not reproduce the
- * marks. Damage is left to the replica, which may repair it, and which compares the marks again.
+ * Replays the log as the replica is about to, but writes nothing. Rejects with a `StartError` if that does not
+ * reproduce the marks. Damage is left to the replica, which may repair it, and which compares the marks again.
  */
 export async function checkReplay({ directory, disk, machine, marks, logger }: ReplayCheck): Promise<void> {
   const inspect = { disk, hasher: nodeHasher, crc32: nodeCrc32 };

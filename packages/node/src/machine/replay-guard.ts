@@ -46,7 +46,8 @@ export class ReplayGuard {
     // Skip the replay if the data belongs to another machine, because the host refuses that anyway.
     if (readMachineMarker(directory.path) !== machine.machine.name) return;
     const checked = checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
-    // Stop waiting after a termination, which may have discarded the check's microtasks. That is safe: the check only reads, and the host compares the marks again.
+    // Stop waiting after a termination, which may have discarded the check's microtasks. That is safe: the check only
+    // reads, and the host compares the marks again.
     await Promise.race([checked, nextTermination()]);
   }
 

@@ -18,7 +18,8 @@ import { StartError } from '../platform/start-error.ts';
 import { syncDirectory } from '../storage/machine-marker.ts';
 
 // The file has a line of fixed length for each slot: CRC, sequence, op, prepare id, state hash, sessions hash, and the
-// versions of the module, zod, Node and Kimberlite. Every mark is true by itself, so a lost or torn line only checks less.
+// versions of the module, zod, Node and Kimberlite. Every mark is true by itself, so a lost or torn line only checks
+// less.
 
 export const stateMarksFile = 'state-marks';
 
@@ -31,7 +32,10 @@ const fileBytes = levels * slotsPerLevel * slotBytes;
 /** Characters of one version. All fields together fit a slot. */
 const versionLengthMax = 20;
 
-/** What a machine's behaviour depends on, as far as a node can tell. It names the cause of a mismatch, and decides nothing. */
+/**
+ * What a machine's behaviour depends on, as far as a node can tell. It names the cause of a mismatch, and decides
+ * nothing.
+ */
 export interface CodeVersions {
   /** A hash of the module's file, without its imports. */
   readonly module: string;

@@ -32,8 +32,8 @@ export interface StateRecorderOptions<State> {
 }
 
 /**
- * Marks the state that the log leads to, so that the next start can tell whether its code still gives that state. It marks
- * a prepare while the log writes it, hence before the replica acknowledges it.
+ * Marks the state that the log leads to, so that the next start can tell whether its code still gives that state. It
+ * marks a prepare while the log writes it, hence before the replica acknowledges it.
  */
 export class StateRecorder<State> {
   private readonly options: StateRecorderOptions<State>;
@@ -48,8 +48,8 @@ export class StateRecorder<State> {
   private healed: unknown = null;
   private hasMarks: boolean;
   /**
-   * Whether the replica has been part of a working group since its boot. Until then its peers may refuse the same code, and
-   * a mark of it would refuse the previous code on this node.
+   * Whether the replica has been part of a working group since its boot. Until then its peers may refuse the same code,
+   * and a mark of it would refuse the previous code on this node.
    */
   private hasJoined = false;
   private creditMs = creditMsMax;
@@ -151,7 +151,8 @@ export class StateRecorder<State> {
     try {
       return this.options.preview.mark(replica);
     } catch {
-      // Ignore an error in previewing an op, which may never commit. If it does, the replica meets the same error and reports it.
+      // Ignore an error in previewing an op, which may never commit. If it does, the replica meets the same error and
+      // reports it.
       return markOfApplied(replica);
     }
   }

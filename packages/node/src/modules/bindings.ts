@@ -15,8 +15,8 @@ interface Binding {
 }
 
 /**
- * The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's name. A key that
- * a JSON file lacks is `absent`.
+ * The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's
+ * name. A key that a JSON file lacks is `absent`.
  */
 type Resolution = Binding | 'missing' | 'absent' | 'type' | 'ambiguous' | 'pending';
 
@@ -67,7 +67,10 @@ export class FileBindings implements Bindings {
   private isComplete = false;
   private assignedNames: readonly string[] | undefined;
 
-  /** `warnings` collects the imports that are undefined, where Node would refuse the module. Release 0.3.0 ran such modules. */
+  /**
+   * `warnings` collects the imports that are undefined, where Node would refuse the module. Release 0.3.0 ran such
+   * modules.
+   */
   constructor(file: string, compiled: Compiled, warnings: Set<string>) {
     this.warnings = warnings;
     this.file = file;
@@ -98,7 +101,10 @@ export class FileBindings implements Bindings {
     };
   }
 
-  /** Throws a `SyntaxError` if the file imports or re-exports a name that is known not to exist, unless that is optional. */
+  /**
+   * Throws a `SyntaxError` if the file imports or re-exports a name that is known not to exist, unless that is
+   * optional.
+   */
   check(): void {
     const { imports, exports } = this.compiled.links;
     for (const wanted of [...imports.values(), ...exports.values()])

@@ -1,10 +1,13 @@
 import { currentTask, type Resource, taskKey } from '../containment/application-code.ts';
 import type { Lifetime } from '../containment/lifetime.ts';
 
-// Releases may share a scheduler that has one timer for all its jobs. A release on trial that adds a job clears that timer and starts
-// another. If it is refused, the new timer stops, so the release in force must load again to get its jobs back.
+// Releases may share a scheduler that has one timer for all its jobs. A release on trial that adds a job clears that
+// timer and starts another. If it is refused, the new timer stops, so the release in force must load again to get its
+// jobs back.
 
-/** Call it before a release loads, and its result afterwards. It sets `hasDisplacedWork` if the release is then refused. */
+/**
+ * Call it before a release loads, and its result afterwards. It sets `hasDisplacedWork` if the release is then refused.
+ */
 export function watchClearedTimers(lifetime: Lifetime): () => void {
   let hasCleared = false;
   lifetime.onEnd(() => {

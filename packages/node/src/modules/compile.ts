@@ -4,8 +4,8 @@ import { type Transform, transform } from 'sucrase';
 import { hooks, Links, rewriteEsModule } from './es-module.ts';
 import { isTypeScript } from './resolve-import.ts';
 
-// Node 20 cannot import TypeScript, and never forgets an ES module. So an application's files are compiled to function bodies.
-// Every step keeps the line numbers, which makes stack traces right without a source map.
+// Node 20 cannot import TypeScript, and never forgets an ES module. So an application's files are compiled to function
+// bodies. Every step keeps the line numbers, which makes stack traces right without a source map.
 
 /** A file as the body of a function. */
 export interface Compiled {

@@ -11,8 +11,9 @@ import {
 } from 'acorn';
 import { analyze, type ScopeManager } from 'eslint-scope';
 
-// Rewrites an ES module as the body of an async generator. Its first step declares the module's variables, and its second runs the
-// module. Importers read the variables through getters, so live bindings, hoisting and use before initialization are JavaScript's own.
+// Rewrites an ES module as the body of an async generator. Its first step declares the module's variables, and its
+// second runs the module. Importers read the variables through getters, so live bindings, hoisting and use before
+// initialization are JavaScript's own.
 
 /** The parameters through which a compiled file reaches the loader. */
 export const hooks = {

@@ -75,7 +75,8 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>, lifet
   return new Promise<T>((resolve, reject) => {
     owner.failLoad = reject;
     timer = setTimeout(() => reject(new Error(`it was still awaiting after ${loadMsMax} ms`)), loadMsMax);
-    // Settle only after the module's pending microtasks have run, because terminating one of them would discard the caller's too.
+    // Settle only after the module's pending microtasks have run, because terminating one of them would discard the
+    // caller's too.
     const later = (settle: (value: never) => void) => (value: unknown) => void setImmediate(settle, value as never);
     runAs(owner.task, load).then(later(resolve), later(reject));
   }).finally(() => {
@@ -85,8 +86,8 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>, lifet
 }
 
 /**
- * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its own imports
- * again, and writes nothing. Packages resolve from the importing file, and load once per process.
+ * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its
+ * own imports again, and writes nothing. Packages resolve from the importing file, and load once per process.
  * @param subject What to call the module in an error, such as `the machine`.
  * @param texts Those of an earlier load, which take the place of the files.
  * @param lifetime Collects what the module starts, also if it fails.

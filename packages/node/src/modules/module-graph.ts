@@ -36,7 +36,10 @@ interface Instance {
   readonly awaited: Set<Instance>;
 }
 
-/** Makes a package that is installed on the host load outside the release's lifetime. Node runs it only once, so what its top level starts must outlive the release that imports it first. */
+/**
+ * Makes a package that is installed on the host load outside the release's lifetime. Node runs it only once, so what
+ * its top level starts must outlive the release that imports it first.
+ */
 const onHost = (target: Target): Target =>
   'load' in target ? { id: target.id, load: () => runWithin(undefined, target.load) } : target;
 

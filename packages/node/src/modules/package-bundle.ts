@@ -10,7 +10,10 @@ type Loaders = Readonly<Record<string, () => unknown>>;
 let offered: PackageBundle | undefined;
 const inUse = new Set<PackageBundle>();
 
-/** Whether packages that are in use read files in this directory. They may have been loaded with a release that is no longer kept. */
+/**
+ * Whether packages that are in use read files in this directory. They may have been loaded with a release that is no
+ * longer kept.
+ */
 export const isReadByPackages = (directory: string): boolean =>
   [...inUse].some(({ copies }) => copies?.startsWith(directory + sep));
 
@@ -20,8 +23,8 @@ export function offerBundle(bundle: PackageBundle | undefined): void {
 }
 
 /**
- * A release's packages. Running them blocks the node, so releases with the same ones share them. What their top levels have started
- * stops with the last of those releases.
+ * A release's packages. Running them blocks the node, so releases with the same ones share them. What their top levels
+ * have started stops with the last of those releases.
  */
 export class PackageBundle {
   /** The directory of the files that the packages read, if there are any. */
@@ -54,9 +57,9 @@ export class PackageBundle {
   }
 
   /**
-   * A package may start one timer or connection for all its callers, at the first call. That stops with the calling release, and the
-   * package would not start another. A timer of the package's top level may in turn run a release's callbacks. So packages are not
-   * passed on if the end of a release has to stop anything.
+   * A package may start one timer or connection for all its callers, at the first call. That stops with the calling
+   * release, and the package would not start another. A timer of the package's top level may in turn run a release's
+   * callbacks. So packages are not passed on if the end of a release has to stop anything.
    */
   private canStandFor(source: Buffer): boolean {
     if (this.isSpent || (this.copies !== undefined && !inUse.has(this))) return false;

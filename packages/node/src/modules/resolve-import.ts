@@ -4,12 +4,17 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { createFilesMatcher, createPathsMatcher, findTsconfig, parseTsconfig, type TsConfigResult } from 'get-tsconfig';
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
 
-/** One of the application's own files, which is the first candidate that exists, or a package, which Node loads once. */
+/**
+ * One of the application's own files, which is the first candidate that exists, or a package, which Node loads once.
+ */
 export type Target =
   | { readonly candidates: readonly string[] }
   | { readonly id: string; readonly load: () => Promise<object> };
 
-/** The node's own copies of the `kimberlite/*` entries. They serve a module that has no such package beside it, such as one mounted into a container. */
+/**
+ * The node's own copies of the `kimberlite/*` entries. They serve a module that has no such package beside it, such as
+ * one mounted into a container.
+ */
 const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, () => Promise<object>>([
   ['kimberlite/functions', () => import('@kimberlite/functions')],
   ['kimberlite/machine', () => import('@kimberlite/machine')],
@@ -62,8 +67,8 @@ function projectsFrom(root: string, watched: Set<string>): readonly TsConfigResu
 }
 
 /**
- * The files that `paths` or `baseUrl` give for a specifier, in the importer's nearest tsconfig.json and its references. The projects
- * that include the importer come first.
+ * The files that `paths` or `baseUrl` give for a specifier, in the importer's nearest tsconfig.json and its references.
+ * The projects that include the importer come first.
  */
 export function aliasCandidates(specifier: string, importer: string, watched: Set<string>): readonly string[] {
   const path = findTsconfig(dirname(importer));

@@ -4,7 +4,10 @@ import type { NodeParts } from './node-parts.ts';
 
 export interface StateSize {
   readonly usedBytes: number;
-  /** Bytes that the cluster can free by itself, such as history. They are apart from `usedBytes`, because they may fill the whole budget of a healthy cluster. */
+  /**
+   * Bytes that the cluster can free by itself, such as history. They are apart from `usedBytes`, because they may fill
+   * the whole budget of a healthy cluster.
+   */
   readonly reclaimableBytes: number;
   readonly budgetBytes: number;
 }

@@ -6,7 +6,9 @@ import { type TenantSample, TenantSeries } from '../usage/tenant-series.ts';
 
 const unfinishedPhases = ['leaving', 'released', 'arriving'] as const;
 
-/** Returns a reader of the seconds for which it has seen the oldest move in each phase. Successive moves do not add up. */
+/**
+ * Returns a reader of the seconds for which it has seen the oldest move in each phase. Successive moves do not add up.
+ */
 function moveAges(): (state: KernelState | null) => ReadonlyMap<string, number> {
   let seenMs = new Map<string, number>();
   return (state) => {

@@ -14,7 +14,10 @@ type Parts = Pick<NodeParts, 'machineName' | 'host'>;
 
 const hours = timerRetries.forUs / 3_600_000_000;
 
-/** Null if no timer waits for another try, until the replica has loaded its tables, and while it fetches the timers' segment. */
+/**
+ * Null if no timer waits for another try, until the replica has loaded its tables, and while it fetches the timers'
+ * segment.
+ */
 function queuedTimersOf({ machineName, host }: Parts): RetryingTimers | null {
   const replica = host.inspect();
   if (machineName !== undefined || replica?.execution.stateLoaded !== true) return null;

@@ -68,7 +68,10 @@ export class SwitchKeeper {
     return isActive ? fleet.sign({ report: { phase: 'arrived', to: from, release } }) : null;
   }
 
-  /** A restored cluster has the same records under a new id. It must not decide the move, so a report names its receiver. */
+  /**
+   * A restored cluster has the same records under a new id. It must not decide the move, so a report names its
+   * receiver.
+   */
   private reportIn(message: Pick<IncomingMessage, 'headers'>): (SwitchReport & { readonly from: string }) | null {
     const sender = this.options.fleet.senderOf(message);
     return sender?.report?.to === this.options.cluster ? { from: sender.cluster, ...sender.report } : null;

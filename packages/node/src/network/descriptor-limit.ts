@@ -4,11 +4,16 @@ import type { ConfigProblem } from '../config/config-problem.ts';
 import type { PortKey } from '../config/address.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 
-// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is divided up at the start, and no port can take more than its share.
+// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is
+// divided up at the start, and no port can take more than its share.
 //
-// For example, of 1,024 descriptors 128 are kept for files and the runtime, each port gets 44 for handshakes or requests, and about 750 remain for clients.
+// For example, of 1,024 descriptors 128 are kept for files and the runtime, each port gets 44 for handshakes or
+// requests, and about 750 remain for clients.
 
-/** Descriptors for the runtime (about 25), the disk's open files (48), the first packs, dials to peers, and short-lived files. */
+/**
+ * Descriptors for the runtime (about 25), the disk's open files (48), the first packs, dials to peers, and short-lived
+ * files.
+ */
 const reservedMax = 128;
 /** Below this limit the reserve shrinks, and a node with many log files may still run out. */
 const descriptorsMin = 176;
@@ -25,7 +30,9 @@ function descriptorsMax(): number {
   }
 }
 
-/** Packs that stay open for synchronous reads: a few within the reserve, and a share of what the default clients leave. */
+/**
+ * Packs that stay open for synchronous reads: a few within the reserve, and a share of what the default clients leave.
+ */
 const openPacks = { reserved: 16, max: 512, share: 1 / 2, aboveDescriptors: 18_000 } as const;
 
 export function packDescriptors(descriptors = descriptorsMax()): number {

@@ -56,14 +56,20 @@ function hostNamesOf(config: NodeConfig): readonly string[] {
   return [...named, ...advertised, ...allowedHosts, ...(config.domains ?? []), hostname()];
 }
 
-/** The origins of the site under every configured host name. They cover a page that was opened under another name of the cluster, or on a member that has been down since this node started. */
+/**
+ * The origins of the site under every configured host name. They cover a page that was opened under another name of the
+ * cluster, or on a member that has been down since this node started.
+ */
 function siteOrigins(config: NodeConfig): readonly string[] {
   const scheme = tlsModeOf(config) === 'require' ? 'https' : 'http';
   const hosts = [...config.replicas.map(({ host }) => host), ...config.allowedHosts];
   return hosts.map((host) => `${scheme}://${formatAddress({ host, port: config.client.port })}`);
 }
 
-/** The allowed origins that links may point to, if only this machine can reach the node. A node with a public name has none, because a visitor could otherwise make a user's link lead to loopback. */
+/**
+ * The allowed origins that links may point to, if only this machine can reach the node. A node with a public name has
+ * none, because a visitor could otherwise make a user's link lead to loopback.
+ */
 function localOrigins(config: NodeConfig): readonly string[] {
   const { client, advertisedClient, allowedHosts, allowedOrigins, domains = [] } = config;
   const isLocal = advertisedClient === null && [client.host, ...allowedHosts, ...domains].every(isLoopback);

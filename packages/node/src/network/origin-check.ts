@@ -12,7 +12,10 @@ export interface OriginCheckOptions {
   readonly origins: () => readonly string[];
   /** The members' client ports if routes or a site may serve pages there; otherwise null. */
   readonly routeOrigins?: () => readonly string[] | null;
-  /** The allowed origins if only this machine can reach the node, as under `dev`. A server there, such as Vite, may pass requests on. */
+  /**
+   * The allowed origins if only this machine can reach the node, as under `dev`. A server there, such as Vite, may pass
+   * requests on.
+   */
   readonly localOrigins?: () => readonly string[];
 }
 
@@ -76,7 +79,8 @@ export class OriginCheck {
     }
     if (this.originAllowed(origin) || this.isFromRoute(String(origin), host, schemeOf(headers, isEncrypted)))
       return null;
-    // A page with `Referrer-Policy: no-referrer` hides its origin from its own site. No page can forge `Sec-Fetch-Site`.
+    // A page with `Referrer-Policy: no-referrer` hides its origin from its own site. No page can forge
+    // `Sec-Fetch-Site`.
     if (origin === 'null' && headers['sec-fetch-site'] === 'same-origin' && this.routeOrigins?.() != null) return null;
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
@@ -91,8 +95,8 @@ export class OriginCheck {
   }
 
   /**
-   * The origin of a request's URL, if links may point there. `hostAllowed` is not enough for that, because it lets a caller choose any
-   * port, and loopback.
+   * The origin of a request's URL, if links may point there. `hostAllowed` is not enough for that, because it lets a
+   * caller choose any port, and loopback.
    */
   ownOrigin({ origin, host, port }: URL, localPort: number | undefined): string | undefined {
     if (origin === this.lastOwnOrigin) return origin;

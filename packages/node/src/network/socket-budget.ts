@@ -113,7 +113,10 @@ export class SocketBudget {
     );
   }
 
-  /** Moves the oldest handshake to `burst`, unless it has stalled within its first message. A connection that has sent nothing, or a whole message, is probably only waiting for a busy client or for this node. */
+  /**
+   * Moves the oldest handshake to `burst`, unless it has stalled within its first message. A connection that has sent
+   * nothing, or a whole message, is probably only waiting for a busy client or for this node.
+   */
   private setOldestAside(): void {
     const oldest = oldestOf(this.handshaking);
     if (oldest === undefined || !('bytesRead' in oldest)) return;

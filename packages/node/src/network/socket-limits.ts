@@ -9,23 +9,31 @@ export const handshakeTimeoutMs = 2000;
 export const unauthenticatedBytesMax = 32_768;
 /** Connections on the client port that have not logged in yet, when tokens are required. */
 export const unauthenticatedMax = 512;
-/** Connections beyond `unauthenticatedMax` that may also wait to log in, unless they have stalled in their first bytes. This allows for a pool, which opens all its connections at once. */
+/**
+ * Connections beyond `unauthenticatedMax` that may also wait to log in, unless they have stalled in their first bytes.
+ * This allows for a pool, which opens all its connections at once.
+ */
 export const loginBurstMax = 3584;
 /** The fewest bytes that can be a whole first message. Any TLS hello or HTTP request with a token has more. */
 export const openingBytesMin = 32;
 /**
- * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. A busy process takes
- * each step for all its connections before it takes the next.
+ * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. A busy
+ * process takes each step for all its connections before it takes the next.
  */
 export const openingTimeoutMs = 30_000;
 /** The time for the first byte of a connection without TLS. */
 export const firstByteTimeoutMs = 5000;
 
-/** HTTP connections that a port keeps between requests. Beyond it the longest idle one is closed, to bound their memory. */
+/**
+ * HTTP connections that a port keeps between requests. Beyond it the longest idle one is closed, to bound their memory.
+ */
 export const idleKnownMax = 16_384;
 /** The most idle connections whose last request had no valid token or needed none, such as a CORS preflight. */
 export const idleAnonymousMax = 1024;
-/** Connections that are being sent a file of the site. Beyond it the longest stalled one is closed, to bound their memory. */
+/**
+ * Connections that are being sent a file of the site. Beyond it the longest stalled one is closed, to bound their
+ * memory.
+ */
 export const downloadsMax = 2048;
 /** How long a download may take to accept the next part of its file. */
 export const downloadStallMs = 120_000;
@@ -79,7 +87,10 @@ export const upgradeServerOptions = {
 /** Time allowed to read an HTTP response, and to send the rest of a body after it. */
 export const transferTimeoutMs = 30_000;
 
-/** The client port also serves the HTTP API. Idle connections outlast the 60 s of common balancers, which close them first. */
+/**
+ * The client port also serves the HTTP API. Idle connections outlast the 60 s of common balancers, which close them
+ * first.
+ */
 export const clientServerOptions = {
   ...upgradeServerOptions,
   // A slow upload may take any time. Its reader times out on silence, and `HttpIntake` bounds a body without a reader.

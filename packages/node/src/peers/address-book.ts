@@ -94,7 +94,8 @@ export class AddressBook {
       };
     });
     for (const [replica, hint] of hints.entries()) this.claim(replica, options.replica, hint ?? undefined);
-    // Save at once if a change of `replicas` has voided a finding. Otherwise it would apply again if that entry were changed back.
+    // Save at once if a change of `replicas` has voided a finding. Otherwise it would apply again if that entry were
+    // changed back.
     if (saved.some((finding, replica) => finding !== this.entry(replica).finding)) this.file.save();
   }
 

@@ -1,16 +1,22 @@
 import type { HostTimer } from '@kimberlite/host';
 import type { NodeTimers } from '../platform/timers.ts';
 
-// A prepare of 1 MiB takes almost a second at 10 Mbit/s, and the heartbeats that follow it wait as long. Its bytes show that
-// the peer is alive, so they hold back the timeout. That only delays a vote, and cannot affect safety.
+// A prepare of 1 MiB takes almost a second at 10 Mbit/s, and the heartbeats that follow it wait as long. Its bytes show
+// that the peer is alive, so they hold back the timeout. That only delays a vote, and cannot affect safety.
 
-/** Smaller reads are not counted. A full packet is larger, and a ping, which even an abdicated primary sends, is smaller. */
+/**
+ * Smaller reads are not counted. A full packet is larger, and a ping, which even an abdicated primary sends, is
+ * smaller.
+ */
 export const bulkReadBytesMin = 1024;
 /** Arrivals are handled once they add up to this much, and at most this often. */
 const batch = { bytesMin: 8192, everyMs: 30 } as const;
 /** Half a megabit per second. A peer that sends more slowly runs out of time, because another primary may do better. */
 const bytesPerMsMin = 64;
-/** A congested link loses packets, and delivers nothing until TCP has resent them. The longer a transfer, the longer it may stall, up to this. */
+/**
+ * A congested link loses packets, and delivers nothing until TCP has resent them. The longer a transfer, the longer it
+ * may stall, up to this.
+ */
 const stallMsMax = 1_000;
 /** The longest that arriving bytes may hold off a timeout while no complete message arrives. */
 const heldMsMax = 30_000;

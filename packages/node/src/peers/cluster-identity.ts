@@ -42,7 +42,9 @@ export class ClusterIdentity {
     this.checkFounding();
   }
 
-  /** Call after the replica has handled events. The first ops may have no effects, and an archiver needs the id at once. */
+  /**
+   * Call after the replica has handled events. The first ops may have no effects, and an archiver needs the id at once.
+   */
   noteFirstOp(): void {
     this.wipedPeerCheck.noteFirstOp(() => this.firstOp());
   }
@@ -77,14 +79,16 @@ export class ClusterIdentity {
     if (founded === length || this.host.group().epoch > 0) return;
     const found = `\`replicas\` lists ${length}, but the cluster was created with ${founded}`;
     const fix = 'list only the original replicas, and change membership with `kimberlite member`';
-    // Stop only if the cluster was created as a single node, which would keep serving beside the cluster that the new nodes form. A member of a larger group may yet learn of a later membership from its peers.
+    // Stop only if the cluster was created as a single node, which would keep serving beside the cluster that the new
+    // nodes form. A member of a larger group may yet learn of a later membership from its peers.
     if (founded === 1) return this.fail(new Error(`${found}; ${fix}`));
     this.logger.write('error', `${found}, and that membership still applies; ${fix}`, {});
   }
 
   /**
    * Stops a new node whose first peer lists other replicas. If two of five nodes list three replicas and the rest list
-   * five, each side is a majority and would create its own cluster. A node that has connected to a matching peer keeps running.
+   * five, each side is a majority and would create its own cluster. A node that has connected to a matching peer keeps
+   * running.
    */
   refuseToFound(message: string): void {
     const replica = this.host.inspect();

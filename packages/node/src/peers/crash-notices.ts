@@ -5,10 +5,10 @@ import type { CrashNotice, NoticeTarget, RelayedNotice } from '../containment/no
 import type { PeerCrashes } from '../containment/peer-crashes.ts';
 import type { Watchdog } from '../containment/watchdog.ts';
 
-// While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to the next
-// primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the function first.
-// A node that has just started may serve before it has reached every peer, so each peer also passes its notices on, once.
-// Under TLS the same connection carries pause notices, which a blocked main thread cannot send.
+// While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to
+// the next primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the
+// function first. A node that has just started may serve before it has reached every peer, so each peer also passes its
+// notices on, once. Under TLS the same connection carries pause notices, which a blocked main thread cannot send.
 
 /** Characters of a notice: the names of thousands of functions. */
 const noticeLengthMax = 1_048_576;

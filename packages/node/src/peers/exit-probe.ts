@@ -18,9 +18,9 @@ export interface ExitProbeOptions {
 }
 
 /**
- * Distinguishes a peer whose process has ended from a broken connection. If the process has ended, its machine refuses new
- * connections. A lost machine, a partition and a proxy that accepts connections do not, and are left to the heartbeat
- * timeout. A firewall can refuse too, so refusals do not count on a link that was recently interrupted.
+ * Distinguishes a peer whose process has ended from a broken connection. If the process has ended, its machine refuses
+ * new connections. A lost machine, a partition and a proxy that accepts connections do not, and are left to the
+ * heartbeat timeout. A firewall can refuse too, so refusals do not count on a link that was recently interrupted.
  */
 export class ExitProbe {
   private readonly options: ExitProbeOptions;

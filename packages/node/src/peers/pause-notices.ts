@@ -1,10 +1,10 @@
 import type { ReplicaId } from '@kimberlite/base';
 import type { NodeTimers } from '../platform/timers.ts';
 
-// A valid request of a million tiny values takes longer to decode and apply than the failure timeout, and neither can be
-// interrupted. A node therefore warns its peers before it handles a large input. A notice only delays timeouts, so it
-// cannot affect safety. It travels as the payload of a WebSocket ping, which every release answers and otherwise ignores.
-// TLS holds back the writes of a blocked thread, so there the watchdog's thread sends a copy.
+// A valid request of a million tiny values takes longer to decode and apply than the failure timeout, and neither can
+// be interrupted. A node therefore warns its peers before it handles a large input. A notice only delays timeouts, so
+// it cannot affect safety. It travels as the payload of a WebSocket ping, which every release answers and otherwise
+// ignores. TLS holds back the writes of a blocked thread, so there the watchdog's thread sends a copy.
 
 /** The smallest input that is announced. */
 const announcedBytesMin = 65_536;
@@ -60,7 +60,10 @@ export class PauseNotices {
     this.announce(pauseMsMax, prolongedMsMax - 1);
   }
 
-  /** Call it before work that may block the event loop for this long. A later call in the same iteration prolongs the pause. */
+  /**
+   * Call it before work that may block the event loop for this long. A later call in the same iteration prolongs the
+   * pause.
+   */
   announce(blockedMs: number, totalMsMax = prolongedMsMax): void {
     const [pauseMs, nowMs] = [Math.min(pauseMsMax, Math.ceil(blockedMs)), performance.now()];
     if (this.busySinceMs === null) {

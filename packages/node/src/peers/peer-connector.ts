@@ -61,7 +61,8 @@ export class PeerConnector {
       // The types of ws misdeclare `checkServerIdentity`; it passes these options on to `tls.connect`.
       const tls: object | null | undefined = this.options.tls?.dialOptions();
       const url = `${tls ? 'wss' : 'ws'}://${formatAddress(address)}${paths[purpose]}`;
-      // Turn off the handshake timeout of ws. The link has its own, and a second would give the same outage two names in the log.
+      // Turn off the handshake timeout of ws. The link has its own, and a second would give the same outage two names
+      // in the log.
       const webSocket = new WebSocket(url, { ...dialOptions, handshakeTimeout: 0, ...resolved.value, ...tls });
       const link = this.makeLink(webSocket, { side: 'dialer', own, expected }, purpose, listener);
       webSocket.on('unexpected-response', (_request, response) => link.upgradeRefused(response));

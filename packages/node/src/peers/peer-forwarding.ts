@@ -52,13 +52,18 @@ export const isForwarded = (request: IncomingMessage): boolean => request.header
 
 export const forwarderOf = ({ headers }: IncomingMessage): number => Number(headers[fromHeader]);
 
-/** The value of the source header that marks a link for a node's own calls. No client can have it, because an address contains no space. */
+/**
+ * The value of the source header that marks a link for a node's own calls. No client can have it, because an address
+ * contains no space.
+ */
 const callLinkSource = 'own calls';
 export const isCallLink = (request: IncomingMessage): boolean => request.headers[sourceHeader] === callLinkSource;
 
 const questionSource = 'own questions';
 export const isQuestion = (request: IncomingMessage): boolean => request.headers[sourceHeader] === questionSource;
-/** The first protocol version with `PeerQuestions`. An older peer would mistake their connection for a forwarded client. */
+/**
+ * The first protocol version with `PeerQuestions`. An older peer would mistake their connection for a forwarded client.
+ */
 const questionsSinceVersion = 6;
 
 const noticeSource = 'crash notices';
@@ -115,7 +120,9 @@ export class PeerForwarding {
     this.routes.delete(replica);
   }
 
-  /** Forwards a client's upgrade and all that follows it. Returns the socket to the target, or why there is no route. */
+  /**
+   * Forwards a client's upgrade and all that follows it. Returns the socket to the target, or why there is no route.
+   */
   open(to: ReplicaId, upgrade: Upgrade, source?: string): Result<Duplex, string> {
     const reached = this.reach(to, isEncrypted(upgrade.socket), ({ target, peer, address }) => {
       const known = isInForce('callers', peer.version) ? source : undefined;

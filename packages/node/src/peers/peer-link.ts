@@ -175,7 +175,10 @@ export class PeerLink {
     this.silentTicks = 0;
   }
 
-  /** Ends a handshake that has timed out. If the dial was never answered, that is not reported as a refusal: the host is down or cut off. */
+  /**
+   * Ends a handshake that has timed out. If the dial was never answered, that is not reported as a refusal: the host is
+   * down or cut off.
+   */
   private onDeadline(): void {
     const within = `within ${handshakeTimeoutMs} ms`;
     if (this.raw !== null)

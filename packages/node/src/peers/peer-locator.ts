@@ -65,7 +65,10 @@ export class PeerLocator {
     this.options.book.claim(replica, replica, peerAddress);
   }
 
-  /** The connected peers that this node reaches at the address that they announce. A proxy's address is of no use to others. */
+  /**
+   * The connected peers that this node reaches at the address that they announce. A proxy's address is of no use to
+   * others.
+   */
   sightings(): readonly PeerSighting[] {
     const { book, connection } = this.options;
     return this.checks.flatMap((_, replica) => {
@@ -75,7 +78,9 @@ export class PeerLocator {
     });
   }
 
-  /** Takes a peer's sightings in place of its earlier ones. They join two nodes that each have the other's old address. */
+  /**
+   * Takes a peer's sightings in place of its earlier ones. They join two nodes that each have the other's old address.
+   */
   reported(by: ReplicaId, sightings: readonly PeerSighting[]): void {
     const { book, isReplaced } = this.options;
     for (const replica of this.checks.keys()) {

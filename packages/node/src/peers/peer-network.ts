@@ -317,7 +317,8 @@ export class PeerNetwork implements Network {
           this.connector.dial(peer, address, 'check', {
             accepted: (_link, hello) => resolve(this.onChecked(hello)),
             ended: (_link, why) => {
-              // Whatever runs at a moved peer's old address may refuse, which is no problem while the peer is connected.
+              // Whatever runs at a moved peer's old address may refuse, which is no problem while the peer is
+              // connected.
               if (why.byThem && !this.isConnected(peer)) this.log.refusal(null, why);
               resolve(why.reason.startsWith('HTTP 404') ? 'unsupported' : 'failed');
             },
@@ -347,7 +348,10 @@ export class PeerNetwork implements Network {
     return hello;
   }
 
-  /** Handles the result of an address check. Drops the connection, so that it is dialled again, if its address is no longer the peer's current one. */
+  /**
+   * Handles the result of an address check. Drops the connection, so that it is dialled again, if its address is no
+   * longer the peer's current one.
+   */
   private onLocated(peer: Peer | undefined): void {
     this.sendProfile();
     if (peer === undefined || peer.address === null) return;

@@ -12,7 +12,10 @@ const exchangeMsMax = 60_000;
 /** Validates a question, and returns its answer. A throw closes the connection. */
 export type Answerer = (question: unknown, from: number) => unknown;
 
-/** Rare exchanges of JSON between connected replicas, outside the log. Each has a tunnel of its own, and needs no quorum. */
+/**
+ * Rare exchanges of JSON between connected replicas, outside the log. Each has a tunnel of its own, and needs no
+ * quorum.
+ */
 export class PeerQuestions {
   private readonly forwarding: Pick<PeerForwarding, 'openQuestionLink'>;
   private readonly answerers = new Map<string, Answerer>();

@@ -113,7 +113,8 @@ export class WipedPeerCheck {
   }
 
   record(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
-    // A new node takes the id of the cluster's first op from its first peer, because that op may have been trimmed before it joined.
+    // A new node takes the id of the cluster's first op from its first peer, because that op may have been trimmed
+    // before it joined.
     if (!this.isFounded && firstOp !== undefined) this.noteFirstOp(() => firstOp);
     this.found();
     const before = this.known[replica] ?? null;

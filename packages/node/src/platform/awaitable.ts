@@ -1,6 +1,6 @@
 /**
- * A value that is usually ready. Promises are costly on a node, because containment's hooks run for each one, so the path of a request
- * makes one only if it has to wait.
+ * A value that is usually ready. Promises are costly on a node, because containment's hooks run for each one, so the
+ * path of a request makes one only if it has to wait.
  */
 export type Awaitable<T> = T | Promise<T>;
 

@@ -35,7 +35,10 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Below this many bytes, a native call costs more than the decoding. */
 const decodedAtOnceMin = 32;
 
-/** What `Buffer.toString` calls. It takes a range of any byte array, and a view of that range would cost more than the decoding. */
+/**
+ * What `Buffer.toString` calls. It takes a range of any byte array, and a view of that range would cost more than the
+ * decoding.
+ */
 const utf8Slice: ((this: Uint8Array, start: number, end: number) => string) | undefined = Buffer.prototype.utf8Slice;
 
 /** Decodes a range of UTF-8 bytes. Returns undefined if they are invalid. */

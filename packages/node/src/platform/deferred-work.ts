@@ -2,9 +2,12 @@
 const holdMsMax = 25;
 
 /**
- * Runs callbacks in order, after the sockets have been read. Node accepts one connection per event-loop iteration, so a busy node would take in only a few dozen a second, after their clients have given up. While connections are waiting, the callbacks are therefore held back for up to half of the time.
+ * Runs callbacks in order, after the sockets have been read. Node accepts one connection per event-loop iteration, so a
+ * busy node would take in only a few dozen a second, after their clients have given up. While connections are waiting,
+ * the callbacks are therefore held back for up to half of the time.
  *
- * For example, after an iteration of 20 ms they wait for up to 20 ms. The iterations meanwhile are short, and each accepts a connection.
+ * For example, after an iteration of 20 ms they wait for up to 20 ms. The iterations meanwhile are short, and each
+ * accepts a connection.
  */
 export class DeferredWork {
   private accepts = 0;

@@ -1,19 +1,26 @@
 /// <reference lib="es2024.arraybuffer" />
 import { MessageChannel } from 'node:worker_threads';
 
-// V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries: the main thread marks on each further allocation, which can stall a node long enough to lose its view. A collection that starts earlier is left to the helper threads.
+// V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries:
+// the main thread marks on each further allocation, which can stall a node long enough to lose its view. A collection
+// that starts earlier is left to the helper threads.
 //
-// For example, when buffers have grown by 44 MiB, the node allocates another 21 MiB and frees them at once. V8 starts marking, and has 20 MiB to go before it would hurry.
+// For example, when buffers have grown by 44 MiB, the node allocates another 21 MiB and frees them at once. V8 starts
+// marking, and has 20 MiB to go before it would hurry.
 
 const mebibyte = 1_048_576;
 /** Just above the growth of buffers at which V8 starts a collection. */
 const triggerBytes = 65 * mebibyte;
 /**
- * The growth of buffers that starts a collection. It leaves 20 MiB for allocations during the marking. Growth within `afterMs` of
- * the last collection, as in a bulk load, is left to V8, because an early start does not shorten its stalls.
+ * The growth of buffers that starts a collection. It leaves 20 MiB for allocations during the marking. Growth within
+ * `afterMs` of the last collection, as in a bulk load, is left to V8, because an early start does not shorten its
+ * stalls.
  */
 const bufferGrowth = { bytes: 44 * mebibyte, afterMs: 2000 } as const;
-/** A collection also starts once the heap has doubled and grown by `bytesMin`, but no sooner than `afterMs` after the last. */
+/**
+ * A collection also starts once the heap has doubled and grown by `bytesMin`, but no sooner than `afterMs` after the
+ * last.
+ */
 const heapGrowth = { bytesMin: 48 * mebibyte, afterMs: 20_000 } as const;
 /** Checks are rare while buffers grow by less than `idleBytes` between two. */
 const checks = { busyMs: 50, idleMs: 500, idleBytes: 131_072 } as const;
@@ -63,7 +70,8 @@ export class EarlyCollector {
   }
 
   start(): void {
-    // At a process's first transfer, V8 discards all compiled code that uses buffers. That must not wait for the first heavy load.
+    // At a process's first transfer, V8 discards all compiled code that uses buffers. That must not wait for the first
+    // heavy load.
     free(new ArrayBuffer(1));
     this.check();
   }

@@ -2,8 +2,8 @@ import { totalmem } from 'node:os';
 import { besideCacheBytes, heapPerBudgetByte } from '@kimberlite/host';
 
 /**
- * The memory that this process may use: its control group's limit, or else the machine's memory. Without such a limit, Node
- * reports undefined, 0 or a huge number, depending on its version.
+ * The memory that this process may use: its control group's limit, or else the machine's memory. Without such a limit,
+ * Node reports undefined, 0 or a huge number, depending on its version.
  */
 export function memoryLimitBytes(
   groupBytes: number | undefined = process.constrainedMemory(),
@@ -14,7 +14,9 @@ export function memoryLimitBytes(
 
 const defaultCacheBytesMin = 16 * 1_048_576;
 
-/** Half of the memory is left to large queries, garbage, and the system's cache of files, which makes most misses cheap. */
+/**
+ * Half of the memory is left to large queries, garbage, and the system's cache of files, which makes most misses cheap.
+ */
 export function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
   const fittingBytes = Math.min((memoryBytes - besideCacheBytes) / 2, heapBytes / heapPerBudgetByte);
   return Math.max(defaultCacheBytesMin, Math.floor(fittingBytes));

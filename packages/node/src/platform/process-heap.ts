@@ -6,7 +6,9 @@ import { EarlyCollector, startCollection } from './early-collector.ts';
 import { oldSpaceLimitBytes } from './heap-limit.ts';
 import { memoryLimitBytes } from './memory-limit.ts';
 
-/** How long an incremental collection may take before a blocking one replaces it: a base, and more for each MiB in use. */
+/**
+ * How long an incremental collection may take before a blocking one replaces it: a base, and more for each MiB in use.
+ */
 const incrementalBaseMs = 500;
 const incrementalMsPerMiB = 4;
 
@@ -74,7 +76,10 @@ export class ProcessHeap implements Heap {
     return process.memoryUsage().arrayBuffers;
   }
 
-  /** Prefers an incremental collection: `gc()` blocks for seconds on a large heap, and backups would replace the primary. */
+  /**
+   * Prefers an incremental collection: `gc()` blocks for seconds on a large heap, and backups would replace the
+   * primary.
+   */
   collect(done: (liveBytes: number) => void): void {
     const timeoutMs = incrementalBaseMs + (incrementalMsPerMiB * this.usedBytes()) / 1_048_576;
     const timer = setTimeout(() => this.collectBlocking(), timeoutMs).unref();

@@ -1,17 +1,22 @@
 import type { HostTimer, Timers } from '@kimberlite/host';
 import { DeferredWork } from './deferred-work.ts';
 
-/** Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work. */
+/**
+ * Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work.
+ */
 const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
 /** How long a background timer may wait: longer than the interval between an idle primary's heartbeats. */
 export const backgroundSlackMs = 75;
 /** Shorter delays pace work that is under way, and get no slack. */
 const backgroundDelayMsMin = 250;
-/** The audit yields to a busy event loop: its next slice waits this multiple of the time by which the last was late, up to a limit. */
+/**
+ * The audit yields to a busy event loop: its next slice waits this multiple of the time by which the last was late, up
+ * to a limit.
+ */
 const auditYield = { factor: 8, lateMsMin: 2, msMax: 100 } as const;
 /**
- * While calls follow each other within `gapMsMax`, the audit has the pace of a busy event loop, and each slice starts when a call
- * waits anyway. If no call comes within `graceMs`, the slice starts without one.
+ * While calls follow each other within `gapMsMax`, the audit has the pace of a busy event loop, and each slice starts
+ * when a call waits anyway. If no call comes within `graceMs`, the slice starts without one.
  */
 const auditBetweenCalls = { gapMsMax: 10, everyMs: 125, graceMs: 25 } as const;
 
@@ -136,7 +141,10 @@ export class NodeTimers implements Timers {
     if (nowMs >= startMs) process.nextTick(() => this.fireIfDue('audit'));
   };
 
-  /** For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the same. */
+  /**
+   * For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the
+   * same.
+   */
   allowDelay(timer: HostTimer, delayMs: number, forMs: number): void {
     const nowMs = performance.now();
     const longer = (this.allowances.get(timer) ?? []).filter((each) => each.untilMs > nowMs && each.delayMs > delayMs);
@@ -157,7 +165,9 @@ export class NodeTimers implements Timers {
     armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs);
   }
 
-  /** Keeps a running timer from firing before the time that `untilMs` returns. Setting the timer again ends the hold. */
+  /**
+   * Keeps a running timer from firing before the time that `untilMs` returns. Setting the timer again ends the hold.
+   */
   hold(timer: HostTimer, untilMs: (setMs: number, dueMs: number) => number): void {
     const armed = this.armed.get(timer);
     if (armed !== undefined) armed.heldUntilMs = Math.max(armed.heldUntilMs, untilMs(armed.setMs, armed.dueMs));

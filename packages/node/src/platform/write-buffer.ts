@@ -1,8 +1,8 @@
 import type { Writable } from 'node:stream';
 
 /**
- * The memory in which writes to sockets are put together. A socket usually hands its bytes to the system at once, so the next write
- * can use the same memory, which saves an allocation outside the heap and its page faults.
+ * The memory in which writes to sockets are put together. A socket usually hands its bytes to the system at once, so
+ * the next write can use the same memory, which saves an allocation outside the heap and its page faults.
  */
 export class WriteBuffer {
   private readonly keptBytesMax: number;

@@ -44,7 +44,10 @@ interface Trial {
 const checkMs = { waiting: 25, serving: 1000 } as const;
 /** The interval between attempts to load the release in force, whose missing package may be installed meanwhile. */
 const retryMs = { min: 2000, max: 60_000 } as const;
-/** How long a release stays on trial without a request from its deploy, after which its process is freed. A deploy that is only slow asks again after its migration. */
+/**
+ * How long a release stays on trial without a request from its deploy, after which its process is freed. A deploy that
+ * is only slow asks again after its migration.
+ */
 const trialMsMax = 900_000;
 /** After this, a deploy must ask again. It is well within the timeout of an operator's action. */
 const answerMsMax = 5000;
@@ -66,7 +69,10 @@ export class NodeReleases {
   private inUse: string | null | undefined;
   private trial: Trial | null = null;
   private failure: { readonly id: string | null; readonly count: number; readonly retryAtMs: number } | null = null;
-  /** Whether a primary that cannot load the release may hand over its role. It may once for each failed attempt, so that the role stops moving if no node can load it. */
+  /**
+   * Whether a primary that cannot load the release may hand over its role. It may once for each failed attempt, so that
+   * the role stops moving if no node can load it.
+   */
   private mayStepDown = false;
   private tidied: string | null = '';
   private seen: Head | null = null;
@@ -119,7 +125,10 @@ export class NodeReleases {
     });
   }
 
-  /** Tells a deploy whose last write has this position whether its release has loaded: on trial if it is pending, or else for good. */
+  /**
+   * Tells a deploy whose last write has this position whether its release has loaded: on trial if it is pending, or
+   * else for good.
+   */
   async answer(id: string, position: number): Promise<ReleaseAnswer> {
     for (const untilMs = performance.now() + answerMsMax; ; await sleep(checkMs.waiting)) {
       const answer = this.answerNow(id, position);
@@ -175,7 +184,8 @@ export class NodeReleases {
     const [{ trial }, nowMs] = [this, performance.now()];
     if (trial?.id === head.pending && trial.answer === undefined && (wanted === this.inUse || this.failure !== null))
       return this.try(trial);
-    // Do not retry a failed release while another is loaded on trial. The retry would displace the trial's process, and the new release may be the fix.
+    // Do not retry a failed release while another is loaded on trial. The retry would displace the trial's process, and
+    // the new release may be the fix.
     const mayLoad =
       this.failure === null || (trial?.source === undefined ? nowMs >= this.failure.retryAtMs : trial.id === wanted);
     if (wanted !== this.inUse && mayLoad) return this.switchTo(wanted, head);
@@ -246,7 +256,10 @@ export class NodeReleases {
     }));
   }
 
-  /** Chooses the releases whose site files are served. The one on trial is included last, because a page from a node that has switched a moment earlier may ask for its scripts. */
+  /**
+   * Chooses the releases whose site files are served. The one on trial is included last, because a page from a node
+   * that has switched a moment earlier may ask for its scripts.
+   */
   private useSites(): void {
     const { inUse, trial, seen: head, files, options } = this;
     if (typeof inUse !== 'string' || head === null) return options.useSites([]);

@@ -25,8 +25,8 @@ export function moduleOf({ directory, manifest }: Unpacked): { readonly path: st
 }
 
 /**
- * Unpacks releases into a directory. The files are not synced, so a process trusts only those that it has written. It does one
- * operation at a time, which leaves the thread pool to the log. Calls must not overlap.
+ * Unpacks releases into a directory. The files are not synced, so a process trusts only those that it has written. It
+ * does one operation at a time, which leaves the thread pool to the log. Calls must not overlap.
  */
 export class ReleaseFiles {
   private readonly root: string;
@@ -50,7 +50,10 @@ export class ReleaseFiles {
     );
   }
 
-  /** @param newer Releases that are served before this one. The paths that they have are left out, which shortens a node's start. */
+  /**
+   * @param newer Releases that are served before this one. The paths that they have are left out, which shortens a
+   * node's start.
+   */
   async unpack(id: string, newer: readonly string[] = []): Promise<Unpacked> {
     const release = this.unpacked.get(id) ?? (await this.begin(id));
     const covering = [release, ...newer.flatMap((each) => this.unpacked.get(each) ?? [])];

@@ -2,8 +2,8 @@ import { releaseRowBytesMax } from '@kimberlite/kernel';
 import { z } from 'zod';
 import { nodeHasher } from '../platform/checksums.ts';
 
-// The rows of `$releases`, which are a stored format. Apart from `head`, each is a chunk that is named by its hash. A release's id
-// names the chunk that lists the chunks of its manifest.
+// The rows of `$releases`, which are a stored format. Apart from `head`, each is a chunk that is named by its hash. A
+// release's id names the chunk that lists the chunks of its manifest.
 
 /** The release in force and the earlier ones, whose scripts open pages may still ask for. */
 export const releasesKept = 5;
@@ -54,7 +54,10 @@ export type Head = z.output<typeof headSchema>;
 export type Manifest = z.output<typeof manifestSchema>;
 export type ReadChunk = (name: string) => Promise<Uint8Array>;
 
-/** What a deploy needs to compare the release on trial with the running module. A node of release 0.5.0 does not send it. */
+/**
+ * What a deploy needs to compare the release on trial with the running module. A node of release 0.5.0 does not send
+ * it.
+ */
 export interface ReleaseChange {
   /** The running module's `schema`, or null if the node runs none. */
   readonly outgoingSchema: string | null;
@@ -64,7 +67,10 @@ export interface ReleaseChange {
 
 /** A node's answer about one release. `schema` holds the exports that a migration needs. */
 export type ReleaseAnswer =
-  /** After a trial, `edition` is that of the module, or null. A node of release 0.5.0 ignores editions, and leaves it out. */
+  /**
+   * After a trial, `edition` is that of the module, or null. A node of release 0.5.0 ignores editions, and leaves it
+   * out.
+   */
   | { readonly ok: true; readonly schema?: string; readonly edition?: string | null; readonly change?: ReleaseChange }
   | { readonly ok: false; readonly reason: string; readonly again: boolean };
 

@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 
-// The deploying machine may lack the secrets and native packages that a module needs to load. So a node that has loaded it sends
-// the exports that a migration reads. They are data, except for the functions of backfills.
+// The deploying machine may lack the secrets and native packages that a module needs to load. So a node that has loaded
+// it sends the exports that a migration reads. They are data, except for the functions of backfills.
 
 type Exports = Readonly<Record<string, unknown>>;
 type Path = readonly string[];

@@ -1,4 +1,5 @@
-// A file of secrets has the syntax of systemd's EnvironmentFile, because systemd reads it at a start and the node at a reload.
+// A file of secrets has the syntax of systemd's EnvironmentFile, because systemd reads it at a start and the node at a
+// reload.
 import { createHmac } from 'node:crypto';
 
 export type SecretValues = ReadonlyMap<string, string>;
@@ -80,7 +81,10 @@ export function formatSecrets({ values, salt }: Secrets): string {
   return ['# Change this file with `kimberlite env`.', `# salt: ${salt}`, ...lines, ''].join('\n');
 }
 
-/** Lets nodes be compared. A reader could test guesses against a plain hash, so the values count only if there is a salt. */
+/**
+ * Lets nodes be compared. A reader could test guesses against a plain hash, so the values count only if there is a
+ * salt.
+ */
 export function secretsDigest({ values, salt }: Secrets): string {
   const entries = sorted(values).map(([name, value]) => (salt === '' ? name : [name, value]));
   return createHmac('sha256', salt).update(JSON.stringify(entries)).digest('hex').slice(0, 12);

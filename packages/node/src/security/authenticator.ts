@@ -45,7 +45,10 @@ const entryBytes = 512;
 export const bearerToken = ({ authorization = '' }: IncomingHttpHeaders): string | undefined =>
   /^Bearer +(\S+)$/i.exec(authorization)?.[1];
 
-/** A node without authentication believes any token's subject, also that of an identity provider's token without a grant. */
+/**
+ * A node without authentication believes any token's subject, also that of an identity provider's token without a
+ * grant.
+ */
 function unverifiedLogin(token: string): Login {
   const caller = readUnverifiedToken(token);
   if (caller !== null) return { credentials: { caller: withUnverifiedSignIn(caller, token), isVerified: false } };
@@ -58,7 +61,10 @@ function unverifiedLogin(token: string): Login {
 /** Failed logins that are logged per second. Anyone can cause them, from any number of addresses. */
 const loggedFailuresMax = 10;
 
-/** Turns a token, or its absence, into a login. It checks a signature once, and the expiry and the signing key at every use. */
+/**
+ * Turns a token, or its absence, into a login. It checks a signature once, and the expiry and the signing key at every
+ * use.
+ */
 export class Authenticator {
   readonly isRequired: boolean;
   private readonly options: AuthenticatorOptions;

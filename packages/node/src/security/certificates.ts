@@ -100,7 +100,9 @@ function pathToRoot(
   return null;
 }
 
-/** Whether a certificate is current, and issued by a CA in `tlsCa` or by an intermediate of this node's own certificate. */
+/**
+ * Whether a certificate is current, and issued by a CA in `tlsCa` or by an intermediate of this node's own certificate.
+ */
 export function isTrusted(leaf: X509Certificate, { chain, trusted }: Certificates['identity']): boolean {
   return isCurrent(leaf) && pathToRoot(leaf, [...trusted, ...chain.slice(1)], trusted) !== null;
 }

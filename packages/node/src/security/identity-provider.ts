@@ -19,7 +19,10 @@ export interface IdentityProviderOptions {
 }
 
 const fileName = 'provider-keys.json';
-/** How long the provider's keys stay in use while they cannot be fetched. A day outlasts a provider's outage, and lets an operator respond the next morning. */
+/**
+ * How long the provider's keys stay in use while they cannot be fetched. A day outlasts a provider's outage, and lets
+ * an operator respond the next morning.
+ */
 const keepSecondsDefault = 86_400;
 
 /** `source` is a hash of the URL, which may hold a secret. Keys from another URL are not used. */

@@ -27,7 +27,10 @@ export interface NodeTlsOptions {
 
 /** The first byte of a TLS handshake. No HTTP request starts with it. */
 const handshakeRecord = 0x16;
-/** From accepting a connection to the end of its TLS handshake, or to a client's hello. Allows for a retransmission on a slow link. */
+/**
+ * From accepting a connection to the end of its TLS handshake, or to a client's hello. Allows for a retransmission on a
+ * slow link.
+ */
 const tlsHandshakeTimeoutMs = 5000;
 
 /**
@@ -139,7 +142,9 @@ export class NodeTls {
     });
   }
 
-  /** Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without. */
+  /**
+   * Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without.
+   */
   dialOptions(forwardsEncrypted = false): ConnectionOptions | null {
     if (this.options.mode === 'allow' && !forwardsEncrypted) return null;
     return {

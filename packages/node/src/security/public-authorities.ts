@@ -12,7 +12,10 @@ function extraAuthorities(): string {
 
 let latest: { readonly own: string; readonly all: string } | undefined;
 
-/** Adds the CAs that Node trusts by default to a PEM text. A connection that is given any CA otherwise trusts none of them. */
+/**
+ * Adds the CAs that Node trusts by default to a PEM text. A connection that is given any CA otherwise trusts none of
+ * them.
+ */
 export function andPublicAuthorities(own: string): string {
   if (latest?.own !== own) latest = { own, all: [own, ...rootCertificates, extraAuthorities()].join('\n') };
   return latest.all;

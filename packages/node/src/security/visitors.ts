@@ -20,7 +20,9 @@ export interface VisitorsOptions {
   readonly forwardedAddress?: (request: HttpRequest) => string | undefined;
 }
 
-/** Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity. */
+/**
+ * Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity.
+ */
 export const pressureShare = 3 / 4;
 /** The connections allowed for the visitors of one address. Each open page uses two. */
 export const visitorConnectionsDefault = 128;
@@ -61,7 +63,8 @@ export class Visitors {
     this.tenants = new Set(config.publicTenants);
     this.proxies = proxyList(config.trustedProxies ?? []);
     this.lastAddresses = new WeakMap();
-    // If a tenant is no longer public, close all visitors' connections to end its live queries. The visitors of other tenants reconnect.
+    // If a tenant is no longer public, close all visitors' connections to end its live queries. The visitors of other
+    // tenants reconnect.
     if (![...before].every((tenant) => this.admits(tenant))) for (const socket of this.sockets) socket.destroy();
   }
 
@@ -98,7 +101,10 @@ export class Visitors {
     return this.config.trustedProxies !== undefined && isProxy(socket.remoteAddress, this.proxies);
   }
 
-  /** The address of a connection before its first request. Without a PROXY header, each connection of a trusted proxy counts as one. */
+  /**
+   * The address of a connection before its first request. Without a PROXY header, each connection of a trusted proxy
+   * counts as one.
+   */
   peerOf(socket: Socket): string {
     return addressOf({ socket, headers: {} } as HttpRequest, this.proxies);
   }
@@ -128,7 +134,10 @@ export class Visitors {
     return null;
   }
 
-  /** Bounds the bytes of visitors' unfinished frames. ws buffers a frame until it is complete, so thousands of them could exhaust the memory. */
+  /**
+   * Bounds the bytes of visitors' unfinished frames. ws buffers a frame until it is complete, so thousands of them
+   * could exhaust the memory.
+   */
   limitPartialFrames(webSocket: WebSocket, socket: Duplex): void {
     let heldBytes = 0;
     const add = (bytes: number): void => {

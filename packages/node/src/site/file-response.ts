@@ -14,7 +14,10 @@ export interface FileResponse {
   readonly body?: { readonly start: number; readonly end: number; readonly copy: Buffer | undefined };
 }
 
-/** Parses a Range header, adding two rules of RFC 9110 that the library lacks: a list may have empty elements, and a suffix may be longer than the file. */
+/**
+ * Parses a Range header, adding two rules of RFC 9110 that the library lacks: a list may have empty elements, and a
+ * suffix may be longer than the file.
+ */
 function rangesOf(header: string, size: number): ReturnType<typeof parseRange> | [] {
   const ranges = header
     .slice('bytes='.length)

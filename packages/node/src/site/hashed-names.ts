@@ -1,10 +1,13 @@
-// Bundlers name a file by a hash of its content. Only the name can tell, and a hash may happen to spell a word, so each of the two
-// questions here errs on its own safe side.
+// Bundlers name a file by a hash of its content. Only the name can tell, and a hash may happen to spell a word, so each
+// of the two questions here errs on its own safe side.
 
 /** Frameworks write only hashed names into these directories. */
 const hashedDirectory = /^(_next\/static|_app\/immutable|_astro)\//;
 const codeEnding = /(\.(chunk|bundle|lean|min|module))?\.(m?js|css|wasm)$/;
-/** The endings of the files that a page loads besides scripts and styles. Documents, such as CSV and PDF files, are not among them. */
+/**
+ * The endings of the files that a page loads besides scripts and styles. Documents, such as CSV and PDF files, are not
+ * among them.
+ */
 const mediaEnding =
   /\.(a?png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|eot|mp[34]|m4a|webm|ogg|wav|vtt|glb|gltf|json)$/i;
 
@@ -53,8 +56,8 @@ export function isImmutable(name: string): boolean {
 }
 
 /**
- * Whether a page that is open may still load the file after its release. In doubt a script or a style counts, because the page
- * would fail without it, and other files do not, because they may be private.
+ * Whether a page that is open may still load the file after its release. In doubt a script or a style counts, because
+ * the page would fail without it, and other files do not, because they may be private.
  */
 export function isHashedAsset(name: string): boolean {
   if (hashedDirectory.test(name)) return true;

@@ -17,8 +17,8 @@ export function nameOfPath(path: string): string | null {
 export const isFileName = (name: string): boolean => !/\\|\/\/|\/\.(?!well-known\/)/.test(`/${name}`);
 
 /**
- * The path under which the file is served, if a request has found it under another. A disk takes `%2F` for a separator and may
- * ignore case. Routes do neither, so such a spelling would pass a route that guards the file.
+ * The path under which the file is served, if a request has found it under another. A disk takes `%2F` for a separator
+ * and may ignore case. Routes do neither, so such a spelling would pass a route that guards the file.
  */
 export function properPath(path: string, name: string, fileName: string): string | null {
   // Relative links in a directory's page need the slash.
@@ -43,7 +43,8 @@ function hasFileEnding(name: string): boolean {
 export function wantsPage(name: string, headers: IncomingHttpHeaders): boolean {
   if (name.startsWith('.')) return false;
   const { accept = '*/*', 'sec-fetch-dest': destination } = headers;
-  // A page may have any path, such as /tags/node.js. Without TLS, a browser marks a navigation only with the second header.
+  // A page may have any path, such as /tags/node.js. Without TLS, a browser marks a navigation only with the second
+  // header.
   const isNavigation = destination === 'document' || headers['upgrade-insecure-requests'] === '1';
   if (isNavigation && !isImmutable(name)) return true;
   if (/\.([cm]?js|css|map|wasm)$/i.test(name)) return false;

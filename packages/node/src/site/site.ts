@@ -6,7 +6,10 @@ export const isPageFile = (name: string): boolean => /\.html?$/i.test(name);
 
 export interface SiteDirectory {
   readonly path: string;
-  /** All of its files, if they never change. A request for a route or a page without a file then costs no file operation. */
+  /**
+   * All of its files, if they never change. A request for a route or a page without a file then costs no file
+   * operation.
+   */
   readonly names?: Pick<ReadonlySet<string>, 'has'>;
 }
 

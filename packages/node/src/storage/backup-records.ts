@@ -74,7 +74,10 @@ export interface BackupRecordsOptions {
   readonly logger: Logger;
 }
 
-/** Decides when to warn that an archiver's token needs renewal. A short-lived token that replaces another is being rotated by a program, so the warning waits for the last tenth of its life. */
+/**
+ * Decides when to warn that an archiver's token needs renewal. A short-lived token that replaces another is being
+ * rotated by a program, so the warning waits for the last tenth of its life.
+ */
 function tokenAfter(before: KnownArchive['token'], expiresAtMs: number, nowMs: number): KnownArchive['token'] {
   if (before?.expiresAtMs === expiresAtMs) return before;
   const leftMs = expiresAtMs - nowMs;

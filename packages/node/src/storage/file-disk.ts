@@ -26,8 +26,8 @@ const openFilesMax = 48;
  */
 const zerosBytes = 1_048_576;
 /**
- * The zeros of one system call. Linux may cache them as one unit, and then visits every block of that unit for each later append,
- * so larger calls would slow the appends.
+ * The zeros of one system call. Linux may cache them as one unit, and then visits every block of that unit for each
+ * later append, so larger calls would slow the appends.
  */
 const zeros = new Uint8Array(262_144);
 

@@ -9,7 +9,9 @@ type Refusal = { readonly type: 'busy' } | { readonly type: 'unavailable'; reado
 type Attempt = { readonly type: 'locked' } | Refusal;
 export type Flock = { readonly type: 'locked'; readonly release: () => void } | Refusal;
 
-/** The attempts at taking the lock. `isFlocked` in another process holds it for an instant, which must not fail a start. */
+/**
+ * The attempts at taking the lock. `isFlocked` in another process holds it for an instant, which must not fail a start.
+ */
 const attemptsMax = 5;
 const retryMs = 100;
 

@@ -21,7 +21,10 @@ const stored = z.object({
 
 const checksumOf = (history: LogHistory | undefined): string => nodeHasher(encodeUtf8(JSON.stringify(history)));
 
-/** Keeps the log history in the data directory. If the file is missing or damaged, the replica learns it again from its peers. */
+/**
+ * Keeps the log history in the data directory. If the file is missing or damaged, the replica learns it again from its
+ * peers.
+ */
 export class LogHistoryFile implements LogHistoryStore {
   private readonly file: SavedFile;
   private history: LogHistory | undefined;

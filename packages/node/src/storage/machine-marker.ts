@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { machineNamePattern } from '@kimberlite/machine/runtime';
 import { StartError } from '../platform/start-error.ts';
 
-// The data directory of a custom machine has a file with the machine's name. Without that check, the table kernel would reject
-// every command in the log, and then replace the log with a checkpoint of nothing.
+// The data directory of a custom machine has a file with the machine's name. Without that check, the table kernel would
+// reject every command in the log, and then replace the log with a checkpoint of nothing.
 
 const fileName = 'machine-name';
 
@@ -56,7 +56,10 @@ export function requireMachine(directory: string, name: string | null): void {
   );
 }
 
-/** Like `requireMachine`, but a directory without ops changes hands, so that a first start with the wrong machine does no harm. */
+/**
+ * Like `requireMachine`, but a directory without ops changes hands, so that a first start with the wrong machine does
+ * no harm.
+ */
 export function claimForMachine(directory: string, name: string | null, isEmpty: boolean): void {
   if (!isEmpty) return requireMachine(directory, name);
   if (readMachineMarker(directory) === name) return;
@@ -66,8 +69,8 @@ export function claimForMachine(directory: string, name: string | null, isEmpty:
 }
 
 /**
- * Names the machine before a restore formats the directory, because a superblock with a checkpoint and no name stands for tables.
- * A formatted directory keeps its name: formatting will refuse it.
+ * Names the machine before a restore formats the directory, because a superblock with a checkpoint and no name stands
+ * for tables. A formatted directory keeps its name: formatting will refuse it.
  */
 export function claimUnformatted(directory: string, name: string | null): void {
   if (!existsSync(join(directory, 'superblock'))) claimForMachine(directory, name, true);

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 
 /**
- * Descriptors for synchronous reads. They are apart from those for asynchronous calls, so they need no use counts and never
- * evict the log's. If V8 terminates the caller, one descriptor may leak, but a closed one is never used again.
+ * Descriptors for synchronous reads. They are apart from those for asynchronous calls, so they need no use counts and
+ * never evict the log's. If V8 terminates the caller, one descriptor may leak, but a closed one is never used again.
  */
 export class ReadDescriptors {
   private readonly open = new Map<string, number>();

@@ -4,8 +4,8 @@ import { parseFileName } from '@kimberlite/log';
 import { syncDirectory } from './machine-marker.ts';
 import { StartError } from '../platform/start-error.ts';
 
-// A data directory has this file from before a restore's first write until after its last. No node starts on such a directory,
-// so it holds nothing of value, and the next restore may clear it.
+// A data directory has this file from before a restore's first write until after its last. No node starts on such a
+// directory, so it holds nothing of value, and the next restore may clear it.
 
 const fileName = 'restore-unfinished';
 

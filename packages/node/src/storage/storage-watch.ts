@@ -22,7 +22,9 @@ export interface StorageListener {
 /** Bounds how long a node acknowledges writes into lost files. A check costs one `stat` per file. */
 const checkIntervalMs = 500;
 
-/** The names of the files that are watched. The log gives a file such a name by a rename, once it has its final size. */
+/**
+ * The names of the files that are watched. The log gives a file such a name by a rename, once it has its final size.
+ */
 const watchedName = /^(superblock|(segment|headers)-\d{8}\.wal|checkpoint-\d{16}\.ckp|pack-\d{12}\.pack)$/;
 /** Packs checked at once, in rotation, because a large state has thousands. */
 const packsPerCheck = 32;
@@ -155,7 +157,8 @@ export class StorageWatch {
       return null;
     }
     if (!isSameInode(now, stats)) return `${path} was replaced`;
-    // A resized log file is fatal, because the log would not open with it. The scrub restores the size of other kinds of files.
+    // A resized log file is fatal, because the log would not open with it. The scrub restores the size of other kinds
+    // of files.
     if (now.size !== stats.size && name.endsWith('.wal')) {
       return `${path} was ${now.size < stats.size ? 'truncated' : 'extended'} from ${stats.size} to ${now.size} bytes`;
     }

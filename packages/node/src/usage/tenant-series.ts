@@ -31,8 +31,8 @@ function heaviest(reports: readonly TenantReport[], measure: (typeof measures)[n
 }
 
 /**
- * Chooses the tenants of each scrape. A tenant's series show its totals, so they never decrease, even after an absence. `other`
- * gains whatever no series has gained since the previous scrape, so that the rates add up to the node's.
+ * Chooses the tenants of each scrape. A tenant's series show its totals, so they never decrease, even after an absence.
+ * `other` gains whatever no series has gained since the previous scrape, so that the rates add up to the node's.
  */
 export class TenantSeries {
   private readonly other = noUsage();

@@ -11,7 +11,10 @@ import type { Notice } from './ledger.ts';
 /** Messages are cut to this size, because chat services refuse long ones. */
 const messageBytesMax = 1500;
 
-/** For a warning's code, the worse one that can replace it. A warning has not ended if `status` only shows a worse one in its place. */
+/**
+ * For a warning's code, the worse one that can replace it. A warning has not ended if `status` only shows a worse one
+ * in its place.
+ */
 const worseCodes: Readonly<Record<string, string>> = { 'no-spare': 'writes-stopped', 'disk-nearly-full': 'disk-full' };
 
 /** What a node tells its peers about itself. */

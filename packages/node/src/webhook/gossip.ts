@@ -16,7 +16,10 @@ const reportSchema = z.object({
   canSend: z.boolean(),
 });
 
-/** What one node sends another. It includes its peers' reports, so that two nodes whose own link is broken still agree on which of them posts to the webhook. */
+/**
+ * What one node sends another. It includes its peers' reports, so that two nodes whose own link is broken still agree
+ * on which of them posts to the webhook.
+ */
 const newsSchema = z.object({ own: reportSchema, peers: z.array(reportSchema), ledger: ledgerSchema });
 
 type News = z.output<typeof newsSchema>;
@@ -52,7 +55,10 @@ export class Gossip {
     await Promise.all(connectedPeers().map(ask));
   }
 
-  /** All current reports: this node's, then its peers' own, then those that they have passed on. The first report of each replica is thus the most direct one. */
+  /**
+   * All current reports: this node's, then its peers' own, then those that they have passed on. The first report of
+   * each replica is thus the most direct one.
+   */
   reports(): readonly [Report, ...Report[]] {
     const current = this.current();
     return [this.options.report(), ...current.map(({ own }) => own), ...current.flatMap(({ peers }) => peers)];

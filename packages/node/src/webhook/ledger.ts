@@ -29,8 +29,8 @@ export const isStart = ({ step }: Notice): boolean => step % 2 === 1;
 const lastStep = ({ notices }: Entry): number => notices.at(-1)?.step ?? 0;
 
 /**
- * What the cluster has decided to send, and what the receiver has acknowledged. Steps only grow, so nodes can merge their copies
- * in any order. There is at most one entry for each code and replica.
+ * What the cluster has decided to send, and what the receiver has acknowledged. Steps only grow, so nodes can merge
+ * their copies in any order. There is at most one entry for each code and replica.
  */
 export class Ledger {
   private readonly byKey = new Map<string, Entry>();

@@ -14,8 +14,8 @@ export interface WebhookMessage extends Pick<Notice, 'code' | 'severity' | 'repl
 }
 
 /**
- * A warning may quote an application's text, which must not mention a channel or disguise a link. Slack needs its three escapes for
- * that, and the services that read Markdown need an invisible space.
+ * A warning may quote an application's text, which must not mention a channel or disguise a link. Slack needs its three
+ * escapes for that, and the services that read Markdown need an invisible space.
  */
 const chatText = (text: string): string =>
   text

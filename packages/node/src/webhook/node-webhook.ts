@@ -36,8 +36,8 @@ export interface NodeWebhookOptions {
 }
 
 /**
- * Sends each of the cluster's warnings to the webhook, and its end. The member with the lowest id does so, not the primary, because
- * the most urgent warning is that there is none.
+ * Sends each of the cluster's warnings to the webhook, and its end. The member with the lowest id does so, not the
+ * primary, because the most urgent warning is that there is none.
  */
 export class NodeWebhook {
   private readonly options: NodeWebhookOptions;
@@ -148,7 +148,8 @@ export class NodeWebhook {
     const assessment = assess({ reports: this.gossip.reports(), problemOf, settleMs: delayMs });
     this.tracker.observe(assessment, roundMs, delayMs);
     this.minorityMs = assessment.hasMajority ? 0 : this.minorityMs + roundMs;
-    // Only the first sender posts. If it lacks a majority, it first waits for the delay, so that during a brief partition only the majority's side posts.
+    // Only the first sender posts. If it lacks a majority, it first waits for the delay, so that during a brief
+    // partition only the majority's side posts.
     if (assessment.senders[0] !== replica || (!assessment.hasMajority && this.minorityMs < delayMs))
       return this.standBy();
     this.posters = assessment.senders;

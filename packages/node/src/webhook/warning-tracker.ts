@@ -14,7 +14,9 @@ const delays = {
 
 interface Tracked {
   finding: Finding;
-  /** How long the warning has been present. Short gaps do not reset this, so a warning that flaps is sent in the end. */
+  /**
+   * How long the warning has been present. Short gaps do not reset this, so a warning that flaps is sent in the end.
+   */
   presentMs: number;
   absentMs: number;
   isPresent: boolean;
@@ -24,7 +26,10 @@ interface Tracked {
 export class WarningTracker {
   private readonly ledger: Ledger;
   private readonly tracked = new Map<string, Tracked>();
-  /** The time since any member last started. Unlike the figure in an assessment, it remembers a node that has since stopped again. */
+  /**
+   * The time since any member last started. Unlike the figure in an assessment, it remembers a node that has since
+   * stopped again.
+   */
   private sinceRestartMs = 0;
 
   constructor(ledger: Ledger) {

@@ -2,7 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '@kimberlite/host';
 import type { PeerNetwork } from '../peers/peer-network.ts';
 
-/** How long to wait for clients to connect to the next primary: enough for a handshake with TLS at a round trip of 100 ms. They keep that connection for twice as long. */
+/**
+ * How long to wait for clients to connect to the next primary: enough for a handshake with TLS at a round trip of 100
+ * ms. They keep that connection for twice as long.
+ */
 const waitMsMax = 500;
 const pollMs = 10;
 

@@ -4,13 +4,19 @@ import type { ClockRange } from './probe.ts';
 import { type BrokenLink, type Domain, isWeb, type Measured, type Survey } from './survey.ts';
 
 const [mib, gib] = [2 ** 20, 2 ** 30];
-/** The sizes that the manual advises. A host passes with `share` of them, because a machine reports a little less than it is sold with. */
+/**
+ * The sizes that the manual advises. A host passes with `share` of them, because a machine reports a little less than
+ * it is sold with.
+ */
 const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
 /** With less, a node cannot keep its first log files and checkpoints. */
 const freeBytesMin = 128 * mib;
 /** A sync that takes longer counts as slow. An SSD is several times faster, even over a cloud's network. */
 const slowSyncMs = 20;
-/** Limits on the difference between clocks: `warn` is the threshold of the monitoring alert, and from `outvoted` on the cluster overrules a clock. */
+/**
+ * Limits on the difference between clocks: `warn` is the threshold of the monitoring alert, and from `outvoted` on the
+ * cluster overrules a clock.
+ */
 const clockMs = { warn: 250, outvoted: 1000 } as const;
 /** How far this machine's clock may be from the hosts'. It matters because certificates and tokens are dated here. */
 const ownClockMsMax = 30_000;

@@ -6,7 +6,9 @@ import { type ClockRange, dialTimeoutMs, type Machine, Probe } from './probe.ts'
 
 export interface Listener extends Address {
   readonly key: 'peer' | 'client' | 'admin' | 'http' | 'https';
-  /** Whether it belongs to an installed node. A probe must never take such a port, even if the node is just restarting. */
+  /**
+   * Whether it belongs to an installed node. A probe must never take such a port, even if the node is just restarting.
+   */
   readonly isTaken: boolean;
 }
 
@@ -60,7 +62,10 @@ export interface Survey {
   readonly domains: readonly Domain[];
 }
 
-/** How long to wait for a probe's greeting after connecting. It is short, because the port may belong to a node, which sends none. */
+/**
+ * How long to wait for a probe's greeting after connecting. It is short, because the port may belong to a node, which
+ * sends none.
+ */
 const greetingMsMax = 1500;
 
 function dial(address: Address): Promise<Dialled> {
@@ -115,7 +120,10 @@ async function linkFromHere(to: Measured): Promise<readonly BrokenLink[]> {
   return listener && code ? [{ from: null, to, listener, code }] : [];
 }
 
-/** Finds which host each of a domain's addresses leads to, by dialling it. Comparing addresses would not do, because a host behind a NAT does not know its public one. */
+/**
+ * Finds which host each of a domain's addresses leads to, by dialling it. Comparing addresses would not do, because a
+ * host behind a NAT does not know its public one.
+ */
 async function surveyDomain(name: string, hosts: readonly Measured[]): Promise<readonly Domain[]> {
   const ports = [...new Set(hosts.flatMap(({ opened }) => opened.filter(isWeb).map(({ port }) => port)))];
   if (ports.length === 0) return [];

@@ -12,8 +12,8 @@ export function addressOf({ ssh, address }: HostSpec): string {
 }
 
 /**
- * Checks the list of hosts, and records the address behind each new ssh alias. The other hosts do not know the alias, and a
- * change to the operator's ssh configuration must not turn a member into a new host.
+ * Checks the list of hosts, and records the address behind each new ssh alias. The other hosts do not know the alias,
+ * and a change to the operator's ssh configuration must not turn a member into a new host.
  */
 export async function resolveAddresses(file: SpecFile, entries: readonly NodeEntry[], ports: Ports): Promise<void> {
   const { length } = file.spec.hosts;

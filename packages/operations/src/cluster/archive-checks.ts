@@ -16,7 +16,10 @@ import type { Cluster, Member, Observation, Run } from './model.ts';
 import { specName } from './spec.ts';
 
 const pollMs = 1000;
-/** How long to wait for the archivers while no first backup is under way. It covers a takeover from an archiver that died before its first renewal, and the reports after it. */
+/**
+ * How long to wait for the archivers while no first backup is under way. It covers a takeover from an archiver that
+ * died before its first renewal, and the reports after it.
+ */
 const startMsMax = 120_000;
 /** An archiver tries again after ten seconds, so a problem that lasts this long needs the operator. */
 const problemMsMax = 30_000;
@@ -93,7 +96,10 @@ export const knownArchives = (status: StatusDocument | null) => rowsOf(status).f
 const knowsArchivers = (status: StatusDocument | null): boolean =>
   rowsOf(status).some(({ hasBackup }) => hasBackup !== undefined);
 
-/** Whether the archive can be restored and is being extended. If neither the nodes nor the store can tell, it counts as so. */
+/**
+ * Whether the archive can be restored and is being extended. If neither the nodes nor the store can tell, it counts as
+ * so.
+ */
 export async function isArchiving(cluster: Cluster, backup: BackupSpec, status: StatusDocument): Promise<boolean> {
   const wanted = archiveLocation(backup.to, cluster.clusterId);
   if (knowsArchivers(status))

@@ -16,7 +16,9 @@ const tokenTtlMs = 730 * dayMs;
 
 const roleAdvice = "To use the hosts' own roles instead, add --backup-credentials host-role.";
 
-/** Copies the backup key back from a host if the cluster's directory has lost it. A new key could not read the archive. */
+/**
+ * Copies the backup key back from a host if the cluster's directory has lost it. A new key could not read the archive.
+ */
 export async function recoverKey({ directory, members, isNew, messages }: Cluster): Promise<void> {
   const name = archiveFiles.key;
   for (const member of isNew ? [] : members) {

@@ -17,7 +17,10 @@ const verifyEveryDefault = '7d';
 
 export const archiverPaths = {
   environment,
-  /** The members' endpoints have a file of their own, so that a change of members is not mistaken for a change of the store. */
+  /**
+   * The members' endpoints have a file of their own, so that a change of members is not mistaken for a change of the
+   * store.
+   */
   members: `${configDirectory}/members.env`,
   key: `${configDirectory}/backup.key`,
   credentials: `${configDirectory}/aws-credentials`,
@@ -98,7 +101,8 @@ export function archiverSettings(cluster: Cluster, member: Member, backup: Backu
       id === undefined ? null : `[default]\naws_access_key_id=${id}\naws_secret_access_key=${secret}\n`,
     ),
     file(archiverPaths.storeCa, directory.has(archiveFiles.storeCa) ? directory.read(archiveFiles.storeCa) : null),
-    // A new token restarts the archiver, but a new CA does not. It rereads both, but its open stream would keep the old token in use and hold up a key rotation.
+    // A new token restarts the archiver, but a new CA does not. It rereads both, but its open stream would keep the old
+    // token in use and hold up a key rotation.
     file(archiverPaths.token, directory.read(archiveFiles.token)),
     file(archiverPaths.ca, directory.read(fileNames.ca), 'none'),
   ];

@@ -36,7 +36,8 @@ async function awaitSteps(observation: Observation, backup: BackupSpec): Promise
   return [{ stage: 'finish', title, apply: (run) => awaitArchiving(run, observation, backup, started) }];
 }
 
-// The script that removes an archiver. It leaves the spool, which has unsent ops if the store was down. The environment file is deleted last, so that a repeated run sees that the removal is unfinished.
+// The script that removes an archiver. It leaves the spool, which has unsent ops if the store was down. The environment
+// file is deleted last, so that a repeated run sees that the removal is unfinished.
 const uninstall = `
 unit=$1; shift
 if [ -e "$1" ]; then systemctl disable --quiet --now -- "$unit"; fi
@@ -65,7 +66,10 @@ trap 'rm -f -- "$KIMBERLITE_CA"' EXIT
 cat > "$KIMBERLITE_CA"
 answer=$("$@") || case $answer in *'"Unavailable"'*) ;; *) printf '%s\\n' "$answer" >&2; exit 1 ;; esac`;
 
-/** The steps that make the nodes forget this cluster's earlier archive locations. The nodes hold their log for those until the new one has a backup. An operator's own archives are left alone. */
+/**
+ * The steps that make the nodes forget this cluster's earlier archive locations. The nodes hold their log for those
+ * until the new one has a backup. An operator's own archives are left alone.
+ */
 function retirementSteps(observation: Observation): readonly Step[] {
   const { status, spec, clusterId, directory, reached } = observation;
   const member = reached.find(({ node }) => node.isActive);
@@ -101,7 +105,8 @@ const changesStore = (member: MemberState): boolean =>
 /** An archiver on each member's host. One of them works, and the others stand by. */
 export const archivers: Feature = {
   async prepare(cluster) {
-    // Without backups the archivers are removed, and with them the hosts' copies of the key. So make sure that the directory has it.
+    // Without backups the archivers are removed, and with them the hosts' copies of the key. So make sure that the
+    // directory has it.
     if (cluster.spec.backup === undefined) return recoverKey(cluster);
     await prepareStore(cluster);
     await prepareKey(cluster);

@@ -11,7 +11,10 @@ const { unit } = layout.node;
 const pollMs = 250;
 /** How often a wait looks whether the service has ended. */
 const pollsPerLook = 4;
-/** How long to wait until writes could go on without the node. It covers a view change, and another node that an interrupted run has just restarted. */
+/**
+ * How long to wait until writes could go on without the node. It covers a view change, and another node that an
+ * interrupted run has just restarted.
+ */
 const spareMsMax = 30_000;
 /** How long a started node may take to answer. It first replays its log. */
 const answerMsMax = 180_000;
@@ -146,7 +149,8 @@ export class MemberChanges {
   private async stage(files: readonly DesiredFile[]): Promise<void> {
     const { facts, config } = this.member;
     await this.control.stage(unit, files);
-    // Check the module of functions only if that key has changed. It may need the service's environment to load, which the check lacks.
+    // Check the module of functions only if that key has changed. It may need the service's environment to load, which
+    // the check lacks.
     const ignored = changedKeys(facts.config, config).includes('functions') ? [] : ['functions'];
     if (files.length > 0) await this.control.checkStaged(this.software, ignored);
   }
@@ -243,7 +247,8 @@ export class MemberChanges {
       hasAnswered ||= row !== undefined;
       if (nowMs >= Math.min(untilMs, startMs + catchUpMsMax)) {
         const problem = `The node on ${name} ${trouble}${this.silence}.`;
-        // Blame the node's new files only if the cluster can commit. Without a quorum they are not at fault, and reverting them would not help.
+        // Blame the node's new files only if the cluster can commit. Without a quorum they are not at fault, and
+        // reverting them would not help.
         if (status?.canCommit === true && !isFollowing) throw await this.control.failure(unit, problem);
         throw fail('NodesNotReady', problem, 'Look at `kimberlite status`, and run the command again.');
       }

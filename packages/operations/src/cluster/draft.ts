@@ -6,7 +6,9 @@ import type { NewFile } from '../directory/new-files.ts';
 import { readCredential } from '../directory/read-keys.ts';
 import { replaceFile } from '../directory/replace-files.ts';
 
-/** The cluster's directory with the changes that a run intends. Nothing is written before the operator accepts the plan. */
+/**
+ * The cluster's directory with the changes that a run intends. Nothing is written before the operator accepts the plan.
+ */
 export class DraftDirectory {
   /** Absolute. It does not exist before the first run. */
   readonly path: string;

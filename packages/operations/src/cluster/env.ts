@@ -54,7 +54,8 @@ function withHosts<T>(
 ): Promise<T> {
   const directory = open(path);
   const real = sshPorts(directory, env);
-  // Skip choosing a build and checking files with it. cluster.yaml may name one that is not installed yet, and the node itself tries the secrets.
+  // Skip choosing a build and checking files with it. cluster.yaml may name one that is not installed yet, and the node
+  // itself tries the secrets.
   const ports: Ports = {
     ...real,
     build: async () => ({ id: '', version: '' }),
@@ -67,7 +68,8 @@ function withHosts<T>(
         'This cluster has not started yet.',
         'Run `kimberlite cluster up` first, or add --stage.',
       );
-    // Reopen the directory, to discard what the observation has drafted for other edits of cluster.yaml. Only `up` applies those.
+    // Reopen the directory, to discard what the observation has drafted for other edits of cluster.yaml. Only `up`
+    // applies those.
     session.observation = { ...session.observation, directory: open(path) };
     return work(session);
   });

@@ -9,7 +9,9 @@ import { secrets } from './secrets.ts';
 import { software } from './software.ts';
 import { webhook } from './webhook.ts';
 
-/** Within a stage, steps run in this order. `restoring` is last, so that a repeated restore continues until all is done. */
+/**
+ * Within a stage, steps run in this order. `restoring` is last, so that a repeated restore continues until all is done.
+ */
 export const features: readonly Feature[] = [
   checks,
   nat,

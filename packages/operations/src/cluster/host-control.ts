@@ -17,7 +17,10 @@ const { user, configDirectory, stateDirectory } = layout.node;
 const ownDirectory = `${configDirectory}/.up`;
 const recordPath = `${ownDirectory}/record.json`;
 
-/** Holds a unit's staged files in `new`, and an unfinished change in `change`: its `effect`, `former` files and `added` ones. */
+/**
+ * Holds a unit's staged files in `new`, and an unfinished change in `change`: its `effect`, `former` files and `added`
+ * ones.
+ */
 const workOf = (unit: string): string => `${ownDirectory}/${unit}`;
 
 const commandTimeoutMs = 180_000;
@@ -37,7 +40,8 @@ mkdir -p -- "$1"
 chmod 700 -- "$1"
 rm -rf -- "$1/new"`;
 
-// The script that checks the staged configuration in a trial directory. That lies beside the real one, so that relative paths lead to the same places.
+// The script that checks the staged configuration in a trial directory. That lies beside the real one, so that relative
+// paths lead to the same places.
 const check = `
 real=$1 staged=$2$1 trial=$1.check
 shift 2
@@ -96,7 +100,8 @@ async function factsOf(host: remote.Host, dataDir: string | undefined): Promise<
   const [recordText = '', configText = '', data = ''] = output.split('\0');
   const record = parseRecord(host, recordText);
   const parsed = parseConfigText(configText, `${layout.node.config} on ${host.name}`);
-  // An invalid node.yaml is an error only on a host that `up` has never changed. Otherwise the host's record names its cluster, and the file can be replaced.
+  // An invalid node.yaml is an error only on a host that `up` has never changed. Otherwise the host's record names its
+  // cluster, and the file can be replaced.
   if (!parsed.ok && configText !== '' && record === null) throw fail('ConfigInvalid', explainProblems(parsed.error));
   return { record, config: parsed.ok ? ({ ...parsed.value } as ConfigValues) : null, hasData: data !== '', nodePath };
 }

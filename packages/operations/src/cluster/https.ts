@@ -15,10 +15,16 @@ const { unit } = layout.node;
 const caName = 'acme-ca.pem';
 const withoutDomains = /^0\.[1-5]\./;
 
-/** The runs of `up`, identified by their directory, that have yet to request a renewal. The request is visible only to a run's first plan, whose last steps are dropped if it plans again. */
+/**
+ * The runs of `up`, identified by their directory, that have yet to request a renewal. The request is visible only to a
+ * run's first plan, whose last steps are dropped if it plans again.
+ */
 const renewing = new WeakSet<DraftDirectory>();
 
-/** Whether the member serves a domain, through `domain` in cluster.yaml or through the node's own key `domains`, as after a manual setup. */
+/**
+ * Whether the member serves a domain, through `domain` in cluster.yaml or through the node's own key `domains`, as
+ * after a manual setup.
+ */
 const hasDomain = ({ spec }: Cluster, member: Member): boolean =>
   spec.domain !== undefined || [spec.settings, member.spec.settings, member.base].some((keys) => 'domains' in keys);
 
@@ -58,7 +64,10 @@ function waitFor(run: Run, renews: boolean): Promise<void> {
   return awaitCertificate(ports, renews);
 }
 
-/** Serves `domain` on ports 443 and 80. The nodes order the certificate themselves, so its key never reaches the workstation. */
+/**
+ * Serves `domain` on ports 443 and 80. The nodes order the certificate themselves, so its key never reaches the
+ * workstation.
+ */
 export const https: Feature = {
   prepare({ spec, directory, build, requests, isNew }) {
     if (requests.renewCertificates && !isNew) renewing.add(directory);

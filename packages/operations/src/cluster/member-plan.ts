@@ -9,7 +9,10 @@ import { troubleOf, votersOf } from './quorum.ts';
 import { returnedHostSteps } from './removed-hosts.ts';
 import type { Session } from './session.ts';
 
-/** How long to wait until the membership is known. It covers the view change that an interrupted change of members leaves behind. */
+/**
+ * How long to wait until the membership is known. It covers the view change that an interrupted change of members
+ * leaves behind.
+ */
 const settleMsMax = 10_000;
 
 /** Null unless writes commit, because only then is the group known to be current. */

@@ -16,7 +16,10 @@ const { user, unit, configDirectory } = layout.node;
 const pollMs = 250;
 /** How long the primary may refuse a change for now, as in `kimberlite member`. */
 const changeMsMax = 60_000;
-/** How long the cluster may take to settle after a change of members. An epoch starts with a view change, and its backups count as healthy only after the next heartbeats. */
+/**
+ * How long the cluster may take to settle after a change of members. An epoch starts with a view change, and its
+ * backups count as healthy only after the next heartbeats.
+ */
 const settleMsMax = 20_000;
 
 /** The first status that passes, or else the last. */

@@ -170,7 +170,10 @@ export interface Run {
   installNode(member: MemberState): Promise<void>;
   /** Enables and starts a node that has its files and its data directory, and waits until it has caught up. */
   startNode(member: MemberState): Promise<void>;
-  /** Installs the changed files and restarts the node, once writes can go on without it. If it fails, it gets its former files. */
+  /**
+   * Installs the changed files and restarts the node, once writes can go on without it. If it fails, it gets its former
+   * files.
+   */
   restartNode(member: MemberState): Promise<void>;
   reloadNode(member: MemberState, files: readonly DesiredFile[]): Promise<void>;
   changeService(member: MemberState, service: ServiceState): Promise<void>;
@@ -182,7 +185,9 @@ export interface Run {
 
 type Awaitable<T> = T | Promise<T>;
 
-/** One subject's part of a cluster. The methods are called in this order, several times in a run, and change no host. */
+/**
+ * One subject's part of a cluster. The methods are called in this order, several times in a run, and change no host.
+ */
 export interface Feature {
   /** Adds missing or expiring files to `cluster.directory`. Throws to refuse the run. */
   prepare?(cluster: Cluster): Awaitable<void>;

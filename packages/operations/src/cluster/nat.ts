@@ -20,7 +20,10 @@ async function isBehindNat({ host, address, facts, base }: Member): Promise<bool
   return code.trim() === 'EADDRNOTAVAIL';
 }
 
-/** In many clouds, no interface has a host's public address. Its node then listens on all of them, as one given by name does. */
+/**
+ * In many clouds, no interface has a host's public address. Its node then listens on all of them, as one given by name
+ * does.
+ */
 export const nat: Feature = {
   async prepare({ members }) {
     await Promise.all(members.map(async (member) => (await isBehindNat(member)) && translated.add(member)));

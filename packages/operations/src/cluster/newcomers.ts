@@ -66,8 +66,8 @@ async function admit(
 }
 
 /**
- * Drafts the files of each new host, while replica numbers are free. If one is unreachable, its name may be a member's with a
- * typing error, so none is admitted.
+ * Drafts the files of each new host, while replica numbers are free. If one is unreachable, its name may be a member's
+ * with a typing error, so none is admitted.
  */
 export async function admitNewcomers(cluster: Cluster): Promise<Cluster> {
   const { status, departed } = cluster;

@@ -22,7 +22,10 @@ const isKeyOf = (directory: DraftDirectory, name: string, certificate: X509Certi
     certificate.checkPrivateKey(createPrivateKey({ key: directory.read(name), passphrase: '' })),
   ).includes(true);
 
-/** Issues a node's certificate again if it is due, requested, lacks a name, or has lost its key in an interrupted renewal. */
+/**
+ * Issues a node's certificate again if it is due, requested, lacks a name, or has lost its key in an interrupted
+ * renewal.
+ */
 export async function renewCertificate(cluster: Cluster, member: Member, config: ConfigValues): Promise<void> {
   const { directory, nowMs, requests } = cluster;
   const certName = nameOf(config['tlsPeerCert'] ?? config['tlsCert']);

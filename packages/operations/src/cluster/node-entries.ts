@@ -37,7 +37,10 @@ export function readEntries(directory: DraftDirectory): readonly NodeEntry[] {
   throw fail('WrongCluster', `The node-N.yaml files in ${directory.path} belong to different clusters.`, fix);
 }
 
-/** Adds a .gitignore, because the directory holds keys and often lies inside a project. It does nothing if the directory is itself a repository or a project, which the operator has then chosen. */
+/**
+ * Adds a .gitignore, because the directory holds keys and often lies inside a project. It does nothing if the directory
+ * is itself a repository or a project, which the operator has then chosen.
+ */
 export function keepOutOfGit(directory: DraftDirectory): void {
   if (['.gitignore', '.git', 'package.json'].some((name) => directory.has(name))) return;
   const text = '# These files give full access to the cluster. Keep a copy of them somewhere private.\n*\n';

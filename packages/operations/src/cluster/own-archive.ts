@@ -10,6 +10,9 @@ export function ownArchiveOf(directory: ClusterDirectory, env: ArchiveAccess['en
   return backup && archiveAccessOf(directory, backup.to, directory.clusterId, env);
 }
 
-/** Whether `cluster up` gives the archivers their CA and token. It parses nothing, so that no damaged file stops a rotation. */
+/**
+ * Whether `cluster up` gives the archivers their CA and token. It parses nothing, so that no damaged file stops a
+ * rotation.
+ */
 export const isArchivedByUp = (directory: ClusterDirectory): boolean =>
   directory.has(specName) && directory.has(archiveFiles.store);

@@ -10,8 +10,9 @@ import type { Cluster, Feature, Member, Step } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { specName } from './spec.ts';
 
-// Each host installs the list with its own npm, for its own architecture, into a directory that never changes afterwards. A
-// release is unpacked in the data directory, so the node's unit mounts the packages as node_modules beside that.
+// Each host installs the list with its own npm, for its own architecture, into a directory that never changes
+// afterwards. A release is unpacked in the data directory, so the node's unit mounts the packages as node_modules
+// beside that.
 
 /** Runs the packages' install scripts. It can read neither the data nor the keys. */
 const installer = 'kimberlite-npm';
@@ -19,7 +20,8 @@ const installer = 'kimberlite-npm';
 /** Allows for compiling an add-on. */
 const installTimeoutMs = 15 * 60_000;
 
-// The script that installs the packages. "$work" must stay owned by root. Otherwise a package's install script could replace "new" with a link, whose target root would then make readable for all.
+// The script that installs the packages. "$work" must stay owned by root. Otherwise a package's install script could
+// replace "new" with a link, whose target root would then make readable for all.
 const install = installing(`
 (
   cd "$work/new"

@@ -98,7 +98,10 @@ function serviceSteps(member: MemberState): readonly Step[] {
   });
 }
 
-/** The order of a rolling restart. Unhealthy nodes go first, because the others cannot stop until those work. Then comes any whose change was interrupted, and the primary is last. */
+/**
+ * The order of a rolling restart. Unhealthy nodes go first, because the others cannot stop until those work. Then comes
+ * any whose change was interrupted, and the primary is last.
+ */
 function inRollingOrder({ status }: Observation, members: readonly MemberState[]): readonly MemberState[] {
   const rank = ({ replica, node }: MemberState): number => {
     if (troubleOf(status, replica) !== null) return 0;

@@ -6,7 +6,9 @@ import { newestOf } from '../operate.ts';
 export const rowOf = (status: StatusDocument | null, replica: number | null): AnsweredRow | undefined =>
   status?.replicas.filter((row) => row.reachable).find((row) => row.replica === replica);
 
-/** The warnings of a node that has refused changed files. It runs on with the earlier ones, but might not start again. */
+/**
+ * The warnings of a node that has refused changed files. It runs on with the earlier ones, but might not start again.
+ */
 export const failedReloads = (status: StatusDocument | null, replica: number): readonly StatusWarning[] =>
   (rowOf(status, replica)?.warnings ?? []).filter(({ code }) => code.endsWith('-reload-failed'));
 

@@ -6,8 +6,8 @@ import type { NewFile } from '../directory/new-files.ts';
 import type { DraftDirectory } from './draft.ts';
 import type { Cluster, HostRecord, Member } from './model.ts';
 
-// Each run that changes the hosts adds a revision to the directory, and then gives it to the hosts. So a host whose revision the
-// directory lacks was changed from another copy of the directory.
+// Each run that changes the hosts adds a revision to the directory, and then gives it to the hosts. So a host whose
+// revision the directory lacks was changed from another copy of the directory.
 
 export const recordName = 'revisions.json';
 

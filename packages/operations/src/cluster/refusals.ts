@@ -45,7 +45,10 @@ function refuseOldCopy(cluster: Cluster): void {
   );
 }
 
-/** Refuses to continue creating a cluster unless exactly its original hosts are listed and answer. A host that does not answer may know that the cluster has already run. */
+/**
+ * Refuses to continue creating a cluster unless exactly its original hosts are listed and answer. A host that does not
+ * answer may know that the cluster has already run.
+ */
 function refuseIncomplete({ members, newcomers, departed, directory }: Cluster): void {
   if (newcomers.length + departed.length > 0) {
     const hosts = [...members, ...departed].map(({ address }) => address).join(', ');

@@ -13,7 +13,10 @@ import type { Session } from './session.ts';
 import type { HostSpec } from './spec.ts';
 import { clearHost, ownAddressIn } from './vacate.ts';
 
-/** How long to try to reach a removed host. It is short because each run tries, and most hosts that were down at their removal never return. */
+/**
+ * How long to try to reach a removed host. It is short because each run tries, and most hosts that were down at their
+ * removal never return.
+ */
 const lookMsMax = 3000;
 /** How long to wait for a removed node to stop by itself, which it does once the new group has all of its data. */
 const leaveMsMax = 15_000;
@@ -51,7 +54,8 @@ export async function formerHostsToLock(
   listed: readonly HostSpec[],
 ): Promise<readonly Host[]> {
   const departed = entries.filter(({ address }) => !listed.some((host) => addressOf(host) === address));
-  // Lock no former hosts if `up` has never managed this cluster, because the listed hosts may be the same machines under other names.
+  // Lock no former hosts if `up` has never managed this cluster, because the listed hosts may be the same machines
+  // under other names.
   if (departed.length * 2 < entries.length || !directory.has(recordName)) return [];
   const former = departed.map(({ address }) => knownHostAt(directory, address));
   const problems = await Promise.all(former.map((host) => problemOf(ports, host)));
@@ -63,7 +67,8 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
   const host = lock.guard(ports.host(ssh));
   const control = ports.control(host);
   const { config } = await control.facts(undefined);
-  // Clear the host only if it still has this node's configuration, because its ssh name may lead to another machine by now.
+  // Clear the host only if it still has this node's configuration, because its ssh name may lead to another machine by
+  // now.
   if (config?.['clusterId'] === observation.clusterId && ownAddressIn(config) === address) {
     const untilMs = ports.nowMs() + leaveMsMax;
     while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)

@@ -33,7 +33,10 @@ export async function examine(ports: Ports, host: Host, config: ConfigValues): P
   return { host, config, facts, occupied, isRunning: (await control.serviceFacts(layout.node.unit)).isActive };
 }
 
-/** Throws if the directory lacks its file of secrets. The archive holds none, so the application would come back without them. */
+/**
+ * Throws if the directory lacks its file of secrets. The archive holds none, so the application would come back without
+ * them.
+ */
 export function requireSecrets(directory: DraftDirectory): void {
   if (directory.has(secretsName)) return void readSecrets(directory);
   throw fail(
@@ -66,7 +69,10 @@ export function refuseOccupiedHosts(targets: readonly RestoreTarget[], answers: 
   if (held.length > 0) throw fail('DirectoryNotEmpty', held.join('\n'), setAsideAdvice);
 }
 
-/** Throws if the archive does not hold the target. If it ends in a gap, its latest state is known to be outdated, so the operator must name that state explicitly. */
+/**
+ * Throws if the archive does not hold the target. If it ends in a gap, its latest state is known to be outdated, so the
+ * operator must name that state explicitly.
+ */
 export function refuseUnreachableTarget({ expectTarget, gaps, location }: FoundArchive, until: Until): void {
   expectTarget(until);
   const open = gaps.find(({ beforeOp }) => beforeOp === null);

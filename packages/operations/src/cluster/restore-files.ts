@@ -16,7 +16,10 @@ import { filesOfReplica } from './removed-hosts.ts';
 
 const keptKeys: readonly string[] = [fileNames.ca, fileNames.caKey, fileNames.signingKey, fileNames.authKeys];
 
-/** What changes in the directory when a new cluster succeeds its old one. The keys and secrets stay, and so do users' sessions. */
+/**
+ * What changes in the directory when a new cluster succeeds its old one. The keys and secrets stay, and so do users'
+ * sessions.
+ */
 export async function successorFiles(
   directory: DraftDirectory,
   entries: readonly NodeEntry[],

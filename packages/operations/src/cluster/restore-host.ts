@@ -73,7 +73,8 @@ function inputOf(directory: DraftDirectory, config: ConfigValues): string {
   const node = {
     clusterId,
     replica,
-    // Use placeholder addresses. A restore stores only the number of replicas, and real addresses would need the keys for TLS.
+    // Use placeholder addresses. A restore stores only the number of replicas, and real addresses would need the keys
+    // for TLS.
     replicas: [replicas].flat().map((_, i) => `127.0.0.1:${i + 1}`),
     checkpointInterval,
     protocolVersionMax,
@@ -112,7 +113,8 @@ export async function replayOn(
     const reason = answer?.error?.message ?? (stderr.trim() || `exit code ${code}`);
     throw fail(answer?.error?.code ?? 'CannotRestore', `${host.name} could not restore ${location}: ${reason}`);
   }
-  // Drop the warning about a running archiver, because the catalog shows a dead one as running for another minute. A live one is caught by comparing the hosts' restored states.
+  // Drop the warning about a running archiver, because the catalog shows a dead one as running for another minute. A
+  // live one is caught by comparing the hosts' restored states.
   const notes = stderr.split('\n').filter((line) => line !== '' && !line.includes('an archiver is extending'));
   for (const note of notes) messages.warn(`warning: ${note.replace(/^warning: /i, '')}`);
   return answer;

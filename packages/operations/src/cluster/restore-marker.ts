@@ -6,8 +6,8 @@ import { replaceFile } from '../directory/replace-files.ts';
 import type { DraftDirectory } from './draft.ts';
 import type { Feature } from './model.ts';
 
-// A restore writes this file once every host has the restored data beside its old data. Before that, `up` returns to the old
-// cluster. From then on the directory is the new cluster's.
+// A restore writes this file once every host has the restored data beside its old data. Before that, `up` returns to
+// the old cluster. From then on the directory is the new cluster's.
 
 const markerName = 'restoring.json';
 

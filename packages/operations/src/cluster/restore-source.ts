@@ -13,8 +13,8 @@ import { fail, reportOf } from '@kimberlite/tooling';
 import type { Messages } from '../messages.ts';
 import { type ArchiveAccess, archiveLocation } from './archive-access.ts';
 
-// Each restore starts a cluster with a new id and a new archive. The directory may be a copy from before that, so the bucket
-// decides which archive is the newest. Those that the directory's key opens are of this cluster's line.
+// Each restore starts a cluster with a new id and a new archive. The directory may be a copy from before that, so the
+// bucket decides which archive is the newest. Those that the directory's key opens are of this cluster's line.
 
 export type Until = RestoreOptions['until'];
 

@@ -24,8 +24,8 @@ import { clusterUp, type UpOptions } from './up.ts';
 import { chooseBuild } from './upgrade.ts';
 import { forgetNode, setDataAside, stopUnits } from './vacate.ts';
 
-// A restore has four parts. Each host restores the archive beside its data directory. The cluster's directory switches to a new
-// cluster id. Each host moves the restored data into place. Then `up` starts the cluster as it does a new one.
+// A restore has four parts. Each host restores the archive beside its data directory. The cluster's directory switches
+// to a new cluster id. Each host moves the restored data into place. Then `up` starts the cluster as it does a new one.
 
 export interface ClusterRestoreOptions extends Pick<UpOptions, 'env' | 'messages' | 'confirm'> {
   readonly directory: string;
@@ -244,7 +244,10 @@ class Restore {
     }
   }
 
-  /** Throws if an archiver is still writing to the archive. That reveals an old cluster that runs where this machine cannot reach it. */
+  /**
+   * Throws if an archiver is still writing to the archive. That reveals an old cluster that runs where this machine
+   * cannot reach it.
+   */
   private async expectSilent({ newest, access }: Source, waitMs: number): Promise<void> {
     if (newest.pulse !== null) await this.setting.ports.pause(waitMs);
     const now = await findArchive(newest.location, access);

@@ -22,7 +22,10 @@ function outcomeOf(row: AnsweredRow, digest: string, hadFunctions: boolean): boo
   return warning('release-load-failed') ?? row.functionsHash !== undefined;
 }
 
-/** After a reload or restart, waits until a node uses the secrets in its host's file. Rejects with `ServiceFailed` if it cannot. */
+/**
+ * After a reload or restart, waits until a node uses the secrets in its host's file. Rejects with `ServiceFailed` if it
+ * cannot.
+ */
 export async function awaitSecrets(ports: Ports, { status, members }: Cluster, member: MemberState): Promise<void> {
   const before = rowOf(status, member.replica);
   if (before === undefined || !member.node.files.some(({ path }) => path === layout.node.secrets)) return;

@@ -24,7 +24,9 @@ export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets
   return { path, content: secretsFileOf(wanted).text, group: user, mode: 0o640, unit, effect };
 }
 
-/** Drafts a copy of a host's secrets if the directory may never have had them, because the host is about to lose them. */
+/**
+ * Drafts a copy of a host's secrets if the directory may never have had them, because the host is about to lose them.
+ */
 export function keepUnknownSecrets(cluster: Cluster, { name }: Member, current: Secrets): void {
   const { directory, messages, isNew } = cluster;
   const { values, salt } = readSecrets(directory);
@@ -83,7 +85,10 @@ export const secrets: Feature = {
     return [desiredSecrets(member, current, readSecrets(cluster.directory))];
   },
 
-  /** Plans a reload or restart for a node whose file has the right secrets, but which does not use them yet, as after the file was copied by hand. */
+  /**
+   * Plans a reload or restart for a node whose file has the right secrets, but which does not use them yet, as after
+   * the file was copied by hand.
+   */
   plan({ reached, status, directory }) {
     const digest = secretsDigest(readSecrets(directory));
     return reached.flatMap((member): Step[] => {

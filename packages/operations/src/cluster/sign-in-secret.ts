@@ -62,7 +62,11 @@ export function checkSignInChange(before: SecretValues, after: SecretValues, may
   );
 }
 
-/** The successive sets of values in a rotation. All nodes get one before the next, so that they accept the new secret before any signs with it. While the former secret is still accepted, nothing changes, because another rotation would end its sessions. */
+/**
+ * The successive sets of values in a rotation. All nodes get one before the next, so that they accept the new secret
+ * before any signs with it. While the former secret is still accepted, nothing changes, because another rotation would
+ * end its sessions.
+ */
 export function rotationSteps(values: SecretValues, nowMs: number, cutsOff: boolean): readonly SecretValues[] {
   const settled = edited(values, [
     [accepted, null],

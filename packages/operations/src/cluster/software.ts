@@ -26,7 +26,10 @@ type Unpinned = Omit<Cluster, 'build'>;
 
 const { unit } = layout.node;
 
-/** Each host's copy of the file of pinned builds. It replaces the directory's if that is lost, because forgetting the held protocol version would confirm an upgrade. */
+/**
+ * Each host's copy of the file of pinned builds. It replaces the directory's if that is lost, because forgetting the
+ * held protocol version would confirm an upgrade.
+ */
 const pinsCopy = `${layout.builds}/${pinsName}`;
 
 async function recoverPins(cluster: Unpinned): Promise<Pins | undefined> {
@@ -95,7 +98,10 @@ export const isOperatorsUnit = (installed: string | undefined, shipped: string):
   !installed.startsWith(generatedNote) &&
   ![unitOfRelease050, directivesDigest(shipped)].includes(directivesDigest(installed));
 
-/** The unit's line that lets the node write to a data directory outside the usual place, which a cluster that was set up by hand may have. */
+/**
+ * The unit's line that lets the node write to a data directory outside the usual place, which a cluster that was set up
+ * by hand may have.
+ */
 const accessTo = (dataDir: string): readonly string[] =>
   `${dataDir}/`.startsWith(`${layout.node.stateDirectory}/`) ? [] : [`ReadWritePaths=${unitWord(dataDir)}`];
 
@@ -193,7 +199,8 @@ export const software: Feature = {
     return [
       desired({ ...dropIn, content: dropIn.content + added.map((line) => `${line}\n`).join('') }, 'restart'),
       ...(isTheirs ? [] : [desired(main, 'restart')]),
-      // Changing the `kimberlite` command counts as needing a restart, because a unit that was set up by hand may start the node through it.
+      // Changing the `kimberlite` command counts as needing a restart, because a unit that was set up by hand may start
+      // the node through it.
       desired(commandFile(runs), 'restart'),
       desired({ ...main, path: pinsCopy, content: cluster.directory.read(pinsName) }, 'none'),
     ];

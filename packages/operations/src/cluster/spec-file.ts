@@ -11,7 +11,10 @@ export interface SpecFlag {
   readonly flag: string;
   readonly path: SpecPath;
   readonly value: string | readonly string[];
-  /** Replaces another value in the file. Otherwise that is an error, because an old command line must not undo later edits. */
+  /**
+   * Replaces another value in the file. Otherwise that is an error, because an old command line must not undo later
+   * edits.
+   */
   readonly replaces?: boolean;
 }
 

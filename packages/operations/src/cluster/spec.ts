@@ -59,7 +59,10 @@ const duration = text('a duration such as 12h or 30d', (value) => {
   return seconds >= 1 && seconds <= 100 * 31_536_000;
 });
 
-/** Whether the value is a valid `s3://` URL. Together with the cluster's id, it must fit the 256 characters of a location that the nodes keep. */
+/**
+ * Whether the value is a valid `s3://` URL. Together with the cluster's id, it must fit the 256 characters of a
+ * location that the nodes keep.
+ */
 const isBucketUrl = (value: string): boolean =>
   /^s3:\/\/[a-z\d][\w.-]*[a-z\d](\/|$)/i.test(value) && !/\/\.\.?(\/|$)/.test(value) && value.length <= 220;
 

@@ -94,7 +94,9 @@ async function compareFiles({ directory, messages }: Draft, { target, config }: 
   }
 }
 
-/** Puts each key that was edited on a host into cluster.yaml, unless that sets it, and the rest into the node's file. */
+/**
+ * Puts each key that was edited on a host into cluster.yaml, unless that sets it, and the rest into the node's file.
+ */
 export function importSettings(file: SpecFile, nodes: readonly Omit<ManualNode, 'target'>[]): readonly ConfigValues[] {
   const isEdited = (key: string): boolean =>
     !ownKeys.test(key) && nodes.some(({ entry, config }) => !isDeepStrictEqual(entry.base[key], config[key]));

@@ -4,8 +4,8 @@ import { isBuildId, versionOfBuild } from '../hosts/builds.ts';
 import type { DraftDirectory } from './draft.ts';
 import { specName } from './spec.ts';
 
-// Decides which build the hosts run. The directory pins it, as a lockfile does, so it changes only when `version` in cluster.yaml
-// does, and not with the command that happens to run.
+// Decides which build the hosts run. The directory pins it, as a lockfile does, so it changes only when `version` in
+// cluster.yaml does, and not with the command that happens to run.
 
 export const pinsName = 'builds.json';
 
@@ -20,7 +20,10 @@ const pinsSchema = z
     current: buildId,
     /** The confirmed build, followed by each build that has been tried since. The cluster can switch between them. */
     builds: z.array(pinnedBuild),
-    /** Runs the archivers while the nodes run a build from before the takeover, whose archiver may be unable to stand by. */
+    /**
+     * Runs the archivers while the nodes run a build from before the takeover, whose archiver may be unable to stand
+     * by.
+     */
     archiver: buildId.optional(),
   })
   .refine(({ current, builds }) => builds.some(({ id }) => id === current));
@@ -46,7 +49,10 @@ export function writePins(directory: DraftDirectory, pins: Pins): void {
 
 export const onlyBuild = (build: PinnedBuild): Pins => ({ current: build.id, builds: [build] });
 
-/** The protocol version to which the nodes are held while an upgrade is unconfirmed. The hold stays during a rollback, or the nodes that still run the newer build could raise the version. */
+/**
+ * The protocol version to which the nodes are held while an upgrade is unconfirmed. The hold stays during a rollback,
+ * or the nodes that still run the newer build could raise the version.
+ */
 export const heldProtocol = ({ builds }: Pins): number | undefined =>
   builds.length > 1 ? Math.min(...builds.map(({ protocol }) => protocol)) : undefined;
 

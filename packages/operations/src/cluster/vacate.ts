@@ -29,7 +29,8 @@ export async function stopUnits(host: Host, ...units: readonly string[]): Promis
   await runChecked(host, `stop ${units.join(' and ')}`, script(disable, ...units), { timeoutMs: stopTimeoutMs });
 }
 
-// The script that sets a data directory aside. It first deletes acme.json, which holds the private key of the public certificate.
+// The script that sets a data directory aside. It first deletes acme.json, which holds the private key of the public
+// certificate.
 const moveAside = `
 [ -e "$1" ] && [ -n "$(find -H "$1" -mindepth 1 ! -name lost+found -print -quit)" ] || exit 0
 rm -f -- "$1/acme.json"
@@ -38,7 +39,9 @@ mv -T -- "$1" "$2"
 sync -- "\${2%/*}/"
 echo moved`;
 
-/** Renames a stopped node's data directory, unless it is empty. False if it is a mount point, which cannot be renamed. */
+/**
+ * Renames a stopped node's data directory, unless it is empty. False if it is a mount point, which cannot be renamed.
+ */
 export async function setDataAside(host: Host, dataDir: string, messages: Messages): Promise<boolean> {
   const time = new Date().toISOString().replace(/[-:.]/g, '');
   const aside = posix.join(posix.dirname(dataDir), `set-aside-${time}-${posix.basename(dataDir)}`);

@@ -10,7 +10,10 @@ import { isOlder } from './upgrade.ts';
 /** The file with the URL, in the cluster's directory and on the hosts. */
 const webhookName = 'webhook.url';
 
-/** The entry that `--webhook-file` adds to cluster.yaml. It names the directory's own copy of the file, so that the directory suffices for a restore. */
+/**
+ * The entry that `--webhook-file` adds to cluster.yaml. It names the directory's own copy of the file, so that the
+ * directory suffices for a restore.
+ */
 export const webhookFlags = ({ webhookFile }: Requests): readonly SpecFlag[] =>
   webhookFile === undefined ? [] : [{ flag: '--webhook-file', path: ['webhook'], value: webhookName }];
 

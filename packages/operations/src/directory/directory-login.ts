@@ -60,7 +60,10 @@ function renewing<T>(read: () => T): () => T {
   };
 }
 
-/** The tokens to try, starting with the one most likely to be accepted. During a rotation, the nodes differ in which keys they trust. */
+/**
+ * The tokens to try, starting with the one most likely to be accepted. During a rotation, the nodes differ in which
+ * keys they trust.
+ */
 function tokensOf(
   context: LoginContext,
   directory: ClusterDirectory,
@@ -165,7 +168,9 @@ export class DirectoryLogin {
     throw fail('WrongCluster', message, 'Check --dir and --endpoints.');
   }
 
-  /** Reads a JSON document from an admin port. With a `target`, it first asks for it as an action on the client port. */
+  /**
+   * Reads a JSON document from an admin port. With a `target`, it first asks for it as an action on the client port.
+   */
   ask(adminUrl: string, name: string, target?: RelayTarget): Promise<Asked> {
     return this.withEachToken(
       (token) => this.askWith(token, adminUrl, name, target),

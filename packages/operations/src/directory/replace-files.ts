@@ -32,7 +32,9 @@ function copyPermissions(from: string, to: string): void {
   }
 }
 
-/** Creates or replaces a file in one step. It follows a symbolic link, and keeps the permissions of the earlier file. */
+/**
+ * Creates or replaces a file in one step. It follows a symbolic link, and keeps the permissions of the earlier file.
+ */
 export function replaceFile(directory: string, file: NewFile<string | Uint8Array>): void {
   const given = join(directory, file.name);
   const exists = existsSync(given);

@@ -5,7 +5,10 @@ import { fileNames } from './credential-files.ts';
 export const shellWord = (text: string): string =>
   /^[\w./:,@+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 
-/** The indented commands that point the CLI at a secure cluster whose files are in `directory`. With a public certificate they omit the cluster's CA, which did not issue it. */
+/**
+ * The indented commands that point the CLI at a secure cluster whose files are in `directory`. With a public
+ * certificate they omit the cluster's CA, which did not issue it.
+ */
 export const exportLines = (
   directory: string,
   endpoints: readonly string[],

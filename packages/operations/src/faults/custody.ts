@@ -3,12 +3,16 @@ import { shellWord } from '../directory/shell-lines.ts';
 import { type Host, runChecked, script } from '../hosts/host.ts';
 import { layout } from '../hosts/layout.ts';
 
-// A drill's tenant runs the application's timers for as long as it exists, so the hosts delete it if the drill dies. Each host has a
-// file for each tenant. A transient unit adds a byte at every tick, and the drill keeps emptying the file. The last ticks count
-// only while the host reaches the cluster, because a host that is cut off cannot tell whether the drill is alive.
+// A drill's tenant runs the application's timers for as long as it exists, so the hosts delete it if the drill dies.
+// Each host has a file for each tenant. A transient unit adds a byte at every tick, and the drill keeps emptying the
+// file. The last ticks count only while the host reaches the cluster, because a host that is cut off cannot tell
+// whether the drill is alive.
 
 const unit = 'kimberlite-drill-cleanup.service';
-/** The directory with a file for each tenant. It outlasts a reboot of all hosts, after which the next drill resumes the count. */
+/**
+ * The directory with a file for each tenant. It outlasts a reboot of all hosts, after which the next drill resumes the
+ * count.
+ */
 const tenants = '/var/lib/kimberlite-drill';
 /** The directory with the cleanup unit's token and script. It is deleted when the unit ends. */
 const runtime = '/run/kimberlite-drill-cleanup';

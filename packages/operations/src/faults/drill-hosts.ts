@@ -106,7 +106,8 @@ async function examine(member: Listed, ports: Ports): Promise<Running> {
       `${name} does not hold replica ${replica} of this cluster.`,
       `Check where \`ssh ${name}\` leads.`,
     );
-  // Refuse a host with an unfinished change, because the drill's restart would bring files into force that the node has never run with.
+  // Refuse a host with an unfinished change, because the drill's restart would bring files into force that the node has
+  // never run with.
   if (facts.record === null || service.pending !== null)
     throw fail('HostsNotReady', `${name} has a change that is not finished.`, runUp);
   const checked = checkConfig(facts.config);

@@ -4,9 +4,9 @@ import { type Host, runChecked, type Session, script } from '../hosts/host.ts';
 import { layout } from '../hosts/layout.ts';
 import { table } from './firewall.ts';
 
-// A fault is a transient systemd unit, which causes it on the drill's word and lives while heartbeats arrive. However the unit ends,
-// systemd first kills its processes and then runs the undo, so no fault can follow its own undo. The unit's name is fixed, so no
-// undo can meet a later fault. All of it is in /run, which a reboot empties.
+// A fault is a transient systemd unit, which causes it on the drill's word and lives while heartbeats arrive. However
+// the unit ends, systemd first kills its processes and then runs the undo, so no fault can follow its own undo. The
+// unit's name is fixed, so no undo can meet a later fault. All of it is in /run, which a reboot empties.
 
 const unit = 'kimberlite-drill-fault.service';
 const directory = '/run/kimberlite-drill-fault';
@@ -54,8 +54,8 @@ while word=$(timeout ${faultLeaseSeconds} sh -c 'read -r word && echo "$word"');
   esac
 done`;
 
-// The session relays lines through named pipes, because SELinux keeps `systemd-run --pipe` from passing ssh's. It ends with the
-// unit even if its input stays open, as that of a dead connection does.
+// The session relays lines through named pipes, because SELinux keeps `systemd-run --pipe` from passing ssh's. It ends
+// with the unit even if its input stays open, as that of a dead connection does.
 const relay = `
 exec 2>&1 3<&0
 systemctl stop ${unit} 2> /dev/null || true

@@ -3,9 +3,9 @@ import { type Address, type NodeConfig, publicAddresses } from '@kimberlite/node
 import { fail, faultSecondsMax, type NetworkFault } from '@kimberlite/tooling';
 import { type Host, lastLines, script } from '../hosts/host.ts';
 
-// Each rule names the listening end of a connection: a port of this node, or the address and port at which it dials another. The
-// dialling end would not do, because NAT changes it. In nftables a drop in any table is final and an accept is not, so a table of
-// the drill's own neither needs nor weakens the operator's rules.
+// Each rule names the listening end of a connection: a port of this node, or the address and port at which it dials
+// another. The dialling end would not do, because NAT changes it. In nftables a drop in any table is final and an
+// accept is not, so a table of the drill's own neither needs nor weakens the operator's rules.
 
 export const table = 'inet kimberlite_drill';
 
@@ -48,7 +48,10 @@ function matchAddress(end: End, address: string): string {
 
 const match = (end: End, { host, port }: Address): string => `${matchAddress(end, host)}tcp ${end}port ${port}`;
 
-/** The rule that admits bare acknowledgements, none of which is over 100 bytes. Without them, TCP would stop sending in the open direction of a one-way partition too. */
+/**
+ * The rule that admits bare acknowledgements, none of which is over 100 bytes. Without them, TCP would stop sending in
+ * the open direction of a one-way partition too.
+ */
 const acceptEmpty = 'tcp flags & psh == 0 meta length <= 100 accept';
 
 /** The input of `nft -f` for one of the `struck` replicas. */
@@ -56,7 +59,8 @@ export function rulesFor(fault: NetworkFault, listeners: Listeners, struck: read
   const cutOf = ({ peer, served }: Omit<Listeners, 'others'>) => (fault === 'silence' ? [...peer, ...served] : peer);
   const companions = listeners.others.filter(({ replica }) => struck.includes(replica));
   const dialled = listeners.others.filter((other) => !companions.includes(other)).flatMap(cutOf);
-  // Nodes that are cut off together may still reach each other, unless one shares its address with a node on the other side, as behind a NAT.
+  // Nodes that are cut off together may still reach each other, unless one shares its address with a node on the other
+  // side, as behind a NAT.
   const spared = companions.flatMap(({ peer }) => peer).filter(({ host }) => !dialled.some((to) => to.host === host));
   const chain = (hook: string, priority: number, local: End, remote: End): string[] => [
     `chain ${hook} {`,

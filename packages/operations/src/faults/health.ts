@@ -4,7 +4,9 @@ import { describeAgreement } from '@kimberlite/wire';
 import { failedReloads, rowOf, troubleOf, votersOf } from '../cluster/quorum.ts';
 import { specName } from '../cluster/spec.ts';
 
-/** Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered. */
+/**
+ * Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered.
+ */
 export function troublesOf(status: StatusDocument | string, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
   if (typeof status === 'string') return [`no node answers (${status})`];
   if (status.states.verdict === 'differ')
@@ -24,14 +26,18 @@ export function troublesOf(status: StatusDocument | string, nodes: readonly Omit
   if (status.problem !== null) return [status.problem];
   const links = missingLinks(status, nodes);
   if (links.length > 0) return links;
-  // The primary also discounts a node whose own row looks healthy, such as one that lacks data or whose clock disagrees.
+  // The primary also discounts a node whose own row looks healthy, such as one that lacks data or whose clock
+  // disagrees.
   const spare = nodes.length - quorumsOf(nodes.length).viewChange;
   return status.canLose < spare
     ? [`the cluster can lose ${status.canLose} of its ${nodes.length} nodes, not ${spare}`]
     : [];
 }
 
-/** Describes each pair of nodes without contact. The primary works without the links between backups, but its successor needs them. */
+/**
+ * Describes each pair of nodes without contact. The primary works without the links between backups, but its successor
+ * needs them.
+ */
 function missingLinks(status: StatusDocument, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
   return nodes.flatMap(({ replica, host }) => {
     const contacts = rowOf(status, replica)?.health?.contacts;

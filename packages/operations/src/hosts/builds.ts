@@ -45,7 +45,8 @@ export async function installBuild(host: Host, build: Build, builds: string = la
   await runChecked(host, `install Kimberlite ${build.version}`, command, { input, timeoutMs: transferTimeoutMs });
 }
 
-// The script copies only the parts that a node needs. A checkout runs from its bundle, without third-party packages, and it may also hold a cluster's keys, which must stay private.
+// The script copies only the parts that a node needs. A checkout runs from its bundle, without third-party packages,
+// and it may also hold a cluster's keys, which must stay private.
 const copy = installing(`
 cd -- "$3"
 for part in package.json dist deploy/systemd/*.service node_modules/@kimberlite packages/*/package.json packages/*/bin \\

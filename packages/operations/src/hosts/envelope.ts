@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { fail } from '@kimberlite/tooling';
 import type { RunResult } from './host.ts';
 
-// ssh hands its command to the user's login shell, which may be fish or csh, with other quoting rules. So that command is a
-// constant, and the real one follows on standard input. `read` fails on a line that a cut connection left incomplete.
+// ssh hands its command to the user's login shell, which may be fish or csh, with other quoting rules. So that command
+// is a constant, and the real one follows on standard input. `read` fails on a line that a cut connection left
+// incomplete.
 
 export const loginCommand = `sh -c 'IFS= read -r line && eval "$line"'`;
 
@@ -20,7 +21,9 @@ function quoted(word: string): string {
   return `'${word.replaceAll("'", `'\\''`).replaceAll('\n', `'"$nl"'`)}'`;
 }
 
-/** One command on its way through `loginCommand`. Marks separate its output from that of ssh, sudo and login scripts. */
+/**
+ * One command on its way through `loginCommand`. Marks separate its output from that of ssh, sudo and login scripts.
+ */
 export class Envelope {
   readonly mark = randomUUID();
   /** Precedes the command's own input. */

@@ -10,7 +10,8 @@ export interface NodeCandidate {
   readonly version: string;
 }
 
-// The script that lists a host's copies of Node.js, starting with the one that the node already uses. Those of version managers are listed only to explain why they cannot be used.
+// The script that lists a host's copies of Node.js, starting with the one that the node already uses. Those of version
+// managers are listed only to explain why they cannot be used.
 const search = `
 home=$(getent passwd "\${SUDO_USER:-root}" | cut -d: -f6)
 used=$(systemctl show --property=ExecStart -- "$1" | sed -n 's|.* path=\\([^;]*/node\\) ;.*|\\1|p')

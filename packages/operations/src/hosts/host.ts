@@ -23,7 +23,10 @@ export interface Session {
   readonly ended: Promise<void>;
 }
 
-/** A Linux machine on which programs run as root, in `/`. A command is a program and its arguments, which no shell interprets. */
+/**
+ * A Linux machine on which programs run as root, in `/`. A command is a program and its arguments, which no shell
+ * interprets.
+ */
 export interface Host {
   readonly name: string;
   /** Resolves with any exit code. Rejects with `HostUnreachable`, `HostRefused` (a key or sudo) or `HostTimeout`. */
@@ -31,7 +34,10 @@ export interface Host {
   readonly open: (command: readonly string[], onLine: (line: string) => void) => Session;
 }
 
-/** A command that runs a constant script, which stops at its first failure. Pass all variable text as `"$1"`, `"$2"` and so on. */
+/**
+ * A command that runs a constant script, which stops at its first failure. Pass all variable text as `"$1"`, `"$2"` and
+ * so on.
+ */
 export const script = (text: string, ...args: readonly string[]): string[] => ['sh', '-euc', text, 'sh', ...args];
 
 export const asUser = (user: string, command: readonly string[]): string[] => ['runuser', '-u', user, '--', ...command];

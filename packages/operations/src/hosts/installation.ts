@@ -13,7 +13,8 @@ export interface Installation {
   readonly args: readonly string[];
 }
 
-// The script that reads a process's user and command line. It resolves npm's links, so that the CLI's path ends as it does in a checkout.
+// The script that reads a process's user and command line. It resolves npm's links, so that the CLI's path ends as it
+// does in a checkout.
 const inspect = `
 stat -c %U "/proc/$1"
 cd "/proc/$1/cwd"

@@ -4,8 +4,9 @@ import { type CliFailure, fail } from '@kimberlite/tooling';
 import { type Host, isUnreachable, runChecked, type Session, script } from './host.ts';
 import { layout } from './layout.ts';
 
-// A shell on each host holds a file lock for as long as heartbeats arrive. A command that changes the cluster needs the locks of
-// all hosts that it reaches, and they must be a majority. So two commands also exclude each other if their lists of hosts differ.
+// A shell on each host holds a file lock for as long as heartbeats arrive. A command that changes the cluster needs the
+// locks of all hosts that it reaches, and they must be a majority. So two commands also exclude each other if their
+// lists of hosts differ.
 
 export interface LockOptions {
   /** Shown to a second operator, such as `cluster up`. */
@@ -29,7 +30,10 @@ export interface ClusterLock {
   readonly release: () => Promise<void>;
 }
 
-/** The script that takes the lock and holds it while heartbeats arrive. It waits a second for the lock, in case the last holder has just been killed. */
+/**
+ * The script that takes the lock and holds it while heartbeats arrive. It waits a second for the lock, in case the last
+ * holder has just been killed.
+ */
 const hold = `
 mkdir -p -m 700 -- "$1"
 exec 9>> "$1/holder"
@@ -40,7 +44,10 @@ while timeout "$3" sh -c 'read -r time && echo "$time"'; do :; done`;
 
 const superseded = 'kimberlite: another command has taken the lock';
 
-/** The script that runs a command unless another holder has taken the lock. A host that was down when the lock was taken may still name an earlier holder, so there only a lock that is held now stops the command. */
+/**
+ * The script that runs a command unless another holder has taken the lock. A host that was down when the lock was taken
+ * may still name an earlier holder, so there only a lock that is held now stops the command.
+ */
 const fenced = `
 mkdir -p -m 700 -- "$1"
 exec 8>> "$1/work"
@@ -51,7 +58,10 @@ fi
 shift 3
 (exec "$@" 8>&-)`;
 
-/** How long to wait for commands that the lock's last holder has left running. It exceeds the longest of them, which installs packages. */
+/**
+ * How long to wait for commands that the lock's last holder has left running. It exceeds the longest of them, which
+ * installs packages.
+ */
 const drainTimeoutMs = 20 * 60_000;
 
 interface Claim {

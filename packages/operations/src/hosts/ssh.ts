@@ -15,7 +15,10 @@ const closeTimeoutMs = 3000;
 /** Far above any configuration file or journal excerpt. */
 const outputBytesMax = 256 * 1024 * 1024;
 
-/** The options that every ssh command gets. All else, such as users, keys, jump hosts and the checking of host keys, comes from the user's configuration. */
+/**
+ * The options that every ssh command gets. All else, such as users, keys, jump hosts and the checking of host keys,
+ * comes from the user's configuration.
+ */
 const settings = [
   // Never prompt, because several hosts would do so at once.
   'BatchMode=yes',
@@ -209,7 +212,10 @@ const cannotRun = ({ message }: Error): Error =>
 const endOf = (child: ChildProcessWithoutNullStreams): Promise<void> =>
   new Promise((resolve) => child.on('error', () => resolve()).on('close', () => resolve()));
 
-/** Kills an ssh process and closes its pipes. Killing alone would leave them open, because the shared connection holds them too. */
+/**
+ * Kills an ssh process and closes its pipes. Killing alone would leave them open, because the shared connection holds
+ * them too.
+ */
 function stop(child: ChildProcessWithoutNullStreams): void {
   child.kill();
   for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();

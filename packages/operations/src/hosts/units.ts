@@ -25,7 +25,10 @@ const rootFile = (path: string, content: string, mode = 0o644): TextFile => ({
   mode,
 });
 
-/** The path of the drop-in that selects the build. Its name sorts after the `override.conf` of `systemctl edit`, which may name an earlier installation. */
+/**
+ * The path of the drop-in that selects the build. Its name sorts after the `override.conf` of `systemctl edit`, which
+ * may name an earlier installation.
+ */
 export const buildDropIn = (unit: string): string => dropInPath(unit, 'zz-build');
 
 /** A shipped unit, and the drop-in that makes it run `software`. Replacing that one file switches to another build. */
@@ -42,8 +45,8 @@ export function unitFiles(unit: string, software: Software, text = shippedUnit(u
 }
 
 /**
- * The lines that the build's drop-in must add for a unit that an operator has changed, given the output of `systemctl cat`. systemd
- * can only reset all commands of `ExecStartPre`, so the drop-in repeats the operator's own.
+ * The lines that the build's drop-in must add for a unit that an operator has changed, given the output of
+ * `systemctl cat`. systemd can only reset all commands of `ExecStartPre`, so the drop-in repeats the operator's own.
  */
 export function carriedLines(unit: string, listing: string): readonly string[] {
   const isEarlier = (file: string): boolean => {
@@ -61,7 +64,9 @@ export function carriedLines(unit: string, listing: string): readonly string[] {
     .filter((line) => !line.includes(' config check '));
 }
 
-/** Puts `kimberlite` on the host's PATH. Like npm's link, which it may replace, it also works as an argument of `node`. */
+/**
+ * Puts `kimberlite` on the host's PATH. Like npm's link, which it may replace, it also works as an argument of `node`.
+ */
 export function commandFile(software: Software): TextFile {
   const [, entry] = kimberlite(software);
   const node = /\s/.test(software.node) ? '/usr/bin/env node' : software.node;

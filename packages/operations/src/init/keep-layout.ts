@@ -29,7 +29,9 @@ function nodesOn(hosts: readonly string[], old: readonly OldNode[]): readonly Ol
   return found.length === hosts.length ? found : null;
 }
 
-/** An old node's addresses as configuration keys. A key that the file leaves out keeps the value that it had by default. */
+/**
+ * An old node's addresses as configuration keys. A key that the file leaves out keeps the value that it had by default.
+ */
 function addressesOf({ config, values }: OldNode): ConfigValues {
   const advertised = (key: string, scheme: string, port: number): string =>
     String(values[key] ?? `${scheme}://${formatAddress({ host: peerOf({ config, values }).host, port })}`);
@@ -77,7 +79,10 @@ function warnOfChanges(flags: LayoutFlags, old: readonly OldNode[], warn: Warn):
     warn(`the old nodes' own data directories are not kept on other hosts. They are in ${dataDir}; see --data-dir.`);
 }
 
-/** On the old hosts, each node keeps its addresses, data directory and zone. Other hosts keep the ports and the parent directory. */
+/**
+ * On the old hosts, each node keeps its addresses, data directory and zone. Other hosts keep the ports and the parent
+ * directory.
+ */
 export function layoutOf(flags: LayoutFlags, old: readonly OldNode[], warn: Warn): Layout {
   const same = nodesOn(flags.hosts, old);
   if (same === null) warnOfChanges(flags, old, warn);

@@ -61,7 +61,10 @@ export const ownFilesIn = (values: ConfigValues): readonly (readonly [key: strin
     return typeof path !== 'string' || Object.values<string>(fileNames).includes(path) ? [] : [[key, path] as const];
   });
 
-/** Gives each node the settings of its predecessor, except those that flags have `given`, and copies the files that they name. */
+/**
+ * Gives each node the settings of its predecessor, except those that flags have `given`, and copies the files that they
+ * name.
+ */
 export function withOwnSettings(plan: ClusterPlan, old: OldCluster, given: ConfigValues, warn: Warn): ClusterPlan {
   const copies = new Map<string, NewFile>();
   const ownSettings = predecessors(plan.hosts, old.nodes).map((node, replica): ConfigValues => {

@@ -8,8 +8,8 @@ import { pause } from '../operate.ts';
 import { listens } from './peer-probe.ts';
 import { podsMax } from './pod-files.ts';
 
-// A StatefulSet whose pods start in parallel replaces a pod even while another is down, and ignores the disruption budget.
-// So each pod delays its own stop.
+// A StatefulSet whose pods start in parallel replaces a pod even while another is down, and ignores the disruption
+// budget. So each pod delays its own stop.
 
 /** `unclear`: no primary commits, or it does so without this node. A view change looks the same for a moment. */
 export type Need = 'spare' | 'needed' | 'unclear';

@@ -33,8 +33,8 @@ const emptyState = 'no data';
 const markerOf = ({ config }: PrepareOptions): string => `${config.dataDir}.recorded`;
 
 /**
- * Makes a pod's volume ready for `kimberlite start`, or rejects. A node starts only after the record has its volume, and
- * a recorded replica is never formatted or restored again. Every step can be interrupted and repeated.
+ * Makes a pod's volume ready for `kimberlite start`, or rejects. A node starts only after the record has its volume,
+ * and a recorded replica is never formatted or restored again. Every step can be interrupted and repeated.
  */
 export async function prepareVolume(options: PrepareOptions): Promise<void> {
   const { config, record, log } = options;

@@ -1,7 +1,7 @@
 import { quorumsOf, unreachable } from '@kimberlite/base';
 
-// Decides how a cluster gets from its members to the listed hosts. It uses only what can be observed, so an interrupted run
-// continues where it stopped.
+// Decides how a cluster gets from its members to the listed hosts. It uses only what can be observed, so an interrupted
+// run continues where it stopped.
 
 export interface NamedReplica {
   readonly replica: number;
@@ -69,8 +69,8 @@ function unfiledMember({ voters, standbys, listed, departed }: Membership): Obst
 }
 
 /**
- * Drops the nodes that contribute nothing. A member without data leaves and joins again. Unlike `recover`, that is safe even if
- * its old disk comes back, which this command cannot rule out.
+ * Drops the nodes that contribute nothing. A member without data leaves and joins again. Unlike `recover`, that is safe
+ * even if its old disk comes back, which this command cannot rule out.
  */
 function clearing({ voters, standbys, running, listed, departed }: Membership): Change | Obstacle | null {
   const isMember = among([...voters, ...standbys]);

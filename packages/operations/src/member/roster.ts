@@ -42,7 +42,10 @@ export class Roster {
     return this.rows?.some((row) => row.replica === replica) ?? this.lists().some((list) => replica < list.length);
   }
 
-  /** The replica number for a new node. It must have no configuration in the directory, because that may belong to a node that has not been added yet. */
+  /**
+   * The replica number for a new node. It must have no configuration in the directory, because that may belong to a
+   * node that has not been added yet.
+   */
   nextFree(): number {
     const free = Array.from({ length: replicasMax }, (_, replica) => replica).filter(
       (replica) => !this.isMember(replica),
@@ -61,7 +64,8 @@ export class Roster {
 
   /** The `replicas` of a node with this peer address. */
   replicasFor(own: number, address: string): readonly string[] {
-    // Until the first change of members, the list must have its founding length. So a member lists no node that is not yet added.
+    // Until the first change of members, the list must have its founding length. So a member lists no node that is not
+    // yet added.
     const members = this.rows?.map(({ replica }) => replica + 1) ?? [];
     const lengths = this.lists()
       .map(({ length }) => length)

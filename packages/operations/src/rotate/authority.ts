@@ -27,7 +27,10 @@ const isKeyOf = (directory: ClusterDirectory, name: string, certificate: X509Cer
     certificate.checkPrivateKey(createPrivateKey({ key: directory.read(name), passphrase: '' })),
   ).includes(true);
 
-/** Whether the directory has this certificate from the new CA, with its matching key. An interrupted run may have written only the key. */
+/**
+ * Whether the directory has this certificate from the new CA, with its matching key. An interrupted run may have
+ * written only the key.
+ */
 function isReissued({ directory, names }: Rotation, pair: string): boolean {
   const authority = new X509Certificate(directory.read(names.newPublic));
   return certificatesIn(directory, `${pair}.pem`).some(

@@ -34,7 +34,8 @@ export function fleetCredential(rotation: Rotation, fleet: ClusterDirectory): Cr
     create: async () => key,
     findOld: async (bundle, members) => {
       const old = await credential.findOld(bundle, members);
-      // Refuse if the adopted key is already in use. It would count as the old one, and step 3 would remove the only trusted key.
+      // Refuse if the adopted key is already in use. It would count as the old one, and step 3 would remove the only
+      // trusted key.
       if (old.every(({ fingerprint }) => fingerprint !== adopted)) return old;
       const fix = `To replace it, first run \`kimberlite rotate ${kind}\` there.`;
       throw fail('KeyInvalid', `This cluster already uses the ${noun} of ${fleet.path}.`, fix);

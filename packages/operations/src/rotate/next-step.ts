@@ -105,7 +105,8 @@ export class NextStep {
     const { rotation } = this;
     const { members, problems, isLockedOut } = await surveyMembers(this.login);
     const written = rotation.written(members);
-    // Allow step 1 even if the nodes accept no token. A new signing key is the only way back in, and that step withdraws no trust.
+    // Allow step 1 even if the nodes accept no token. A new signing key is the only way back in, and that step
+    // withdraws no trust.
     if (
       isLockedOut &&
       written < 2 &&

@@ -1,7 +1,10 @@
 import { ownSubject } from '../directory/directory-login.ts';
 import type { Member } from './members.ts';
 
-/** A token that was seen this recently counts as in use. A node notes the token of each open connection and backup stream about once a second. */
+/**
+ * A token that was seen this recently counts as in use. A node notes the token of each open connection and backup
+ * stream about once a second.
+ */
 const connectedMs = 2500;
 /** Subjects that a message names. The rest are counted. */
 const namedMax = 10;

@@ -111,7 +111,8 @@ export class Rotation {
       if (loaded === null)
         return `${nameOf(member)} uses no ${bundleName}. Secure it first, as docs/operations/security.md describes.`;
       if (loaded.problem !== null) return `${nameOf(member)} is ${loaded.problem}.`;
-      // A member may trust a key that the directory lacks. Report that, because replacing the member's file would silently withdraw the trust.
+      // A member may trust a key that the directory lacks. Report that, because replacing the member's file would
+      // silently withdraw the trust.
       if (loaded.fingerprints.every((each) => known.includes(each))) return [];
       const fix = `Append that to ${bundleName}, or remove it from ${loaded.path}.`;
       return `${nameOf(member)} trusts a ${noun} that ${bundleName} here lacks. ${fix}`;

@@ -56,7 +56,10 @@ async function readBody(response: IncomingMessage): Promise<string> {
   return body;
 }
 
-/** Fetches one section from an admin port. Problems are named by a code, never by an error's message, which may quote the answer. */
+/**
+ * Fetches one section from an admin port. Problems are named by a code, never by an error's message, which may quote
+ * the answer.
+ */
 async function ask(adminUrl: string, section: Section, { token, tls }: Endpoints): Promise<Asked> {
   const signal = AbortSignal.timeout(answerTimeoutMs);
   try {

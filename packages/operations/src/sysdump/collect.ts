@@ -28,7 +28,10 @@ export interface Dump {
   readonly problems: readonly string[];
 }
 
-/** Describes a configuration problem by its key alone, and only if that key is known. The problem's message may quote a value, and an unknown key may be a misplaced secret. */
+/**
+ * Describes a configuration problem by its key alone, and only if that key is known. The problem's message may quote a
+ * value, and an unknown key may be a misplaced secret.
+ */
 function describeConfigProblem({ severity, key }: ConfigProblem): string {
   const known = configKeys.find((each) => each.key === key.replace(/\[\d+\]$/, ''));
   return `the configuration has ${severity === 'error' ? 'an error' : 'a warning'}${known ? ` in ${known.key}` : ''}; run \`kimberlite config check\``;

@@ -34,7 +34,10 @@ function systemErrorIn(line: LogEvent): string | undefined {
 
 const frame = /^ {4}at (?:(?:async |new )?([\w$.<>]+)(?: \[as \w+\])? \()?(?:.*[/\\])?([\w.:-]+:\d+:\d+)\)?$/;
 
-/** The frames of a stack, without the error's message before them. That message may quote anything, and has as many lines as the log message. */
+/**
+ * The frames of a stack, without the error's message before them. That message may quote anything, and has as many
+ * lines as the log message.
+ */
 function framesOf(stack: string, message: string): string[] {
   return stack
     .split('\n')

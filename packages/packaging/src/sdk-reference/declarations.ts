@@ -121,7 +121,10 @@ function overloadsOf(checker: Checker, name: string, nodes: readonly ast.Node[])
   return documented.length === 0 ? all.slice(0, 1) : documented.toSorted((a, b) => examples(b) - examples(a));
 }
 
-/** An argument of `Omittable` or `Lenient`. Those exist for released programs, so the reference shows the argument instead. */
+/**
+ * An argument of `Omittable` or `Lenient`. Those exist for released programs, so the reference shows the argument
+ * instead.
+ */
 function argumentOf(wrapper: string, index: number, node: ast.Node): ast.TypeNode | undefined {
   const isReference = ast.isTypeReferenceNode(node) || ast.isExpressionWithTypeArguments(node);
   return isReference && node.getText().startsWith(`${wrapper}<`) ? node.typeArguments?.[index] : undefined;

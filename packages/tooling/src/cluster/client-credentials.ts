@@ -31,8 +31,8 @@ export function checkToken(text: string, source: string): string {
 }
 
 /**
- * Checks the file now. The returned function reads it again, so that a long command picks up a renewed token or a new CA.
- * While the file is missing or half written, it returns the previous contents and warns once.
+ * Checks the file now. The returned function reads it again, so that a long command picks up a renewed token or a new
+ * CA. While the file is missing or half written, it returns the previous contents and warns once.
  */
 function rereader(file: NamedFile, read: () => string): () => string {
   let latest = read();

@@ -1,13 +1,14 @@
 import type { Endpoints } from './connect.ts';
 
-// What a drill needs from a cluster's hosts. The drill package chooses the faults, and the operations package causes them.
+// What a drill needs from a cluster's hosts. The drill package chooses the faults, and the operations package causes
+// them.
 
 /** A fault of the node's process. `stop` is an orderly stop, in which a primary hands over. */
 export type ProcessFault = 'kill' | 'pause' | 'stop';
 
 /**
- * `partition` drops the traffic with other nodes, and `one-way` only what they send. `silence` also drops the traffic with clients.
- * Nodes that get a fault together still reach each other.
+ * `partition` drops the traffic with other nodes, and `one-way` only what they send. `silence` also drops the traffic
+ * with clients. Nodes that get a fault together still reach each other.
  */
 export type NetworkFault = 'partition' | 'one-way' | 'silence';
 
@@ -42,7 +43,10 @@ export interface DrillNode {
   readonly zone: string | undefined;
 }
 
-/** The start of the text of the one problem that a drill must not wait out. A diverged node rebuilds its state, and would then compare as equal. */
+/**
+ * The start of the text of the one problem that a drill must not wait out. A diverged node rebuilds its state, and
+ * would then compare as equal.
+ */
 export const statesTrouble = 'a comparison of states has failed';
 
 export interface DrillHosts {

@@ -15,7 +15,10 @@ export type ExecRow =
     }
   | { readonly ok: false; readonly error: ErrorReport; readonly position?: number };
 
-/** Flattens arrays at any depth. The SDK resolves for an array even if it rejects commands, so `executeOne` must not get one. */
+/**
+ * Flattens arrays at any depth. The SDK resolves for an array even if it rejects commands, so `executeOne` must not get
+ * one.
+ */
 export const commandsIn = (value: unknown): readonly unknown[] =>
   Array.isArray(value) ? value.flatMap(commandsIn) : [value];
 

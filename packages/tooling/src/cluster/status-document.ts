@@ -14,7 +14,9 @@ import {
 
 type Condition = AnsweredRow['status'] | 'unreachable' | 'no-quorum' | 'catching-up';
 
-/** `normal` only for a healthy node. The protocol's own status is also `normal` on a node that is isolated or behind. */
+/**
+ * `normal` only for a healthy node. The protocol's own status is also `normal` on a node that is isolated or behind.
+ */
 export function conditionOf(row: ReplicaStatus): Condition {
   if (!row.reachable) return 'unreachable';
   if (row.status !== 'normal') return row.status;

@@ -39,8 +39,8 @@ import {
 //     number u64 · checksum 16 · op u64 · timestamp u64 · length u32 · body;
 // then the state machine's own bytes to the end.
 //
-// In form 3 the version in force, u32, follows the form. It is written only once that version has the feature, so
-// that nodes of different releases produce the same bytes. In form 4 the erasure marks follow the version. It is written
+// In form 3 the version in force, u32, follows the form. It is written only once that version has the feature, so that
+// nodes of different releases produce the same bytes. In form 4 the erasure marks follow the version. It is written
 // from the first deletion on.
 //
 // Form 5 is form 4 with the name of the root segment after the form, and without the state machine's bytes.

@@ -10,8 +10,8 @@ import { whyNotServing } from '../requests/serving.ts';
 import { releaseForErasure } from '../segments/release.ts';
 import { setRefs, trimTo } from './retention.ts';
 
-// Releases everything older than the requested erasure, so that the host can remove it from the files. Each step follows
-// from the current state alone, so the work resumes after a restart, a state sync or a view change.
+// Releases everything older than the requested erasure, so that the host can remove it from the files. Each step
+// follows from the current state alone, so the work resumes after a restart, a state sync or a view change.
 
 /** Runs after every event. */
 export function considerErasure<S>(r: Replica<S>): void {

@@ -66,7 +66,8 @@ function keepRewritten<S>(r: Replica<S>, ref: CheckpointRef): void {
   const same = c.refs.find(({ header }) => header.op === ref.header.op);
   if (same === undefined) return trimLog(r, true);
   if (same.checksum !== ref.checksum) {
-    // Two checkpoints of one op differ, so one comes from a diverged state. If a quorum shares the old one's checksum, the current state has diverged. Otherwise, and always on a sole voter, the new checkpoint replaces the old.
+    // Two checkpoints of one op differ, so one comes from a diverged state. If a quorum shares the old one's checksum,
+    // the current state has diverged. Otherwise, and always on a sole voter, the new checkpoint replaces the old.
     if (isVouchedFor(r, same) && !isSoleVoter(r)) return quarantineForCheckpoint(r, ref, same.checksum);
     r.mark('diverged-checkpoint-replaced');
     return setRefs(

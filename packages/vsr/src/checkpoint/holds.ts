@@ -2,9 +2,12 @@ import type { CheckpointRef } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 import type { Hold } from './state.ts';
 
-// A peer in state sync needs one checkpoint and the log after it until it has caught up. Without a hold, writes would trim both during any long sync, and the peer would start again.
+// A peer in state sync needs one checkpoint and the log after it until it has caught up. Without a hold, writes would
+// trim both during any long sync, and the peer would start again.
 //
-// So a replica keeps both until the peer has caught up or stalled, or until its own disk is short of space. For example, while a peer fetches the checkpoint at op 1,000, that checkpoint and the log after it stay, even if there are newer ones at ops 2,000 and 3,000.
+// So a replica keeps both until the peer has caught up or stalled, or until its own disk is short of space. For
+// example, while a peer fetches the checkpoint at op 1,000, that checkpoint and the log after it stay, even if there
+// are newer ones at ops 2,000 and 3,000.
 
 export function setHold<S>(r: Replica<S>, hold: Hold): void {
   const c = r.checkpointing;

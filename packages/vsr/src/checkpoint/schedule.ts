@@ -17,7 +17,10 @@ const scaledOpsMax = 262_144;
 const isSegmented = <S>(r: Replica<S>, version: number): boolean =>
   r.machine.segmented !== undefined && isInForce('segments', version);
 
-/** Whether this op brings segments into force for a state that is too large to leave in memory until the next regular checkpoint. */
+/**
+ * Whether this op brings segments into force for a state that is too large to leave in memory until the next regular
+ * checkpoint.
+ */
 export const startsConversion = <S>(r: Replica<S>, versionBefore: number): boolean =>
   !isSegmented(r, versionBefore) &&
   isSegmented(r, r.versions.inForce) &&

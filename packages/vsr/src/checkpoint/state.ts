@@ -51,12 +51,17 @@ export interface Checkpointing<S> {
   coveredTo: number;
   /** Regular checkpoints passed since `stable` last changed. */
   passedSinceStable: number;
-  /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that one, and for holds. */
+  /**
+   * `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that one, and for
+   * holds.
+   */
   compaction: 'none' | 'wanted' | 'naming';
   /** The last applied op that requested a compaction. */
   compactedAt: number;
   erasure: ErasureMarks;
-  /** The latest requested erasure for which this replica has released its log and checkpoints. The host completes it. */
+  /**
+   * The latest requested erasure for which this replica has released its log and checkpoints. The host completes it.
+   */
   erasable: ErasurePoint;
   /** The view and newest checkpoint op at which a sole voter last proposed a second checkpoint for an erasure. */
   spareRequest: { readonly view: number; readonly after: number } | null;

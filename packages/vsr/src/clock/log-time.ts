@@ -1,7 +1,7 @@
 import type { Replica } from '../replica.ts';
 
-// Log time is the time that ops are stamped with, and every duration is measured in it. It normally equals the wall clock.
-// When the wall clock is behind the newest timestamp, log time advances with the monotonic clock instead.
+// Log time is the time that ops are stamped with, and every duration is measured in it. It normally equals the wall
+// clock. When the wall clock is behind the newest timestamp, log time advances with the monotonic clock instead.
 
 /**
  * Log time runs slower by this fraction while it is ahead of the wall clock, so the two meet again. It is twice the

@@ -3,9 +3,9 @@ import type { Replica } from '../replica.ts';
 import { clocksDisagree } from './agreement.ts';
 import { advanceLogTime, leadUs } from './log-time.ts';
 
-// A forward jump of the wall clock would end leases early, and timestamps could never return from it. A replica therefore
-// ignores the jump and counts on from its previous reading. It reports that time to its peers too, so a replica that
-// restarts with the jumped clock is outvoted.
+// A forward jump of the wall clock would end leases early, and timestamps could never return from it. A replica
+// therefore ignores the jump and counts on from its previous reading. It reports that time to its peers too, so a
+// replica that restarts with the jumped clock is outvoted.
 
 /** The largest step that is always followed. A failover between clocks that agree can move log time about as far. */
 export const clockStepUsMax = 2_000_000;

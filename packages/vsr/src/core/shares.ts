@@ -3,7 +3,10 @@ import type { Handlers } from '../protocol/state-machine.ts';
 import type { Replica } from '../replica.ts';
 import { armTimer } from './timers.ts';
 
-/** A caller must wait, or "rest", after a slow handler (see `TimeShares`). This is the interval at which its waiting work is checked again. */
+/**
+ * A caller must wait, or "rest", after a slow handler (see `TimeShares`). This is the interval at which its waiting
+ * work is checked again.
+ */
 const restCheckMs = 5;
 
 /** A request or a query. */

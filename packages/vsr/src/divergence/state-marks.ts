@@ -6,7 +6,10 @@ import { reportAt } from './reports.ts';
 // Comparing replicas cannot detect code that has changed on all of them. A replay is therefore also compared with the
 // reports that the replica made before its restart.
 
-/** A report of the state after one prepare. The id covers the whole log up to it, so a mark holds even if the op never commits. */
+/**
+ * A report of the state after one prepare. The id covers the whole log up to it, so a mark holds even if the op never
+ * commits.
+ */
 export interface StateMark extends StateReport {
   readonly id: Checksum;
 }

@@ -87,8 +87,8 @@ export function applyReady<S>(r: Replica<S>): boolean {
 }
 
 /**
- * Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, or `SearchDeferred` if it `defers`, another
- * call continues the op.
+ * Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, or `SearchDeferred` if it
+ * `defers`, another call continues the op.
  */
 export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): void {
   const { header } = prepare;
@@ -182,7 +182,8 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
   const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
   // Send no replies during replay, because a replayed registration may have been evicted since.
   const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);
-  // A new primary that is catching up does not announce sessions either, since they may have been evicted since. It refuses clients until it serves.
+  // A new primary that is catching up does not announce sessions either, since they may have been evicted since. It
+  // refuses clients until it serves.
   const tellsSessions = answers && r.intake.serving;
   switch (apply) {
     case 'insert':

@@ -17,8 +17,8 @@ export interface OpProgress {
 
 export interface ExecutionState<S> {
   /**
-   * The op after the applied one, if a lost segment or a prefetch has interrupted it. The sessions include its finished requests.
-   * The replica's state does not, so that no reader sees part of an op.
+   * The op after the applied one, if a lost segment or a prefetch has interrupted it. The sessions include its finished
+   * requests. The replica's state does not, so that no reader sees part of an op.
    */
   partial: Readonly<OpProgress & { state: S }> | null;
   /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */

@@ -18,7 +18,9 @@ export function notePeerUp<S>(r: Replica<S>, peer: number): void {
   r.detector.down = withoutReplica(r.detector.down, peer);
 }
 
-/** Votes to leave a view whose primary was reported down, whether or not the view has started. Timers repeat the vote. */
+/**
+ * Votes to leave a view whose primary was reported down, whether or not the view has started. Timers repeat the vote.
+ */
 export function voteIfPrimaryDown<S>(r: Replica<S>): void {
   if (r.viewChange.voted || !hasReplica(r.detector.down, primaryOf(r, r.view))) return;
   r.mark(r.status === 'normal' ? 'primary-reported-down' : 'next-primary-reported-down');

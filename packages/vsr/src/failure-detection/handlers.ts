@@ -32,7 +32,10 @@ import { heardSince, hearsOthers } from './reachability.ts';
 // Failure detection. A backup votes for a view change when heartbeats stop. A primary gives up its view when it loses
 // its quorum or cannot make progress.
 
-/** A heartbeat is late after this many intervals. Until then arriving data extends no timeout, so a fast link detects failures as quickly under load. */
+/**
+ * A heartbeat is late after this many intervals. Until then arriving data extends no timeout, so a fast link detects
+ * failures as quickly under load.
+ */
 const lateHeartbeats = 1.5;
 
 export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
@@ -59,9 +62,10 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
 }
 
 /**
- * The messages that tell the peers that this replica is alive. The host may ask for them in the middle of a step, from a read of a
- * segment, so that a long run of slow reads costs no view. They claim nothing that the step could still take back. The messages
- * that the step has queued go first: a backup needs `start_view` before any heartbeat, and a commit may wait for an ack.
+ * The messages that tell the peers that this replica is alive. The host may ask for them in the middle of a step, from
+ * a read of a segment, so that a long run of slow reads costs no view. They claim nothing that the step could still
+ * take back. The messages that the step has queued go first: a backup needs `start_view` before any heartbeat, and a
+ * commit may wait for an ack.
  */
 export function keepAlive<S>(r: Replica<S>): Effect[] {
   if (r.shutdown.stopped) return [];
@@ -71,8 +75,9 @@ export function keepAlive<S>(r: Replica<S>): Effect[] {
 }
 
 /**
- * The host calls this between steps while much data arrives from a peer. On a slow link, that peer's next message may be seconds away.
- * Returns the messages to send, and the timeout that the host should hold back because its message may be queued after that data.
+ * The host calls this between steps while much data arrives from a peer. On a slow link, that peer's next message may
+ * be seconds away. Returns the messages to send, and the timeout that the host should hold back because its message may
+ * be queued after that data.
  */
 export function noteArrival<S>(
   r: Replica<S>,
@@ -82,7 +87,8 @@ export function noteArrival<S>(
   const { heardUs, primaryHeardUs } = r.detector;
   const isFromPrimary = from === primaryOf(r, r.view);
   noteSupply(r, from, nowUs);
-  // Arriving bytes carry no view number. They extend contact with the peer only if it has already sent a message in this view.
+  // Arriving bytes carry no view number. They extend contact with the peer only if it has already sent a message in
+  // this view.
   if (isNormalPrimary(r) && (heardUs[from] ?? 0) > 0) heardUs[from] = nowUs;
   if (r.status === 'view-change' && (isFromPrimary || isPrimary(r))) return { messages: [], timeout: 'view-change' };
   const isLate = nowUs - (primaryHeardUs ?? 0) > lateHeartbeats * r.timing.heartbeatMs * 1000;
@@ -147,7 +153,8 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
  */
 function isPartlyIsolated<S>(r: Replica<S>): boolean {
   const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
-  // If no vote was cast long after the last progress, this primary was blocked in a slow op. It has not asked its backups yet, so their silence proves nothing.
+  // If no vote was cast long after the last progress, this primary was blocked in a slow op. It has not asked its
+  // backups yet, so their silence proves nothing.
   if (!r.viewChange.voted && r.now - r.detector.progress.atUs > 2 * r.timing.forfeitMs * 1000) return false;
   // On a congested link, answers keep arriving although each is to an old heartbeat.
   const answeredUs = (voter: number): number =>
@@ -163,7 +170,8 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
   const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
-  // Whether this replica writes checkpoints too slowly while a quorum keeps up, so that another primary would serve better.
+  // Whether this replica writes checkpoints too slowly while a quorum keeps up, so that another primary would serve
+  // better.
   const isOutpaced = isBacklogged(r) && !checkpointsLag(r);
   if (waitsTooLong(r) && !isSoleVoter(r)) voteToLeave(r);
   else if (isApplying && !isPartlyIsolated(r) && !isOutpaced) {

@@ -18,7 +18,8 @@ export function extendHeartbeatTimeout<S>(r: Replica<S>): void {
 export function noteHeartbeatGap<S>(r: Replica<S>): void {
   if (r.detector.primaryHeardUs !== null) {
     const gapUs = r.now - r.detector.primaryHeardUs;
-    // Reads and watchers cause extra heartbeats. Each counts by the time it covers, or they would erase a stall at once.
+    // Reads and watchers cause extra heartbeats. Each counts by the time it covers, or they would erase a stall at
+    // once.
     const isWeighted = isInForce('weighted-heartbeats', r.versions.inForce);
     const weight = 0.1 * (isWeighted ? Math.min(1, gapUs / (r.timing.heartbeatMs * 1000)) : 1);
     r.detector.heartbeatGapUs = Math.max(gapUs, Math.floor(r.detector.heartbeatGapUs * (1 - weight) + gapUs * weight));

@@ -23,7 +23,9 @@ function isIdle<S>(r: Replica<S>): boolean {
 export const heartbeatIntervalMs = <S>(r: Replica<S>): number =>
   isIdle(r) ? Math.floor(idleFactor * r.timing.heartbeatMs) : r.timing.heartbeatMs;
 
-/** Whether the next heartbeat needs no answer: the primary is idle, and every member recently reported all ops applied. */
+/**
+ * Whether the next heartbeat needs no answer: the primary is idle, and every member recently reported all ops applied.
+ */
 export function needsNoAnswer<S>(r: Replica<S>): boolean {
   return (
     isIdle(r) &&

@@ -1,7 +1,10 @@
 import { isNormalPrimary, isVoter } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 
-/** How long contact with a peer counts as recent. It spans many heartbeats, but is short enough for a watching client to move on promptly. */
+/**
+ * How long contact with a peer counts as recent. It spans many heartbeats, but is short enough for a watching client to
+ * move on promptly.
+ */
 const othersHeardMs = 1_000;
 
 /** Counts the voters in contact since `sinceUs`, including this replica. */
@@ -18,7 +21,10 @@ export function hearsOthers<S>(r: Replica<S>): boolean {
   return r.status === 'normal' && r.detector.primaryHeardUs !== null && r.detector.primaryHeardUs >= sinceUs;
 }
 
-/** Whether this is a primary whose quorum has replied within most of the shortest heartbeat timeout. It is a hint, not a lease. */
+/**
+ * Whether this is a primary whose quorum has replied within most of the shortest heartbeat timeout. It is a hint, not a
+ * lease.
+ */
 export const isLeading = <S>(r: Replica<S>, nowUs: number): boolean =>
   isNormalPrimary(r) && heardSince(r, nowUs - 0.75 * r.timing.heartbeatTimeoutFloorMs * 1000) >= r.quorums.replication;
 

@@ -15,7 +15,8 @@ import {
 import type { ClientRequest } from './client-messages.ts';
 
 // The body of a prepare: the requests of one op in the order in which they are applied.
-// Little-endian: count u32, then per request client 16 · session u64 · number u64 · floor u64 · checksum 16 · length u32 · body.
+// Little-endian: count u32, then per request client 16 · session u64 · number u64 · floor u64 · checksum 16 ·
+//   length u32 · body.
 // From protocol version 4, the top bit of the length means that length u32 · sender follow the body.
 
 const countBytes = 4;

@@ -32,8 +32,9 @@ export interface ClientRequest {
 }
 
 /**
- * `linearizable`: the primary confirms its view with a quorum; a backup answers only a query without a session. `at-least`: any
- * replica answers once it has applied the position. `local`: any replica answers at once and reports its staleness.
+ * `linearizable`: the primary confirms its view with a quorum; a backup answers only a query without a session.
+ * `at-least`: any replica answers once it has applied the position. `local`: any replica answers at once and reports
+ * its staleness.
  */
 export type ReadLevel =
   | { readonly type: 'linearizable' }
@@ -88,7 +89,10 @@ export interface Refusal {
   readonly denied?: readonly number[];
   /** For reason `denied`: the error's code, unless it is `PermissionDenied`. Since protocol version 4. */
   readonly code?: 'Unauthenticated' | 'Overloaded';
-  /** If only growth is refused, as `heap-full` or `disk-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
+  /**
+   * If only growth is refused, as `heap-full` or `disk-full`: the indexes of the commands that do not fit, and the
+   * bytes that they need together.
+   */
   readonly heap?: {
     readonly commands: readonly number[];
     readonly usedBytes: number;

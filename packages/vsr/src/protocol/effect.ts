@@ -34,10 +34,14 @@ export type Effect =
       readonly type: 'write-checkpoint';
       readonly header: PrepareHeader;
       readonly content: Iterator<Uint8Array>;
-      /** If given, these must be durable before `content` is drawn. If they throw `SegmentUnavailable`, the write fails. */
+      /**
+       * If given, these must be durable before `content` is drawn. If they throw `SegmentUnavailable`, the write fails.
+       */
       readonly segments?: SegmentSteps<void>;
     }
-  /** Keeps the segments of these roots, besides those of checkpoint files. It replaces the previous list. Not answered. */
+  /**
+   * Keeps the segments of these roots, besides those of checkpoint files. It replaces the previous list. Not answered.
+   */
   | { readonly type: 'hold-segments'; readonly roots: readonly Checksum[]; readonly fetching?: Checksum }
   /** Starts or continues a walk through the segments of a root. Answered by `missing-segments-listed`. */
   | {

@@ -36,8 +36,8 @@ export interface ClockReading {
 }
 
 /**
- * What waiting for disk space can still achieve. `freeing`: more may come. `settled`: probably none will. `exhausted`: none has
- * for some time.
+ * What waiting for disk space can still achieve. `freeing`: more may come. `settled`: probably none will. `exhausted`:
+ * none has for some time.
  */
 export type SpaceOutlook = 'freeing' | 'settled' | 'exhausted';
 

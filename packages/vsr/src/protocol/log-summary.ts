@@ -1,11 +1,12 @@
 import type { Checksum } from '@kimberlite/base';
 
-// A replica that starts from an old copy of its disk has forgotten ops that it acknowledged, and nothing on that disk shows it.
-// Replicas therefore remember facts about each other's logs. docs/internals/protocol.md, "Old copies", has the rules.
+// A replica that starts from an old copy of its disk has forgotten ops that it acknowledged, and nothing on that disk
+// shows it. Replicas therefore remember facts about each other's logs. docs/internals/protocol.md, "Old copies", has
+// the rules.
 
 /**
- * How far a replica's log was durable. Marks are ordered by incarnation, log view and op. An intact replica never falls below its
- * mark, because only a new log view shortens its log, and only a new incarnation empties it.
+ * How far a replica's log was durable. Marks are ordered by incarnation, log view and op. An intact replica never falls
+ * below its mark, because only a new log view shortens its log, and only a new incarnation empties it.
  */
 export interface AckMark {
   readonly replica: number;
@@ -37,7 +38,10 @@ export interface LogHistory {
 
 export const emptyLogHistory: LogHistory = { marks: [], spans: [], isOldCopy: false };
 
-/** What a replica sends with each message that could make the receiver replace its log or state. Since protocol version 6. */
+/**
+ * What a replica sends with each message that could make the receiver replace its log or state. Since protocol
+ * version 6.
+ */
 export interface LogSummary extends LogHistory {
   readonly logView: number;
   /** No op above this one in the sender's log was prepared before `logView`. */
@@ -74,8 +78,9 @@ export function withSpan(history: LogHistory, span: ViewSpan): LogHistory {
 export const lastCommitted = ({ spans }: LogHistory): number => spans.at(-1)?.last ?? 0;
 
 /**
- * An op that `earlier` has committed and that `later` has dropped or replaced, or null. Views never decrease along a log, so this
- * needs none of the ops themselves, which may be trimmed. For example, if ops 1 to 200 are from view 3, op 101 cannot be from view 4.
+ * An op that `earlier` has committed and that `later` has dropped or replaced, or null. Views never decrease along a
+ * log, so this needs none of the ops themselves, which may be trimmed. For example, if ops 1 to 200 are from view 3, op
+ * 101 cannot be from view 4.
  */
 export function droppedOp(earlier: LogSummary, later: LogSummary): number | null {
   for (const span of later.spans) {

@@ -156,7 +156,10 @@ export interface PongMessage {
   readonly sentAtUs: number;
   /** The answering replica's wall clock, microseconds since 1970. */
   readonly realtimeUs: number;
-  /** As in `heartbeat-ok`. Every member receives these, so a new primary knows all memory limits from its first request on. */
+  /**
+   * As in `heartbeat-ok`. Every member receives these, so a new primary knows all memory limits from its first request
+   * on.
+   */
   readonly vitals?: Vitals;
 }
 

@@ -11,12 +11,15 @@ export interface SegmentOptions {
 /** A state that has been encoded as segments. */
 export interface StoredState<State> {
   readonly root: Checksum;
-  /** What was found damaged in memory. The root then does not open, `adopt` does nothing, and the state must be rebuilt. */
+  /**
+   * What was found damaged in memory. The root then does not open, `adopt` does nothing, and the state must be rebuilt.
+   */
   readonly damage?: string;
   /**
-   * Lets `current`, which descends from the stored state, read from these segments and free what they hold. Call it only once the
-   * source has them all. It changes no content, and yields after about a millisecond; commands may be applied meanwhile. When it
-   * ends, the current state and those captured since the stored one need no segment of an earlier checkpoint.
+   * Lets `current`, which descends from the stored state, read from these segments and free what they hold. Call it
+   * only once the source has them all. It changes no content, and yields after about a millisecond; commands may be
+   * applied meanwhile. When it ends, the current state and those captured since the stored one need no segment of an
+   * earlier checkpoint.
    */
   adopt(current: () => State): Generator<undefined, void, undefined>;
 }
@@ -32,12 +35,13 @@ export interface CacheStatus {
 }
 
 /**
- * Stores and opens the states of one replica, which share a cache. Any use of a state that was opened or has adopted segments
- * may throw `SegmentUnavailable`.
+ * Stores and opens the states of one replica, which share a cache. Any use of a state that was opened or has adopted
+ * segments may throw `SegmentUnavailable`.
  */
 export interface SegmentedStates<State> {
   /**
-   * Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be omitted.
+   * Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be
+   * omitted.
    * `isCompared`: other replicas can outvote a wrong root, so the state need not be checked for damage.
    */
   store(state: State, isCompared?: boolean): SegmentSteps<StoredState<State>>;
@@ -56,11 +60,14 @@ export interface SegmentedStates<State> {
   searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
   /** While it is on, applying a request whose search has many misses throws `SearchDeferred`. */
   deferSearches?(isOn: boolean): void;
-  /** Applies a request whose result will be discarded, so nothing else may record it. It lists each command's changed and rewritten bytes. */
+  /**
+   * Applies a request whose result will be discarded, so nothing else may record it. It lists each command's changed
+   * and rewritten bytes.
+   */
   dryRun?(state: State, request: AppliedRequest): Applied<State> & { readonly commandBytes: readonly number[] };
   /**
-   * Grows during a request by a high estimate of the unchanged bytes that a checkpoint must write again with its changes. It may
-   * differ between replicas.
+   * Grows during a request by a high estimate of the unchanged bytes that a checkpoint must write again with its
+   * changes. It may differ between replicas.
    */
   rewrittenBytes?(): number;
   /** A high estimate of all segments of a state. @default `StateMachine.sizeBytes` */
@@ -80,7 +87,8 @@ export interface ReplicaSegments<State> {
   isSlow(): boolean;
   /**
    * Once `readUs` has reached this value, a read that would wait for a slow disk continues in the background and throws
-   * `SegmentUnavailable`. Under any limit, the host keeps what it reads from such a disk for a while. Null ends the limit.
+   * `SegmentUnavailable`. Under any limit, the host keeps what it reads from such a disk for a while. Null ends the
+   * limit.
    */
   limitWait?(untilReadUs: number | null): void;
   /** Whether a background read is unfinished. The host fires the `search` timer when one ends. */

@@ -19,7 +19,10 @@ export interface AppliedRequest {
   readonly version?: number;
   /** Set if the client sent it without knowing that its previous request was halted. None of it may run. */
   readonly isHalted?: boolean;
-  /** From protocol version 5: work that may end early must end after about this many rows, because the disks are nearly full. */
+  /**
+   * From protocol version 5: work that may end early must end after about this many rows, because the disks are nearly
+   * full.
+   */
   readonly rowsMax?: number | undefined;
 }
 
@@ -31,7 +34,10 @@ export interface Applied<State> {
   readonly storedReply?: Uint8Array;
   /** Opaque effects, passed to the host in order. */
   readonly effects: readonly unknown[];
-  /** About how many bytes of the state it changed, equal on every replica. With segments, they bring the next checkpoint nearer. */
+  /**
+   * About how many bytes of the state it changed, equal on every replica. With segments, they bring the next checkpoint
+   * nearer.
+   */
   readonly changedBytes?: number;
   /** Requests an extra checkpoint at this op. */
   readonly checkpoint?: true;
@@ -186,7 +192,10 @@ export interface WaitingQuery<State> {
   readonly body: Uint8Array;
   readonly caller?: Caller | undefined;
   readonly handlers?: Handlers;
-  /** Charges its caller for work that was done before its turn. If that has started the query, its turn comes in this step. */
+  /**
+   * Charges its caller for work that was done before its turn. If that has started the query, its turn comes in this
+   * step.
+   */
   readonly workedAhead?: (entries: number, isStarted: boolean) => void;
 }
 
@@ -196,11 +205,19 @@ export interface RunningQuery {
   readonly group: number;
   /** The memory that it holds. The state machine must bound it. */
   readonly memoryBytes: number;
-  /** Whether the next `advance` runs a handler, and so may take longer. It then waits until its caller may start one. */
+  /**
+   * Whether the next `advance` runs a handler, and so may take longer. It then waits until its caller may start one.
+   */
   readonly runsHandler?: boolean;
-  /** Works for about a millisecond at most, and reports it to `Present.examined`. Returns the answer, or null if not done. */
+  /**
+   * Works for about a millisecond at most, and reports it to `Present.examined`. Returns the answer, or null if not
+   * done.
+   */
   advance(): Uint8Array | null;
-  /** Drops its progress to free its memory. Without it, the replica calls `startQuery` again, which must not run a handler. */
+  /**
+   * Drops its progress to free its memory. Without it, the replica calls `startQuery` again, which must not run a
+   * handler.
+   */
   reset?(): void;
   /** Its client has cancelled it or has left. */
   cancelled?(): void;
@@ -228,15 +245,21 @@ export interface StateMachine<State> {
   readonly fencedUntilUs?: (state: State, group: number) => number;
   /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
   readonly isServedElsewhere?: (state: State, body: Uint8Array) => boolean;
-  /** What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It needs `weigh`. */
+  /**
+   * What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It
+   * needs `weigh`.
+   */
   readonly describeSender?: (request: ProposedRequest, versionInForce?: number) => Uint8Array | undefined;
   /**
-   * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the first
-   * requests, at least one and each within the limit of a request. The others stay queued. It need not be deterministic, and its
-   * result may be discarded. `state` may lack ops that are in flight, so `apply` must check whatever a body relies on.
+   * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the
+   * first requests, at least one and each within the limit of a request. The others stay queued. It need not be
+   * deterministic, and its result may be discarded. `state` may lack ops that are in flight, so `apply` must check
+   * whatever a body relies on.
    */
   readonly expand?: (state: State, op: ProposedOp) => readonly Uint8Array[];
-  /** Called when the replica leaves a view or replaces its state. Whatever `expand` has kept for later is then stale. */
+  /**
+   * Called when the replica leaves a view or replaces its state. Whatever `expand` has kept for later is then stale.
+   */
   readonly discardExpansions?: () => void;
   /**
    * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
@@ -244,8 +267,8 @@ export interface StateMachine<State> {
    */
   readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
   /**
-   * Whether a `storedReply` is that of a halted request: one whose end the client must send again before anything later. The
-   * requests that the client sent meanwhile are then applied with `isHalted`, and must be halted too.
+   * Whether a `storedReply` is that of a halted request: one whose end the client must send again before anything
+   * later. The requests that the client sent meanwhile are then applied with `isHalted`, and must be halted too.
    */
   readonly isHaltedReply?: (stored: Uint8Array) => boolean;
   /**
@@ -259,25 +282,28 @@ export interface StateMachine<State> {
   /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
   readonly startQuery?: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
   /**
-   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only with the primary's.
+   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only with the
+   * primary's.
    * @default returns ''
    */
   readonly codeId?: () => string;
-  /** Whether the query may depend on what a replica keeps from earlier ones, so that they must all go to the primary. */
+  /**
+   * Whether the query may depend on what a replica keeps from earlier ones, so that they must all go to the primary.
+   */
   readonly needsPrimary?: (body: Uint8Array) => boolean;
   /** Position of the last command applied. */
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */
   readonly stateHash: (state: State) => string;
   /**
-   * The approximate size of the state, which sets the checkpoint interval. It must be equal on all replicas at equal ops,
-   * including one that decoded the state.
+   * The approximate size of the state, which sets the checkpoint interval. It must be equal on all replicas at equal
+   * ops, including one that decoded the state.
    * @default 0
    */
   readonly sizeBytes?: (state: State) => number;
   /**
-   * Encodes the state lazily. Equal states produce equal bytes. If the reader passes true to `next`, it needs the returned piece
-   * only until its following call.
+   * Encodes the state lazily. Equal states produce equal bytes. If the reader passes true to `next`, it needs the
+   * returned piece only until its following call.
    */
   readonly encode: (state: State) => Iterable<Uint8Array>;
   /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
@@ -286,8 +312,8 @@ export interface StateMachine<State> {
   readonly segmented?: (options: SegmentOptions) => SegmentedStates<State>;
   /**
    * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
-   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed. With `isGrowthStopped`,
-   * the command should postpone work that adds data.
+   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed. With
+   * `isGrowthStopped`, the command should postpone work that adds data.
    */
   readonly due?: (state: State, isGrowthStopped?: boolean) => DueCommand | null;
   /** A background command, or null. The primary proposes it like those of `due`, but only when idle. */
@@ -298,8 +324,8 @@ export interface StateMachine<State> {
    */
   readonly refounded?: (state: State, cluster?: ClusterId) => State;
   /**
-   * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The primary
-   * proposes it like those of `due`. Null: the state needs none.
+   * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The
+   * primary proposes it like those of `due`. Null: the state needs none.
    */
   readonly firstCommand?: (state: State) => ((clockUs: number) => Uint8Array) | null;
   /**

@@ -23,9 +23,13 @@ import {
   tenantOf,
 } from './state.ts';
 
-// A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so answers are computed in slices. Callers that have used less time get their first slices first, and equal ones round-robin, so a caller with many queries delays only itself. Queries that need more slices continue in running/state.ts.
+// A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
+// answers are computed in slices. Callers that have used less time get their first slices first, and equal ones
+// round-robin, so a caller with many queries delays only itself. Queries that need more slices continue in
+// running/state.ts.
 //
-// For example, if one caller has 1,000 queries waiting and another of equal rank sends one, that query waits for about one first slice, not for 1,000.
+// For example, if one caller has 1,000 queries waiting and another of equal rank sends one, that query waits for about
+// one first slice, not for 1,000.
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 const examinedAtOnceMax = 10_000;
@@ -115,7 +119,10 @@ function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   armTimer(r, 'answer', 0);
 }
 
-/** Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the requests. */
+/**
+ * Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the
+ * requests.
+ */
 function pause<S>(r: Replica<S>, due: DueAnswer<S>, error: unknown): void {
   awaitSegment(r, error, false);
   // Send a backup's linearizable read to the primary instead of pausing it. The primary probably has the segment.
@@ -173,7 +180,8 @@ function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>, batch: Batch<S>, index
   } catch (error) {
     pause(r, due, error);
   }
-  // If the slice also worked ahead for other queries, do not charge its disk reads here. Only the state machine knows which caller they were for.
+  // If the slice also worked ahead for other queries, do not charge its disk reads here. Only the state machine knows
+  // which caller they were for.
   charge(r, due.query, before, batch.examinedAhead > 0 ? readUs(r) : readUsBefore);
   answering.examined += batch.examinedAhead;
 }
@@ -209,20 +217,25 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, waiting: (countMax: num
   armTimer(r, 'answer', 0);
 }
 
-/** Gives slices to the running queries, until their share of the step is used. Returns false if all that remain must rest. */
+/**
+ * Gives slices to the running queries, until their share of the step is used. Returns false if all that remain must
+ * rest.
+ */
 export function advanceRunning<S>(r: Replica<S>): boolean {
   const { answering } = r.reading;
   const start = answering.examined;
   let end = start + runningExaminedMax;
   const mayStart = ({ run, due }: RunningAnswer<S>): boolean => !mustRest(r, run.group, due.query);
-  // Slices take equal time, so round-robin shares them fairly. Handlers vary in length, so they go first to the callers that have used the least time.
+  // Slices take equal time, so round-robin shares them fairly. Handlers vary in length, so they go first to the callers
+  // that have used the least time.
   let lowestRank = Number.POSITIVE_INFINITY;
   for (const each of answering.running.active())
     if (each.run.runsHandler === true && mayStart(each)) lowestRank = Math.min(lowestRank, rankOf(r, each.due.query));
   const mayAdvance = (each: RunningAnswer<S>): boolean =>
     each.run.runsHandler !== true || (mayStart(each) && rankOf(r, each.due.query) <= lowestRank);
   while (answering.examined < end) {
-    // Fall back to callers of any rank. The queries of the lowest rank may have finished, or may wait for memory that another query holds.
+    // Fall back to callers of any rank. The queries of the lowest rank may have finished, or may wait for memory that
+    // another query holds.
     const next =
       answering.running.next(mayAdvance) ??
       answering.running.next((each) => each.run.runsHandler !== true || mayStart(each));
@@ -233,7 +246,8 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
     const readUsBefore = readUs(r);
     const body = nextSlice(r, next);
     charge(r, due.query, before, readUsBefore);
-    // Handlers that had to wait get the time of first slices. Otherwise they would fall ever further behind a stream of mutations.
+    // Handlers that had to wait get the time of first slices. Otherwise they would fall ever further behind a stream of
+    // mutations.
     if (runsHandler && body !== null) end = Math.min(start + examinedAtOnceMax, end + answering.examined - before);
     if (body === null) continue;
     answering.running.remove(next);

@@ -9,10 +9,13 @@ import { answer, startFresh } from './answers.ts';
 import { renewQueries } from './state.ts';
 import { captureState } from './waiting-queries.ts';
 
-// Linearizable reads at a backup (Table F). The backup asks the primary for a read index after they have arrived, and answers once
-// it has applied that op. Time only decides when it gives up.
+// Linearizable reads at a backup (Table F). The backup asks the primary for a read index after they have arrived, and
+// answers once it has applied that op. Time only decides when it gives up.
 
-/** Later reads wait this long for the reply to a request before they get their own. The primary may be far, or the request lost. */
+/**
+ * Later reads wait this long for the reply to a request before they get their own. The primary may be far, or the
+ * request lost.
+ */
 const askAgainUs = 10_000;
 /** The most replies that a backup may have yet to catch up with. With more, it counts as lagging. */
 const indexesMax = 1_024;
@@ -52,7 +55,8 @@ export function advanceBackupReads<S>(r: Replica<S>): void {
   if (backup.wanted === backup.asked && backup.indexes.length === 0) return;
   // As on the primary, nothing is answered once the epoch's last op is applied.
   if (!isNormalBackup(r) || r.members.next !== null || trustedState(r) === null) return;
-  // A suspension ends only after a timely reply to the latest request. A suspended backup therefore waits the full timeout before it asks again.
+  // A suspension ends only after a timely reply to the latest request. A suspended backup therefore waits the full
+  // timeout before it asks again.
   const waitUs = backup.isSuspended ? backupReadTimeoutUs(r) : askAgainUs;
   if (backup.wanted > backup.asked && (backup.replied === backup.asked || r.now - backup.askedUs >= waitUs)) {
     backup.asked = backup.wanted;

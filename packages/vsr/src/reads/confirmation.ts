@@ -61,7 +61,9 @@ export function answerConfirmed<S>(r: Replica<S>): void {
   renewQueries(r.reading, before);
 }
 
-/** The op that a read must include: all commits, and all inherited ops, which the previous primary may have committed. */
+/**
+ * The op that a read must include: all commits, and all inherited ops, which the previous primary may have committed.
+ */
 export const readIndex = <S>(r: Replica<S>): number => Math.max(r.commit, r.replication.inherited);
 
 function answerIndexRequests<S>(r: Replica<S>): void {

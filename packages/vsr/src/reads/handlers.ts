@@ -96,7 +96,10 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   armTimer(r, 'read-round', r.timing.queryExpiryMs);
 }
 
-/** How much longer a query may wait for a round that is queued after large prepares. A retry would start at the end of that queue. */
+/**
+ * How much longer a query may wait for a round that is queued after large prepares. A retry would start at the end of
+ * that queue.
+ */
 const queuedRoundUsMax = 30_000_000;
 
 /** Refuses queries whose deadline has passed. */

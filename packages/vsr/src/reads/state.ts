@@ -40,7 +40,10 @@ export interface Answering<S> {
   paused: DueAnswer<S>[];
 }
 
-/** A linearizable query that waits for its state or its confirmation round. At a backup, `needed` and `round` are infinite. */
+/**
+ * A linearizable query that waits for its state or its confirmation round. At a backup, `needed` and `round` are
+ * infinite.
+ */
 export interface WaitingQuery<S> {
   readonly query: ClientQuery;
   /** The op that the answer must include: the commit number at arrival, or the last inherited op if higher. */

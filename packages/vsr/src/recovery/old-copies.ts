@@ -8,11 +8,13 @@ import type { Message } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { askForStartView } from '../view-change/request-start-view.ts';
 
-// Recognises a replica that started from an old copy of its disk, and the conflicting logs that an unrecognised one can cause.
+// Recognises a replica that started from an old copy of its disk, and the conflicting logs that an unrecognised one can
+// cause.
 
 /**
- * Reads a message's summary before its handler runs. Returns false if the sender's committed log conflicts with this one. Both
- * replicas then ignore each other, so that neither installs the other's log or state, and the side with a quorum continues.
+ * Reads a message's summary before its handler runs. Returns false if the sender's committed log conflicts with this
+ * one. Both replicas then ignore each other, so that neither installs the other's log or state, and the side with a
+ * quorum continues.
  */
 export function acceptsHistory<S>(r: Replica<S>, m: Message, incarnation: number): boolean {
   const { recovery } = r;

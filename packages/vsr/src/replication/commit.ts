@@ -48,8 +48,8 @@ export function commitByAcks<S>(r: Replica<S>): void {
 }
 
 /**
- * Sends the commit number early if a backup asked for it. Otherwise the backup's watchers would wait for the next heartbeat.
- * While the pipeline holds ops, a later prepare or commit will carry the number.
+ * Sends the commit number early if a backup asked for it. Otherwise the backup's watchers would wait for the next
+ * heartbeat. While the pipeline holds ops, a later prepare or commit will carry the number.
  */
 export function announceCommit<S>(r: Replica<S>): void {
   const { replication } = r;
@@ -150,7 +150,8 @@ export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   const isExpansionNext =
     (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
   if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
-  // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the last op.
+  // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the
+  // last op.
   sendHeartbeat(r);
   armTimer(r, 'go-on', 0);
 }

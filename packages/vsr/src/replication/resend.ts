@@ -8,7 +8,10 @@ import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { mayResendTo, neverSent, sentAgain } from '../retransmission/policy.ts';
 
-/** How long a backup gets to store a large prepare after its arrival, before it is resent. The backup answers later heartbeats at once, so those answers do not show that the prepare was lost. */
+/**
+ * How long a backup gets to store a large prepare after its arrival, before it is resent. The backup answers later
+ * heartbeats at once, so those answers do not show that the prepare was lost.
+ */
 const largeStoreMs = 500;
 
 export function resendPrepares<S>(r: Replica<S>): void {
@@ -32,7 +35,9 @@ export function resendPrepares<S>(r: Replica<S>): void {
   }
 }
 
-/** After a view change, backups request the uncommitted prepares that they lack. The answer counts as a transmission. */
+/**
+ * After a view change, backups request the uncommitted prepares that they lack. The answer counts as a transmission.
+ */
 export function noteRepairSent<S>(r: Replica<S>, peer: number, prepare: Prepare): void {
   const { op } = prepare.header;
   const sent = r.replication.sent.get(op);

@@ -149,8 +149,8 @@ function raiseNext<S>(r: Replica<S>, admission: Admission, floor: number): void 
 }
 
 /**
- * Takes the requests of the next op. There are none if all must wait for an op in the pipeline. A scheduled `command` that needs
- * expansion comes first, so that neither it nor the requests can keep the other waiting.
+ * Takes the requests of the next op. There are none if all must wait for an op in the pipeline. A scheduled `command`
+ * that needs expansion comes first, so that neither it nor the requests can keep the other waiting.
  */
 export function takeBatch<S>(
   r: Replica<S>,

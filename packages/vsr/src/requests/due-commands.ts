@@ -34,7 +34,9 @@ export function considerDue<S>(r: Replica<S>): void {
   r.members.queue = [...r.members.queue, command];
 }
 
-/** Whether a scheduled command must wait for its prefetch, which this starts. The caller asks again when that has ended. */
+/**
+ * Whether a scheduled command must wait for its prefetch, which this starts. The caller asks again when that has ended.
+ */
 function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
   const { due } = r.intake;
   const s = r.segments;
@@ -50,8 +52,8 @@ function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
 }
 
 /**
- * Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. If waiting
- * cannot help, its postponement is proposed instead, or it would block all later work.
+ * Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. If
+ * waiting cannot help, its postponement is proposed instead, or it would block all later work.
  */
 export function postponeDue<S>(r: Replica<S>, body: Uint8Array): void {
   const { latest } = r.intake.due;

@@ -18,15 +18,16 @@ import { waitingForFences } from './fences.ts';
 import type { WeighedRequest } from './state.ts';
 import { armTimer } from '../core/timers.ts';
 
-// The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the writes that
-// it made. A request keeps the client's checksum, so the session table recognises a retry whatever another expansion would give.
+// The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the
+// writes that it made. A request keeps the client's checksum, so the session table recognises a retry whatever another
+// expansion would give.
 
 export const canExpand = <S>(r: Replica<S>): boolean =>
   r.machine.expand !== undefined && isInForce('expanded-requests', r.versions.inForce);
 
 /**
- * Whether an op may be expanded while the one before it replicates. The `go-on` timer runs after each expansion, so that the
- * primary handles messages between two.
+ * Whether an op may be expanded while the one before it replicates. The `go-on` timer runs after each expansion, so
+ * that the primary handles messages between two.
  */
 export const mayOverlap = <S>(r: Replica<S>): boolean =>
   r.head === r.applied + 1 &&
@@ -62,7 +63,9 @@ function followsOverdueQuery<S>(r: Replica<S>, { client, number }: ClientRequest
   return oldest?.slices === 1 && oldest.run.runsHandler === true && isOverdue(oldest.due);
 }
 
-/** Sets aside each request that must wait because of slow handlers or a fence, with the later requests of its client. */
+/**
+ * Sets aside each request that must wait because of slow handlers or a fence, with the later requests of its client.
+ */
 export function withoutResting<S>(
   r: Replica<S>,
   queue: WeighedRequest[],
@@ -91,9 +94,9 @@ export function withoutResting<S>(
 const leadingRequests = 4;
 
 /**
- * An expansion may end before its last request, so the clients whose callers have used less time come first. Among equal ranks,
- * so do each tenant's first requests: while ops commit slowly, a tenant can have a long backlog although it has used little time. The
- * rest keep their order, because each change of tenant costs the state machine time.
+ * An expansion may end before its last request, so the clients whose callers have used less time come first. Among
+ * equal ranks, so do each tenant's first requests: while ops commit slowly, a tenant can have a long backlog although
+ * it has used little time. The rest keep their order, because each change of tenant costs the state machine time.
  */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
   const clients = new Map<string, { readonly rank: number; tier: number }>();
@@ -107,7 +110,8 @@ export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[
       client = { rank: r.shares.rank(tenant, senderKey(request), r.now / 1000), tier: 0 };
       clients.set(request.client, client);
     }
-    // Tier 0 leads, and tier 1 is the backlog. A client's tier never falls, so its requests keep their order across tenants.
+    // Tier 0 leads, and tier 1 is the backlog. A client's tier never falls, so its requests keep their order across
+    // tenants.
     client.tier = Math.max(client.tier, count < leadingRequests ? 0 : 1);
     return { request, rank: client.rank, tier: client.tier };
   });
@@ -152,8 +156,8 @@ function opsInFlight<S>(r: Replica<S>): OpInFlight[] {
 }
 
 /**
- * The requests to log: the scheduled `command` if there is one, and then as many of the batch as were expanded and fit. There is
- * at least one.
+ * The requests to log: the scheduled `command` if there is one, and then as many of the batch as were expanded and fit.
+ * There is at least one.
  */
 export function expandBatch<S>(
   r: Replica<S>,

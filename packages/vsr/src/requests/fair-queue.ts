@@ -22,8 +22,8 @@ interface Client {
 }
 
 /**
- * Takes the requests for one prepare, and adds them to `load`. Clients are served in the order of their first request in
- * `queue`.
+ * Takes the requests for one prepare, and adds them to `load`. Clients are served in the order of their first request
+ * in `queue`.
  */
 export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): FairBatch {
   const bytes = queue.reduce((sum, request) => sum + requestBytes(request), emptyBatchBytes);
@@ -49,7 +49,9 @@ export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): Fai
   return { batch: lightestFirst(served, load).flatMap(({ requests, taken }) => requests.slice(0, taken)), rest };
 }
 
-/** Takes one request from each client per round, until a request does not fit. A client that must wait is passed over. */
+/**
+ * Takes one request from each client per round, until a request does not fit. A client that must wait is passed over.
+ */
 function takeRounds(turns: FairQueue<Client>, load: OpLoad): void {
   let bytes = emptyBatchBytes;
   let count = 0;
@@ -68,7 +70,9 @@ function takeRounds(turns: FairQueue<Client>, load: OpLoad): void {
   }
 }
 
-/** Keeps each tenant together, and puts heavy ones last: they may use up limits that the state machine sets for an op. */
+/**
+ * Keeps each tenant together, and puts heavy ones last: they may use up limits that the state machine sets for an op.
+ */
 const lightestFirst = (clients: readonly Client[], load: OpLoad): Client[] =>
   clients.toSorted(({ requests: [a] }, { requests: [b] }) => {
     return load.workOfTenant(a?.load) - load.workOfTenant(b?.load) || (a?.load?.group ?? 0) - (b?.load?.group ?? 0);

@@ -1,8 +1,9 @@
 import type { Replica } from '../replica.ts';
 import type { WeighedRequest } from './state.ts';
 
-// The state machine can fence a tenant, whose requests then stay in the primary's queue. A request of several tenants waits for the
-// fences of all of them. If new fences could begin meanwhile, it might never find a moment without one, so they wait for it.
+// The state machine can fence a tenant, whose requests then stay in the primary's queue. A request of several tenants
+// waits for the fences of all of them. If new fences could begin meanwhile, it might never find a moment without one,
+// so they wait for it.
 
 /** Whether a fence holds the request at this log time. */
 export function isHeld<S>(r: Replica<S>, { load }: WeighedRequest, timestamp: number): boolean {

@@ -115,7 +115,8 @@ export function onRestTimer<S>(r: Replica<S>): void {
   resumeAnswers(r);
   const hasQueries = r.reading.answering.running.size > 0;
   if (hasQueries) armTimer(r, 'answer', 0);
-  // Let queries go first half of the time. A slow handler delays the next one, so queries would starve if requests always went first.
+  // Let queries go first half of the time. A slow handler delays the next one, so queries would starve if requests
+  // always went first.
   if (hasQueries && randomChance(r.random, 1 / 2)) awaitRest(r);
   else startPrepares(r);
 }

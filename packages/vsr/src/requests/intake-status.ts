@@ -17,7 +17,9 @@ export function requestStage<S>(r: Replica<S>, request: RequestId): 'in-flight' 
   return admission?.waiting.has(request.number) ? 'waiting' : null;
 }
 
-/** Whether this replica is a serving primary that finds the request in neither its queue, its log nor its session table. */
+/**
+ * Whether this replica is a serving primary that finds the request in neither its queue, its log nor its session table.
+ */
 export function isNewRequest<S>(r: Replica<S>, request: ClientRequest): boolean {
   if (whyNotServing(r) !== null) return false;
   const inFlight = requestStage(r, request) !== null;

@@ -1,32 +1,38 @@
 import type { RequestLoad } from '../protocol/state-machine.ts';
 import type { PreparedLoad } from './state.ts';
 
-// Whatever is in the pipeline is applied before any later request or timer, and several ops can commit at once. The primary
-// therefore keeps costly requests in its queue, where others can pass them.
+// Whatever is in the pipeline is applied before any later request or timer, and several ops can commit at once. The
+// primary therefore keeps costly requests in its queue, where others can pass them.
 //
-// Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such requests. It
-// commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
+// Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such
+// requests. It commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
 
-// A request that needs expansion must see every earlier write of its tenant. Its whole tenant waits until the pipeline has none of
-// that tenant's ops, so that the primary need not execute them twice. It also waits for any other expanded op, whose commit it would
-// delay. The exception is an expanded op of that tenant alone: it is cheap to repeat, and no other tenant waits for it.
+// A request that needs expansion must see every earlier write of its tenant. Its whole tenant waits until the pipeline
+// has none of that tenant's ops, so that the primary need not execute them twice. It also waits for any other expanded
+// op, whose commit it would delay. The exception is an expanded op of that tenant alone: it is cheap to repeat, and no
+// other tenant waits for it.
 
 /** The work of a tenant's ordinary requests in the pipeline, from which its further ones wait. */
 const tenantWorkMax = 2;
-/** The bulk work that a tenant may add to a full op, so that it does not wait behind another tenant's large requests. */
+/**
+ * The bulk work that a tenant may add to a full op, so that it does not wait behind another tenant's large requests.
+ */
 const smallWorkMax = 1 / 8;
 
 /** The bulk work from which an op is followed by a gap. */
 const fullWorkMin = 1 / 2;
-/** The bulk work of an op while several tenants are writing. A request waits for it on the primary, and again on a backup. */
+/**
+ * The bulk work of an op while several tenants are writing. A request waits for it on the primary, and again on a
+ * backup.
+ */
 const sharedWorkMax = 1 / 4;
 
 const addTo = (sums: Map<number, number>, { group: tenant, work }: RequestLoad): unknown =>
   sums.set(tenant, (sums.get(tenant) ?? 0) + work);
 
 /**
- * The pipeline with a system op. Timers that fell due during a bulk op follow its gap, and the next bulk op waits for them too.
- * Otherwise the two would commit together, and those timers would wait for two bulk ops.
+ * The pipeline with a system op. Timers that fell due during a bulk op follow its gap, and the next bulk op waits for
+ * them too. Otherwise the two would commit together, and those timers would wait for two bulk ops.
  */
 export function withSystemOp(prepared: readonly PreparedLoad[], applied: number, op: number): readonly PreparedLoad[] {
   if (!prepared.some(({ bulk }) => bulk === 'gap')) return prepared;
@@ -111,8 +117,9 @@ export class OpLoad {
   /** The pipeline with this op. */
   preparedAs(op: number, isExpanded = false): readonly PreparedLoad[] {
     const { pipeline, ordinary, bulkWork } = this;
-    // The next bulk op waits for what arrived during the last. Its prepare then tells the backups that those ops are committed.
-    // Otherwise the backups would apply them together with it, and their watchers would wait for two bulk ops.
+    // The next bulk op waits for what arrived during the last. Its prepare then tells the backups that those ops are
+    // committed. Otherwise the backups would apply them together with it, and their watchers would wait for two bulk
+    // ops.
     const followsGap = ordinary.size > 0 && pipeline.some(({ bulk }) => bulk === 'gap');
     const isAwaited = this.bulk.size > 0 || followsGap;
     const bulk = this.isGap

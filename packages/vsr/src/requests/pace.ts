@@ -14,12 +14,18 @@ import { admissionKey, type WeighedRequest } from './state.ts';
 const pauseUsMax = 1_000_000;
 /** Unused time is saved up to this much, so that a load that comes in bursts still reaches the limit. */
 const savedUsMax = 1_000_000;
-/** A session with at most this much in the queue is light. Renewing a lock should not wait for the pause after an import's op. */
+/**
+ * A session with at most this much in the queue is light. Renewing a lock should not wait for the pause after an
+ * import's op.
+ */
 const lightBytesMax = 4096;
 /** The share of the limit that light sessions may use during pauses. */
 const lightShare = 1 / 8;
 
-/** Sets aside the requests that wait for the end of a pause. A session's requests stay together, which keeps their order. */
+/**
+ * Sets aside the requests that wait for the end of a pause. A session's requests stay together, which keeps their
+ * order.
+ */
 export function withoutPaced<S>(
   r: Replica<S>,
   queue: WeighedRequest[],

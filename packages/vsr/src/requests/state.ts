@@ -123,7 +123,10 @@ export function admissionKey({ client, session }: Pick<ClientRequest, 'client' |
   return key;
 }
 
-/** Caches each client's latest admission key. A request needs its key several times, and a new string must be flattened and hashed for each lookup. */
+/**
+ * Caches each client's latest admission key. A request needs its key several times, and a new string must be flattened
+ * and hashed for each lookup.
+ */
 const latestKeys = new Map<string, { readonly session: number; readonly key: string }>();
 /** The most cached keys, which take about 2 MiB. */
 const latestKeysMax = 8192;

@@ -6,7 +6,10 @@ import type { TimesUs } from './state.ts';
 // one, and another copy would only queue after it. With timeouts alone, a few large prepares or checkpoint parts could
 // saturate a slow link forever and delay every heartbeat. All times are local monotonic microseconds.
 
-/** How many heartbeats' send times are kept: a few seconds' worth. Slower peers are tracked through pings, whose answers echo the send time. */
+/**
+ * How many heartbeats' send times are kept: a few seconds' worth. Slower peers are tracked through pings, whose answers
+ * echo the send time.
+ */
 const heartbeatsMax = 64;
 
 /** Returns a copy with the time at index `at` raised to at least `us`. */

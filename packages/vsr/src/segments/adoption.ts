@@ -6,8 +6,8 @@ import { writesSegments } from './encode.ts';
 import { isKept, updateHeld } from './retention.ts';
 import type { Adoptable } from './state.ts';
 
-// A state holds its changes in memory until it adopts a checkpoint that covers them. Adopting and writing take turns, so that each
-// checkpoint adds only what has changed since the one before.
+// A state holds its changes in memory until it adopts a checkpoint that covers them. Adopting and writing take turns,
+// so that each checkpoint adds only what has changed since the one before.
 
 /**
  * The most bytes of changes that may await a checkpoint. That is one interval more than a primary allows without a
@@ -47,8 +47,8 @@ export function isBacklogged<S>(r: Replica<S>): boolean {
 }
 
 /**
- * The first checkpoint in segments writes the whole state. For a large one that takes many intervals, so writes may continue for
- * as long as they did under the earlier schedule: up to half the state's size.
+ * The first checkpoint in segments writes the whole state. For a large one that takes many intervals, so writes may
+ * continue for as long as they did under the earlier schedule: up to half the state's size.
  */
 export function isConverting<S>(r: Replica<S>): boolean {
   const { writing } = r.checkpointing;

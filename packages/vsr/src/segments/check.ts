@@ -18,7 +18,8 @@ export function completenessOf<S>({ segments: { fetch } }: Replica<S>): Complete
 
 export function requestSegmentCheck<S>({ segments, checkpointing }: Replica<S>): void {
   segments.fetch.check = 'due';
-  // Check the next base too. The checkpoint in progress may have reused a stored segment that the current base lacks, and that has been lost since.
+  // Check the next base too. The checkpoint in progress may have reused a stored segment that the current base lacks,
+  // and that has been lost since.
   if (checkpointing.writing !== null || segments.adoptable !== null) segments.fetch.checksNextBase = true;
 }
 

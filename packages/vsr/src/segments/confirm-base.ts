@@ -5,8 +5,9 @@ import { advanceApply } from '../replication/commit.ts';
 import { beginSync, isPassedBy } from '../state-sync/fetch.ts';
 import { armSegmentTimer } from './retention.ts';
 
-// Loading segments rebuilds nothing, so a checkpoint keeps any corruption of the memory that it was written from. Replay could
-// then fail an assertion after every boot, before the peers' checksums have shown the damage. It therefore waits for them.
+// Loading segments rebuilds nothing, so a checkpoint keeps any corruption of the memory that it was written from.
+// Replay could then fail an assertion after every boot, before the peers' checksums have shown the damage. It therefore
+// waits for them.
 
 export function awaitConfirmation<S>(r: Replica<S>): void {
   const { base } = r.segments;

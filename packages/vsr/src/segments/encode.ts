@@ -39,7 +39,8 @@ function* segmentsOf<S>(
   try {
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) {
-      // Abandon a checkpoint that is no longer wanted. Finishing it could mean writing the whole state, while the next checkpoint waits.
+      // Abandon a checkpoint that is no longer wanted. Finishing it could mean writing the whole state, while the next
+      // checkpoint waits.
       if (step.value !== null && isUnwanted()) throw new SegmentUnavailable(step.value.name, 'lost');
       yield step.value;
     }

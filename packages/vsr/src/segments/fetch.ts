@@ -15,7 +15,9 @@ import type { Rooted, SegmentFetch, SegmentRequest, Wanted } from './state.ts';
 const requestsUsual = 4;
 /** No commit waits for a replica during state sync, so it may add this many to fill a link with long round trips. */
 const extraRequestsMax = 28;
-/** What a prompt answer adds. The window then grows by a quarter per round trip, too slowly to overshoot into timeouts. */
+/**
+ * What a prompt answer adds. The window then grows by a quarter per round trip, too slowly to overshoot into timeouts.
+ */
 const extraPerAnswer = 1 / 4;
 /** The delay that the extra requests may add to a link: half of the shortest failure timeout. */
 const queuedUsMax = 100_000;
@@ -33,7 +35,10 @@ assert(requestTimeouts < silenceTimeouts, 'a request expires before its peer cou
 
 export const timeoutsUs = <S>(r: Replica<S>, count: number): number => count * r.timing.repairTimeoutMs * 1000;
 
-/** Arranges for work that threw `SegmentUnavailable` to be tried again, and returns the reason. Rethrows any other error. */
+/**
+ * Arranges for work that threw `SegmentUnavailable` to be tried again, and returns the reason. Rethrows any other
+ * error.
+ */
 export function awaitSegment<S>(r: Replica<S>, error: unknown, isCurrent: boolean): SegmentUnavailable['reason'] {
   if (!(error instanceof SegmentUnavailable)) throw error;
   if (error.reason === 'slow') awaitRest(r);
@@ -85,7 +90,10 @@ export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading:
   updateHeld(r);
 }
 
-/** Stops fetching. A repair starts again later if its checkpoint is still in use, and work that waits reports its segment again. */
+/**
+ * Stops fetching. A repair starts again later if its checkpoint is still in use, and work that waits reports its
+ * segment again.
+ */
 export function abandonWalk<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
   if (f.walk?.isForLoading === false) noteIncomplete(r, f.walk);
@@ -160,7 +168,8 @@ export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const fastestUs = Math.min(f.fastestUs.get(request.peer) ?? tookUs, tookUs);
   f.fastestUs.set(request.peer, fastestUs);
   const isPrompt = tookUs <= fastestUs + queuedUsMax;
-  // Widen the window of requests only if it was full. Otherwise a prompt answer does not show that the link can carry more.
+  // Widen the window of requests only if it was full. Otherwise a prompt answer does not show that the link can carry
+  // more.
   const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
   if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);
   else if (isFull) f.extraRequests = Math.min(extraRequestsMax, f.extraRequests + extraPerAnswer);
@@ -172,7 +181,10 @@ function endRequest(f: SegmentFetch, request: SegmentRequest): void {
   requeue(f, request.names, 'requested');
 }
 
-/** Frees overdue requests for other peers. Their own peer is asked again only when its answer can no longer be in transit. */
+/**
+ * Frees overdue requests for other peers. Their own peer is asked again only when its answer can no longer be in
+ * transit.
+ */
 export function expireRequests<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
   for (const request of f.requests) {

@@ -35,7 +35,10 @@ import type { Rooted, Walk } from './state.ts';
 
 /** Steps of an adoption per slice: a few milliseconds of work. */
 const adoptionStepsMax = 4;
-/** Repair timeouts for which work must keep failing before the state is dropped. A peer may be about to write the segment. */
+/**
+ * Repair timeouts for which work must keep failing before the state is dropped. A peer may be about to write the
+ * segment.
+ */
 const retryTimeouts = 4;
 
 export function onAdoptTimer<S>(r: Replica<S>): void {
@@ -178,7 +181,9 @@ function giveUp<S>(r: Replica<S>, names: readonly Checksum[]): void {
   if (needed !== undefined && r.execution.stateLoaded && r.stateSync.syncing === null) reloadState(r, needed);
 }
 
-/** Drops a state that cannot be read, and continues as after a boot from the newest checkpoint that can be completed. */
+/**
+ * Drops a state that cannot be read, and continues as after a boot from the newest checkpoint that can be completed.
+ */
 function reloadState<S>(r: Replica<S>, name: Checksum): void {
   const s = r.segments;
   r.mark('state-dropped-for-segment');

@@ -37,8 +37,9 @@ export function forgetUnqueued<S>({ segments, intake }: Replica<S>): void {
 }
 
 /**
- * Starts searches, and sets aside the requests that wait for one, with the later requests of their clients. A write could void
- * a search, so it starts after its tenant's earlier requests are applied, and the later ones wait until it is prepared.
+ * Starts searches, and sets aside the requests that wait for one, with the later requests of their clients. A write
+ * could void a search, so it starts after its tenant's earlier requests are applied, and the later ones wait until it
+ * is prepared.
  */
 function withoutSearching<S>(r: Replica<S>, queue: WeighedRequest[], timestamp: number): Divided {
   const s = r.segments;

@@ -4,8 +4,9 @@ import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import type { Prefetch, PrefetchOwner } from './state.ts';
 
-// A command cannot pause, so its data is read before it is applied, in small steps. A step that would wait for a slow disk is set
-// aside until its segment has arrived, and others run meanwhile. This affects only the order and timing of work.
+// A command cannot pause, so its data is read before it is applied, in small steps. A step that would wait for a slow
+// disk is set aside until its segment has arrived, and others run meanwhile. This affects only the order and timing of
+// work.
 
 /** One slice: a few milliseconds of work, or of blocking reads. */
 const sliceStepsMax = 256;
@@ -14,20 +15,32 @@ const sliceReadUsMax = 2_000;
 const searchSliceSteps = 64;
 /** Steps of one prefetch that wait at once: enough to keep the host's reads busy. */
 const waitingMax = 16;
-/** The most attempts of one step, each of which finds one more missing segment. A step that needs more shows that the host drops segments before they are used. */
+/**
+ * The most attempts of one step, each of which finds one more missing segment. A step that needs more shows that the
+ * host drops segments before they are used.
+ */
 const attemptsMax = 128;
-/** A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its view. */
+/**
+ * A read that takes this long ends its prefetch. Otherwise a primary whose disk hangs would look idle, and keep its
+ * view.
+ */
 const waitUsMax = 3_000_000;
 /**
  * How long due work may be prefetched, unless the disk is slow. All tenants' timers wait meanwhile, and on a busy node
  * its slices are far apart.
  */
 const dueUsMax = 20_000;
-/** Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom hide. */
+/**
+ * Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom
+ * hide.
+ */
 const skippedRows = 30;
 /** Rows and requests that are all prefetched after a wait for a slow disk. */
 const alertRows = 256;
-/** The interval at which waiting prefetches are polled. It is only a fallback, because the host fires the timer as soon as a segment arrives. */
+/**
+ * The interval at which waiting prefetches are polled. It is only a fallback, because the host fires the timer as soon
+ * as a segment arrives.
+ */
 const pollMs = 20;
 
 export interface Slice {
@@ -97,8 +110,8 @@ function runStep<S>(r: Replica<S>, prefetch: Prefetch<S>, step: PrefetchStep<S>,
     for (let i = next.length - 1; i >= 0; i--) prefetch.steps.push(next[i] as PrefetchStep<S>);
     if (readUs(r) > beforeUs) noteMiss(r);
   } catch (error) {
-    // The log may reject a command before it gets as far as its rehearsal, so no error here may stop the replica. Applying the
-    // request meets a lost segment again, and waits for it.
+    // The log may reject a command before it gets as far as its rehearsal, so no error here may stop the replica.
+    // Applying the request meets a lost segment again, and waits for it.
     if (!(error instanceof SegmentUnavailable) || error.reason === 'lost' || attempts === attemptsMax) return;
     prefetch.waiting.push({ step, segment: error.segment, attempts: attempts + 1, sinceUs: r.now });
     noteMiss(r);

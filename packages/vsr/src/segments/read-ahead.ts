@@ -9,7 +9,10 @@ import { startPrefetch } from './prefetch.ts';
 
 /** How many ops ahead data is prefetched. Data for a later op would be evicted before that op is applied. */
 const opsAheadMax = 32;
-/** A backup that lags by more than this applies each op without waiting for a prefetch. Its acks are then delayed, which slows a primary that it would otherwise never catch up with. */
+/**
+ * A backup that lags by more than this applies each op without waiting for a prefetch. Its acks are then delayed, which
+ * slows a primary that it would otherwise never catch up with.
+ */
 const lagUsMax = 2_000_000;
 
 /** Whether the op with this timestamp may wait for a prefetch. A serving primary must apply each op as it commits. */

@@ -42,7 +42,8 @@ export function releaseRetired<S>(r: Replica<S>): void {
   s.retired = s.retired.slice(released.length);
   assert((s.retired[0]?.generation ?? oldest) >= oldest, 'bases are released oldest first');
   updateHeld(r);
-  // Trim again if a released base's checkpoint is already deleted. Its segments were still held during that earlier trim.
+  // Trim again if a released base's checkpoint is already deleted. Its segments were still held during that earlier
+  // trim.
   if (released.some(({ ref }) => !isKept(r, ref.checksum))) trimLog(r, true);
   if (s.retired.length > 0) armSegmentTimer(r);
 }
@@ -59,8 +60,8 @@ export function updateHeld<S>(r: Replica<S>): void {
 }
 
 /**
- * Lets a full disk drop what abandoned transfers have left, although the target of state sync is incomplete. The permission
- * ends with the walk.
+ * Lets a full disk drop what abandoned transfers have left, although the target of state sync is incomplete. The
+ * permission ends with the walk.
  */
 export function freeSpaceForSync<S>(r: Replica<S>): void {
   const {

@@ -28,7 +28,9 @@ export interface Need {
   /** The times of the first and the latest failed read. */
   readonly firstUs: number;
   readonly lastUs: number;
-  /** The current state is known to contain the segment. A reader of an older state may ask for one that was reclaimed. */
+  /**
+   * The current state is known to contain the segment. A reader of an older state may ask for one that was reclaimed.
+   */
   readonly isCurrent: boolean;
 }
 
@@ -54,7 +56,10 @@ export interface Walk extends Rooted {
   readonly isForLoading: boolean;
   /** The checkpoint was the base when the walk began, so the result shows whether the replica is a complete copy. */
   readonly isOfBase: boolean;
-  /** `due`: the disk should be asked for more names. `listing`: it has been. `fetching`: nothing has changed since its answer. */
+  /**
+   * `due`: the disk should be asked for more names. `listing`: it has been. `fetching`: nothing has changed since its
+   * answer.
+   */
   readonly phase: 'due' | 'listing' | 'fetching';
   /** The names that no peer has supplied. */
   readonly unobtainable: ReadonlySet<Checksum>;
@@ -78,7 +83,10 @@ export interface SegmentFetch {
   storing: number;
   /** No request is sent before this time, because the disk was full. */
   pausedUntilUs: number;
-  /** Until this time only segments of the current state are fetched, so that a late reader cannot bring erased data back. */
+  /**
+   * Until this time only segments of the current state are fetched, so that a late reader cannot bring erased data
+   * back.
+   */
   erasedUntilUs: number;
   walk: Walk | null;
   walks: number;

@@ -102,8 +102,8 @@ export function sessionFacts<S>(
 }
 
 /**
- * Whether the request's predecessor was halted. A client that has seen that reply raises its floor past all requests that it
- * has sent, so a request whose floor still covers the predecessor was sent without knowing.
+ * Whether the request's predecessor was halted. A client that has seen that reply raises its floor past all requests
+ * that it has sent, so a request whose floor still covers the predecessor was sent without knowing.
  */
 export function followsHalt<S>(r: Replica<S>, { client, session, number, floor }: ClientRequest): boolean {
   const entry = floor < number ? r.clientTable.sessions.get(client) : undefined;

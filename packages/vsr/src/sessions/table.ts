@@ -74,7 +74,10 @@ export function rewriteOutcomes<S>(r: Replica<S>, lastOp: number, rewrite: (body
   evictLargest(r);
 }
 
-/** A visitor's session that stores more is evicted before any other. The smaller ones fill at most a quarter of the table. */
+/**
+ * A visitor's session that stores more is evicted before any other. The smaller ones fill at most a quarter of the
+ * table.
+ */
 const visitorBytesMax = 4_096;
 
 const knowsVisitors = <S>(r: Replica<S>): boolean => isInForce('callers', r.versions.inForce);

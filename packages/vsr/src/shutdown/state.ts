@@ -6,7 +6,9 @@ export interface ShutdownState {
   stopped: boolean;
   /** When a stopping primary exits even if it has not handed over. */
   deadlineUs: number;
-  /** The phase of a transfer, during which the primary refuses requests. It ends with the view, or by the `stop` timer. */
+  /**
+   * The phase of a transfer, during which the primary refuses requests. It ends with the view, or by the `stop` timer.
+   */
   transfer: 'draining' | 'voted' | null;
 }
 

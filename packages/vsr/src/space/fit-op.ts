@@ -77,7 +77,8 @@ function measure<S>(r: Replica<S>, timestamp: number, requests: readonly ClientR
     const applied = command && segments.states?.dryRun?.(state, { ...command, ...op });
     if (!applied) continue;
     const costBytes = rewrittenSoFar(r) - before + (applied.changedBytes ?? 0);
-    // Allow a request that frees at least twice what it writes, such as dropping a table, even above the limit. It is the only remedy if other programs have filled the disk.
+    // Allow a request that frees at least twice what it writes, such as dropping a table, even above the limit. It is
+    // the only remedy if other programs have filled the disk.
     const frees = wholeStateBytes(r, state) - wholeStateBytes(r, applied.state) >= 2 * costBytes;
     addedBytes += costBytes;
     const bytes = checkpointBytes(r, addedBytes, applied.state);
@@ -94,7 +95,10 @@ function measure<S>(r: Replica<S>, timestamp: number, requests: readonly ClientR
   return { count: requests.length, logged: requests };
 }
 
-/** The commands that do not fit alone, or else those that do not fit after the earlier ones. The client sends the others again. */
+/**
+ * The commands that do not fit alone, or else those that do not fit after the earlier ones. The client sends the others
+ * again.
+ */
 function blamed(commandBytes: readonly number[], freeBytes: number): readonly number[] {
   const indexes = [...commandBytes.keys()];
   const large = indexes.filter((i) => (commandBytes[i] as number) > freeBytes);
@@ -104,7 +108,10 @@ function blamed(commandBytes: readonly number[], freeBytes: number): readonly nu
   return indexes.slice(first);
 }
 
-/** The first request under the highest limit with which it fits, or null. While space is being freed, no write is cut short. */
+/**
+ * The first request under the highest limit with which it fits, or null. While space is being freed, no write is cut
+ * short.
+ */
 function shorten<S>(r: Replica<S>, timestamp: number, request: ClientRequest): Fitted | null {
   const limit = (rowsMax: number): ClientRequest => systemRequest(r.hasher, { type: 'limit', rowsMax });
   const fits = (rowsMax: number): boolean => dryRun(r, timestamp, [request], rowsMax).count === 1;
@@ -114,7 +121,9 @@ function shorten<S>(r: Replica<S>, timestamp: number, request: ClientRequest): F
   return { count: 1, logged: [limit(isFreeing ? highestLimit : (rowLimits.find(fits) ?? 1)), request] };
 }
 
-/** Finds the first requests of an op whose changes the disks can store. If there are none, the primary starts to wait. */
+/**
+ * Finds the first requests of an op whose changes the disks can store. If there are none, the primary starts to wait.
+ */
 export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[]): Fitted {
   const [first] = requests;
   if (first === undefined || hasAmpleSpace(r)) return { count: requests.length, logged: requests };

@@ -1,8 +1,9 @@
 import type { SpaceOutlook } from '../protocol/event.ts';
 import type { Replica } from '../replica.ts';
 
-// A checkpoint writes whole leaves, so a few changed bytes can need thousands of times their size on disk. Each replica keeps a
-// high estimate of what its checkpoints must write: the checkpoint bytes. They are local, and count from the boot.
+// A checkpoint writes whole leaves, so a few changed bytes can need thousands of times their size on disk. Each replica
+// keeps a high estimate of what its checkpoints must write: the checkpoint bytes. They are local, and count from the
+// boot.
 
 export interface SpaceState {
   /** The checkpoint bytes up to the last capture. */
@@ -17,9 +18,15 @@ export interface SpaceState {
   isLogInTheWay: boolean;
   /** The checkpoint bytes after the op that the primary waits to prepare, or null. */
   wantedBytes: number | null;
-  /** The sender of that op's first request. It goes first after the wait, or smaller writes would take the freed space each time. */
+  /**
+   * The sender of that op's first request. It goes first after the wait, or smaller writes would take the freed space
+   * each time.
+   */
   waitingClient: string | null;
-  /** The bytes that were available to an op at the last refusal, after space had been freed. Until `untilUs`, an op that needs more is refused without waiting. */
+  /**
+   * The bytes that were available to an op at the last refusal, after space had been freed. Until `untilUs`, an op that
+   * needs more is refused without waiting.
+   */
   refused: { readonly bytes: number; readonly untilUs: number } | null;
   /** No scheduled command is proposed before this time, because the last could not fit. */
   dueAfterUs: number;

@@ -92,7 +92,8 @@ function decodeReady<S>(r: Replica<S>, loading: Loading<S>): void {
   if (!loading.decoder.settle(settledAtOnceMax)) return armTimer(r, 'go-on', 0);
   const content = loading.decoder.finish();
   const { lost } = loading.decoder;
-  // Opening the state found a damaged segment, which the earlier check could not know of until it was read. Fetch it and try again, but only once for the same segment.
+  // Opening the state found a damaged segment, which the earlier check could not know of until it was read. Fetch it
+  // and try again, but only once for the same segment.
   if (root !== null && lost !== null && lost !== loading.lost) return fetchSegments(r, loading, root);
   if (!content.ok) return fail(r, loading);
   r.stateSync.loading = null;

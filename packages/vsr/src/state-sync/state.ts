@@ -16,7 +16,9 @@ export interface Loading<S> {
   /** Bytes of the next part that are decoded. */
   decoded: number;
   readonly decoder: ContentDecoder<S>;
-  /** Whether the disk has all of its segments. A boot assumes so, which keeps its time independent of the state's size. */
+  /**
+   * Whether the disk has all of its segments. A boot assumes so, which keeps its time independent of the state's size.
+   */
   segments: 'assumed' | 'unknown' | 'fetching';
   /** The segment that the last attempt to open the state could not read. */
   lost: Checksum | null;
@@ -31,8 +33,8 @@ interface Flight {
 export interface Syncing<S> {
   /**
    * `asking`: collecting offers. `manifest`: waiting for the target's list of parts. `opening`: the disk is listing
-   * missing parts. `fetching`: transferring them. `loading`: decoding, and fetching segments. `ready`: waiting for the head to reach the
-   * checkpoint. `installing`: waiting for the superblock write.
+   * missing parts. `fetching`: transferring them. `loading`: decoding, and fetching segments. `ready`: waiting for the
+   * head to reach the checkpoint. `installing`: waiting for the superblock write.
    */
   readonly phase: 'asking' | 'manifest' | 'opening' | 'fetching' | 'loading' | 'ready' | 'installing';
   /** Rounds of requests that produced no confirmed offer. */

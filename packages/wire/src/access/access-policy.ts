@@ -48,7 +48,9 @@ export interface CallPolicy {
 
 /** The part of access control that must understand a state machine's commands and state. */
 export interface AccessPolicy<State> {
-  /** Why the grant rules out a request body that has not been validated, or null. It is cheap whatever the body holds. */
+  /**
+   * Why the grant rules out a request body that has not been validated, or null. It is cheap whatever the body holds.
+   */
   readonly screen?: (grant: Grant, body: Uint8Array) => string | null;
   /** A request must have passed `admit`, with its checksum verified. A replica without a state serves nothing. */
   readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
@@ -106,8 +108,8 @@ function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], sta
 }
 
 /**
- * Values that are decoded for a token with the `call` role: more than a request full of calls has, whose inputs are text.
- * A body with more is denied in any case, and could take half a second to decode.
+ * Values that are decoded for a token with the `call` role: more than a request full of calls has, whose inputs are
+ * text. A body with more is denied in any case, and could take half a second to decode.
  */
 const callRoleValuesMax = 16 * commandsPerRequestMax;
 

@@ -2,8 +2,9 @@ import { type Caller, encodeUtf8, sha256Hasher } from '@kimberlite/base';
 import { shareLength } from '@kimberlite/kernel';
 
 /**
- * Who counts as one caller in an idempotency window: a subject, all visitors, or all tokens of a role that have no subject. The
- * calls of actions and routes count apart, so that a flood of direct calls cannot make an action or a webhook take effect twice.
+ * Who counts as one caller in an idempotency window: a subject, all visitors, or all tokens of a role that have no
+ * subject. The calls of actions and routes count apart, so that a flood of direct calls cannot make an action or a
+ * webhook take effect twice.
  */
 function holderOf({ issuer, subject, role, isVisitor, internalRole, lacksSubject }: Caller): readonly unknown[] | null {
   if (isVisitor === true) return ['visitor'];
@@ -14,7 +15,9 @@ function holderOf({ issuer, subject, role, isVisitor, internalRole, lacksSubject
 
 const shares = new WeakMap<Caller, string | null>();
 
-/** Names a caller's share of its tenant's idempotency window. Null without a token, and for an admin without a subject. */
+/**
+ * Names a caller's share of its tenant's idempotency window. Null without a token, and for an admin without a subject.
+ */
 export function shareOf(caller: Caller | undefined): string | null {
   if (caller === undefined) return null;
   const known = shares.get(caller);

@@ -17,9 +17,9 @@ import { isInvoke, tenantOf } from '../state-machine/request-load.ts';
 import { shareOf } from './key-share.ts';
 import { type Schema, unlistedInCommand } from './related-tables.ts';
 
-// Admission cannot know the references and remembered outcomes that a command will meet when it commits. The primary therefore
-// logs the sender's rights with a request that depends on them, as the MessagePack list [[subject, tables], calls].
-// From protocol version 6, a request with idempotency keys adds the list of its callers' shares.
+// Admission cannot know the references and remembered outcomes that a command will meet when it commits. The primary
+// therefore logs the sender's rights with a request that depends on them, as the MessagePack list [[subject, tables],
+// calls]. From protocol version 6, a request with idempotency keys adds the list of its callers' shares.
 
 export interface Sender {
   readonly token: TokenOwner;

@@ -2,8 +2,8 @@ import type { Grant } from '@kimberlite/base';
 import { cascadeTables, type ClientCommand, connectedTables, type KernelState, queryTables } from '@kimberlite/kernel';
 import { firstDenial, tableDenial } from './rules.ts';
 
-// A token that lists its tables must also list those that a command or query reaches through references. Unlike the other rules,
-// these depend on the schema. They apply after the others have passed, so the tenant is the token's own.
+// A token that lists its tables must also list those that a command or query reaches through references. Unlike the
+// other rules, these depend on the schema. They apply after the others have passed, so the tenant is the token's own.
 // Every replica applies them again when a command commits, so a change to them needs a protocol version.
 
 export type Schema = Pick<KernelState, 'tables'>;

@@ -44,8 +44,8 @@ export const clusterDenial = (grant: Grant, what: string, right: Role | 'deploy'
 };
 
 /**
- * A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null `name`.
- * The runner checks the parts of a `_batch`.
+ * A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null
+ * `name`. The runner checks the parts of a `_batch`.
  */
 export const callDenial = (grant: Grant, tenantId: unknown, name: unknown): string | null =>
   need(name === null || name === '_batch' ? { ...grant, tables: null } : grant, 'the function', 'call', tenantId, name);
@@ -95,10 +95,11 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
     grant.role === 'read' && grant.alsoCalls !== true
       ? 'a mutation needs a token with the call or write role, but this one has the read role'
       : callDenial(grant, tenantId, name),
-  // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
-  // So does one that calls a mutation, because a timer may call any.
+  // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are
+  // audited. So does one that calls a mutation, because a timer may call any.
   Schedule: (grant, { type, tenantId, everyMs, call, commands, origin, scheduledAt, failed }) =>
-    // Only an admin may set a timer's past. After revoking a token, an operator finds its timers by `scheduledAt`, so a writer must not be able to forge that.
+    // Only an admin may set a timer's past. After revoking a token, an operator finds its timers by `scheduledAt`, so a
+    // writer must not be able to forge that.
     ((origin ?? scheduledAt ?? failed) === undefined
       ? null
       : need(grant, 'an imported timer', 'admin', tenantId, all)) ??

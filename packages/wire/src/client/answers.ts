@@ -9,8 +9,8 @@ import { isKernelError } from './outcomes.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 // The answer to a query. Column names and types are sent once, and each row is a list of values. That is smaller and
-// faster than a map per row, and lets the client distinguish an int from a timestamp. In place of a type, a relation has
-// the names and types of its own columns and whether it is a list, and its rows have the same form.
+// faster than a map per row, and lets the client distinguish an int from a timestamp. In place of a type, a relation
+// has the names and types of its own columns and whether it is a list, and its rows have the same form.
 
 /** An answer with the types of its columns, as far as they are known. */
 export interface TypedAnswer extends QueryAnswer {

@@ -2,8 +2,9 @@ import { isNatural } from '@kimberlite/base';
 import type { QueryAnswer } from '@kimberlite/language';
 import { float64, ItemReader, nil, text8, uint8 } from '../encoding/item-reader.ts';
 
-// The answer of a query function is that of a table with the one column `json` (see answers.ts). Nearly all of it is the result's
-// text, so these functions write and read the MessagePack around that text, and leave its bytes where they are.
+// The answer of a query function is that of a table with the one column `json` (see answers.ts). Nearly all of it is
+// the result's text, so these functions write and read the MessagePack around that text, and leave its bytes where they
+// are.
 
 export type AnswerMoment = Pick<QueryAnswer, 'position' | 'timestamp'>;
 

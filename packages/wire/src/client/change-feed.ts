@@ -40,7 +40,9 @@ export interface RoutedBatch {
   readonly last: number;
 }
 
-/** Returns a filter's changes after a place, or null if there are none. Equal selections in a row give the same object. */
+/**
+ * Returns a filter's changes after a place, or null if there are none. Equal selections in a row give the same object.
+ */
 export type BatchAfter = (place: ChangePlace) => RoutedBatch | null;
 
 /** A bounded number of consecutive changes. It stays valid while later commands are applied. */
@@ -64,13 +66,17 @@ export interface ChangeRouting<State> {
 export interface LiveRun<State> {
   /** The result or error for the client, or null if it equals that of the previous run. */
   readonly body: Uint8Array | null;
-  /** Selects the changes that may lead to another result. Its batches are never sent. Equal calls may have the same one. */
+  /**
+   * Selects the changes that may lead to another result. Its batches are never sent. Equal calls may have the same one.
+   */
   readonly reader: ChangeReader<State>;
   /** Whether it failed for a reason that may pass without a change, such as a time limit. */
   readonly needsRetry: boolean;
   /** The time of its own work in all slices. */
   readonly tookMs: number;
-  /** What `isOutdated` will compare. Calls with the same basis that are valid for one state become outdated together. */
+  /**
+   * What `isOutdated` will compare. Calls with the same basis that are valid for one state become outdated together.
+   */
   readonly basis?: string;
 }
 
@@ -92,7 +98,9 @@ export interface LiveContext<State> {
   readonly state: State;
   /** Whether it is the replica's newest. */
   readonly isNewest: boolean;
-  /** The reader's conditions take at most about this, and select more changes than necessary if they would take more. */
+  /**
+   * The reader's conditions take at most about this, and select more changes than necessary if they would take more.
+   */
   readonly filterBytesMax: number;
   readonly waiting: WaitingCalls<State>;
   /** Set to the time limit once the run has exceeded it. The run then ends with an error. */
@@ -112,7 +120,9 @@ export interface LiveCall<State> {
   readonly run: (state: State, filterBytesMax: number, waiting: WaitingCalls<State>) => LiveRun<State>;
   /** Drops a run that is unfinished or was made ahead. */
   readonly postpone: () => void;
-  /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
+  /**
+   * Whether the last result may be out of date for a reason that is no change, such as an altered table or new code.
+   */
   readonly isOutdated: (state: State) => boolean;
   /** Whether its next run is likely to serve equal calls too, if they are on the same state. */
   readonly isShared?: boolean;
@@ -129,7 +139,10 @@ export type RanHandler = (tenantId: number, tookMs: number) => void;
 
 /** What a state machine with live queries offers to watchers. */
 export interface LiveCalls<State> {
-  /** For a watch without a set, whose results are encoded as changes. Null if the body does not call a function. Never throws. */
+  /**
+   * For a watch without a set, whose results are encoded as changes. Null if the body does not call a function. Never
+   * throws.
+   */
   readonly open: (body: Uint8Array, caller: Caller | undefined, ranHandler?: RanHandler) => LiveCall<State> | null;
   /** For a member of a set, whose results are encoded as answers. Never throws. */
   readonly openInSet: (

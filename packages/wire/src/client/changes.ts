@@ -7,8 +7,8 @@ import { pack } from '../encoding/msgpack.ts';
 import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// Changes are sent to watchers as [shapes, changes]. Each message describes a table's columns once, and its rows are lists
-// of values. An empty body means no changes.
+// Changes are sent to watchers as [shapes, changes]. Each message describes a table's columns once, and its rows are
+// lists of values. An empty body means no changes.
 //   shape: [table, column names, column types] · change: [position, timestamp, session, shape, what, before, after]
 
 /** A change as a client sees it. */
@@ -42,7 +42,10 @@ const callColumns = [
   { name: 'error', type: 'text', nullable: true },
 ] as const;
 
-/** A result of a live call travels as one inserted row. It has the result in `json`, or else a kernel error as JSON in `error`. */
+/**
+ * A result of a live call travels as one inserted row. It has the result in `json`, or else a kernel error as JSON in
+ * `error`.
+ */
 export const encodeCallResult = (position: number, after: Row): Uint8Array =>
   encodeChanges([
     { position, timestamp: 0, session: 0, table: '', change: 'insert', before: null, after, columns: callColumns },

@@ -46,7 +46,10 @@ export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec
 export const createSessionCodec = (options: ClientCodecOptions): ClientCodec =>
   codecOf(sessionMessageSchema, options, parse, gatherQueries);
 
-/** A codec for the functions client, with less code than `createSessionCodec`. It leaves out MessagePack batches of queries, because every node with functions accepts call frames. */
+/**
+ * A codec for the functions client, with less code than `createSessionCodec`. It leaves out MessagePack batches of
+ * queries, because every node with functions accepts call frames.
+ */
 export const createFunctionsCodec = (options: ClientCodecOptions): ClientCodec =>
   codecOf(sessionMessageSchema, options, parseTersely, (messages) => messages);
 

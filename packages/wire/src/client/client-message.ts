@@ -29,13 +29,13 @@ export type ClientMessage =
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }
   | { readonly type: 'unwatch'; readonly watch: number }
   /**
-   * Asks a set of live queries for a round at position `after` or later, unless it has sent one, and allows it `credit` more rounds.
-   * Since protocol version 4.
+   * Asks a set of live queries for a round at position `after` or later, unless it has sent one, and allows it `credit`
+   * more rounds. Since protocol version 4.
    */
   | { readonly type: 'live-next'; readonly set: number; readonly after: number; readonly credit: number }
   /**
-   * Asks for the row that `kimberlite status` prints. With `isPing`, from protocol version 6, the answer is an empty `progress`, which
-   * costs far less. A browser can neither send nor see a WebSocket's pings.
+   * Asks for the row that `kimberlite status` prints. With `isPing`, from protocol version 6, the answer is an empty
+   * `progress`, which costs far less. A browser can neither send nor see a WebSocket's pings.
    */
   | { readonly type: 'status'; readonly isPing?: boolean };
 
@@ -51,9 +51,9 @@ export interface WatchRequest {
   /** The filter, encoded by `encodeChangeFilter`. */
   readonly body: Uint8Array;
   /**
-   * Makes the watch a live query, whose body is a query or a call to a query function. The live queries of one set must belong to
-   * one tenant, and advance together in rounds at `after` or later. `credit` counts rounds, and only that of the set's first watch
-   * is used. Since protocol version 4.
+   * Makes the watch a live query, whose body is a query or a call to a query function. The live queries of one set must
+   * belong to one tenant, and advance together in rounds at `after` or later. `credit` counts rounds, and only that of
+   * the set's first watch is used. Since protocol version 4.
    */
   readonly set?: number;
 }
@@ -129,7 +129,10 @@ export interface StatusRow {
   readonly diskUsedBytes: number;
   /** Why the replica is quarantined, and its repair progress. Null if it is not quarantined. */
   readonly divergence: DivergenceStatus | null;
-  /** The checkpoint that the replica is fetching, and the bytes stored so far. Absent otherwise, and before protocol version 4. */
+  /**
+   * The checkpoint that the replica is fetching, and the bytes stored so far. Absent otherwise, and before protocol
+   * version 4.
+   */
   readonly stateSync?: { readonly op: number; readonly fetchedBytes: number };
   /** Whether there is disk space for the next log file. With `none`, writes are blocked. */
   readonly diskRoom: 'enough' | 'little' | 'none';
@@ -151,7 +154,10 @@ export interface StatusRow {
   readonly memberPeers?: readonly { readonly replica: number; readonly address: string }[];
   /** Whether a backup was ever reported to this node. Absent before protocol version 6, and for a limited token. */
   readonly hasBackup?: boolean;
-  /** Equal on nodes with the same secrets, and useless for guessing one. Absent without `secretsFile`, and whenever `hasBackup` is. */
+  /**
+   * Equal on nodes with the same secrets, and useless for guessing one. Absent without `secretsFile`, and whenever
+   * `hasBackup` is.
+   */
   readonly secretsDigest?: string;
   /** The archives for which this node holds its log. Absent if there are none, and where `hasBackup` is. */
   readonly archives?: readonly {
@@ -163,7 +169,10 @@ export interface StatusRow {
     /** The last scheduled verification, in milliseconds since 1970. */
     readonly verification: { readonly atMs: number; readonly ok: boolean } | null;
   }[];
-  /** The last `kimberlite drill restore` that passed, as reported to this node. Absent if none has, and where `hasBackup` is. */
+  /**
+   * The last `kimberlite drill restore` that passed, as reported to this node. Absent if none has, and where
+   * `hasBackup` is.
+   */
   readonly restoreDrill?: { readonly passedAtMs: number; readonly recoveryMs: number; readonly lossMs: number };
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
@@ -220,15 +229,18 @@ export type ServerMessage =
       readonly type: 'view';
       readonly view: View;
       readonly primary: ReplicaId;
-      /** The primary is about to hand over to this replica. The client connects there, and then sends `status` here. Since protocol version 6. */
+      /**
+       * The primary is about to hand over to this replica. The client connects there, and then sends `status` here.
+       * Since protocol version 6.
+       */
       readonly successor?: ReplicaId;
     }
   | { readonly type: 'reply'; readonly reply: ClientReply }
   /** All changes up to `through` have now been sent. It is null if a position continues in the next message. */
   | { readonly type: 'changes'; readonly watch: number; readonly through: number | null; readonly body: Uint8Array }
   /**
-   * `watches` have been sent all their changes up to `through`. The tables of `altered` may have a new definition, which is
-   * also reported once for each new watch of a table. It takes no credit. Since protocol version 3.
+   * `watches` have been sent all their changes up to `through`. The tables of `altered` may have a new definition,
+   * which is also reported once for each new watch of a table. It takes no credit. Since protocol version 3.
    */
   | {
       readonly type: 'progress';
@@ -238,12 +250,15 @@ export type ServerMessage =
     }
   /** A live query's new result or error, encoded as a query's answer at position 0. Since protocol version 4. */
   | { readonly type: 'live-result'; readonly watch: number; readonly body: Uint8Array }
-  /** Ends a round: the last result that was sent for each live query of the set holds at `position`. Since protocol version 4. */
+  /**
+   * Ends a round: the last result that was sent for each live query of the set holds at `position`. Since protocol
+   * version 4.
+   */
   | { readonly type: 'live-round'; readonly set: number; readonly position: number }
   | WatchEnded
   /**
-   * `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been elected.
-   * `isBusy`, from protocol version 5: linearizable reads should go to its backups.
+   * `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been
+   * elected. `isBusy`, from protocol version 5: linearizable reads should go to its backups.
    * `hasLostPeer`, from protocol version 6: a member has just stopped answering the sender.
    */
   | {

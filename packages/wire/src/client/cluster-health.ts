@@ -13,7 +13,10 @@ export interface ClusterHealth {
   readonly canLose: number;
 }
 
-/** The serving primary, unless a replica is already working in a later view. A view that was only joined deposes no primary. */
+/**
+ * The serving primary, unless a replica is already working in a later view. A view that was only joined deposes no
+ * primary.
+ */
 export function primaryRow<R extends Row>(rows: readonly R[]): R | undefined {
   const view = Math.max(...rows.filter((row) => row.role !== null).map((row) => row.view));
   return rows.find((row) => row.role === 'primary' && row.status === 'normal' && row.view === view);

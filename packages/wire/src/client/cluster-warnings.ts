@@ -43,7 +43,10 @@ type Check = readonly [code: string, severity: ClusterWarning['severity'], messa
 const applying = (kind: ClusterWarning['kind'], replica: number | null, checks: readonly Check[]): ClusterWarning[] =>
   checks.flatMap(([code, severity, message]) => (message ? [{ code, severity, kind, replica, message }] : []));
 
-/** Everything that `kimberlite status` warns of. The webhook sends the same list, so add a new warning here or to a node's row. */
+/**
+ * Everything that `kimberlite status` warns of. The webhook sends the same list, so add a new warning here or to a
+ * node's row.
+ */
 export function clusterWarnings(replicas: readonly SurveyedReplica[]): readonly ClusterWarning[] {
   const answered = replicas.filter((row) => row.reachable);
   return [

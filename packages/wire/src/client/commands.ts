@@ -30,7 +30,8 @@ import { chainPacked, joinPacked } from './function-bodies.ts';
 import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
 
 // A request's body is a msgpack array of commands, or compact (see compact/request-body.ts). Each command can be packed
-// when it is issued and the packed ones joined when the batch closes, so that the size of a batch is known while it grows.
+// when it is issued and the packed ones joined when the batch closes, so that the size of a batch is known while it
+// grows.
 
 /** Bytes an array header may take in front of the commands of one request. */
 export const batchOverheadBytes = 3;
@@ -45,8 +46,8 @@ export function encodeCommand(command: Command | CommandInput): Uint8Array {
 }
 
 /**
- * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if that one meets a
- * shared limit, this one is rejected too. In MessagePack it is a list of one command. It needs protocol version 3.
+ * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if that one meets
+ * a shared limit, this one is rejected too. In MessagePack it is a list of one command. It needs protocol version 3.
  */
 export const chainCommand = (packed: Uint8Array): Uint8Array =>
   isShaped(packed) ? chainedCall(packed) : chainPacked(packed);
@@ -106,7 +107,9 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
   return ok(expanded?.items.map(({ call }) => (call === undefined ? plain.shift() : describeCall(call))) ?? plain);
 }
 
-/** A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed. */
+/**
+ * A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed.
+ */
 export function cutCommands(body: Uint8Array, count: number): Uint8Array | null {
   if (isExpandedBody(body)) return cutExpandedBody(body, count);
   const decoded = decodeBody(body);

@@ -1,7 +1,7 @@
 import { parseJson } from '../encoding/json.ts';
 
-// `$tables` lists a default that is a JSON object or array as its text. Its column `stringDefaults`, which must be selected by
-// name, tells those from strings.
+// `$tables` lists a default that is a JSON object or array as its text. Its column `stringDefaults`, which must be
+// selected by name, tells those from strings.
 
 type TableRow = Readonly<Record<string, unknown>>;
 

@@ -10,7 +10,9 @@ import { type WireError, wireError } from '../wire-error.ts';
 // A reply's body holds the outcome of each command of the request, in order. Protocol version 1 keeps these bytes in
 // the session table; stored-reply.ts has the form of later versions.
 
-/** Precedes the outcomes of a halted request, from protocol version 4. In MessagePack it is `false`, which no reply is. */
+/**
+ * Precedes the outcomes of a halted request, from protocol version 4. In MessagePack it is `false`, which no reply is.
+ */
 const haltMarker = 0xc2;
 
 /** Whether the client must send the rejected end of this request again, and then all that it has sent since. */

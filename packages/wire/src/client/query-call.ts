@@ -2,8 +2,8 @@ import { decodeUtf8, isNatural, tokenLengthMax } from '@kimberlite/base';
 import { ItemReader } from '../encoding/item-reader.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 
-// The body of a query or a watch that calls a function is the MessagePack list [tenant id, name, input, token?]. No other query
-// or filter is a list. The answer has one row, whose `json` is the result.
+// The body of a query or a watch that calls a function is the MessagePack list [tenant id, name, input, token?]. No
+// other query or filter is a list. The answer has one row, whose `json` is the result.
 
 /** A call to a query function. */
 export interface QueryCall {

@@ -82,7 +82,10 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
     }
     return frames;
   };
-  /** The subscribers of a topic and the viewers of a query get the same messages one after another, so these are encoded once. */
+  /**
+   * The subscribers of a topic and the viewers of a query get the same messages one after another, so these are encoded
+   * once.
+   */
   let shared:
     | { messages: readonly ServerMessage[]; version: number | undefined; frames: readonly Uint8Array[] }
     | undefined;

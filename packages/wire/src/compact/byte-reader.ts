@@ -94,8 +94,8 @@ let last = {
 };
 
 /**
- * A reader at `at` in the body, and a view with the reader's offsets. Both cover the body's whole buffer, which successive queries
- * share, so the caller must reject what does not stop exactly at `end`.
+ * A reader at `at` in the body, and a view with the reader's offsets. Both cover the body's whole buffer, which
+ * successive queries share, so the caller must reject what does not stop exactly at `end`.
  */
 export function viewOf(
   body: Uint8Array,

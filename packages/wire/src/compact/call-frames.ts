@@ -18,8 +18,8 @@ import { ByteReader } from './byte-reader.ts';
 import { compactMarker } from './marker.ts';
 import { slabBytes, SlabWriter } from '../slabs/slab-writer.ts';
 
-// From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body: `compactMarker`,
-// then for each message a tag byte, its numbers as i64, and its body after a u32 length.
+// From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body:
+// `compactMarker`, then for each message a tag byte, its numbers as i64, and its body after a u32 length.
 //   request: session · number · floor · checksum (16 bytes)
 //   query:   session · query · after · position (only at level at-least)
 //   outcome: session · number · op · timestamp
@@ -111,7 +111,10 @@ function writeChanges({ watch, through, body }: Changes): void {
   writeBody(body);
 }
 
-/** The frame with space for its header, or null unless each message is changes, an outcome or an answer without staleness. */
+/**
+ * The frame with space for its header, or null unless each message is changes, an outcome or an answer without
+ * staleness.
+ */
 export function packCallReplies(messages: readonly ServerMessage[]): Uint8Array | null {
   let bodyBytes = 0;
   for (const message of messages) {

@@ -3,8 +3,8 @@ import type { Cell } from '@kimberlite/language';
 import type { ByteReader } from './byte-reader.ts';
 import type { SlabWriter } from '../slabs/slab-writer.ts';
 
-// Single values in the kernel's packed form (language/src/packed/packed.ts). Each value has one encoding, and the readers
-// refuse any other, so the kernel can store and hash the bytes as they are.
+// Single values in the kernel's packed form (language/src/packed/packed.ts). Each value has one encoding, and the
+// readers refuse any other, so the kernel can store and hash the bytes as they are.
 
 const nullTag = 0;
 const falseTag = 1;

@@ -8,8 +8,8 @@ import { compactMarker } from './marker.ts';
 
 // From protocol version 4, the primary logs a request whose mutations it has run as:
 //   `compactMarker` · `expandedTag` · length u32 · an ordinary body with the other commands · an item for each command
-// An item is one of `itemTags`, and then a run for `guarded` or a whole call for the last two. Replicas trust the runs, so admission
-// must never read this form. To `decodeBody` it is a malformed compact body.
+// An item is one of `itemTags`, and then a run for `guarded` or a whole call for the last two. Replicas trust the runs,
+// so admission must never read this form. To `decodeBody` it is a malformed compact body.
 
 const expandedTag = 0xfe;
 const headerBytes = 6;
@@ -100,7 +100,10 @@ export function cutExpandedBody(body: Uint8Array, count: number): Uint8Array | n
   return next === undefined ? null : body.subarray(0, next.at);
 }
 
-/** A call as plain data: a transaction with the types of its writes, and the number of rows that it has changed in each table. */
+/**
+ * A call as plain data: a transaction with the types of its writes, and the number of rows that it has changed in each
+ * table.
+ */
 export function describeCall({ run: { changes }, ...call }: LoggedCall): object {
   const commands = changes?.parts.map(({ type }) => ({ type, tenantId: call.tenantId })) ?? [];
   return { ...plainCommand(call), commands, changed: changes === null ? [] : changedRows(changes) };

@@ -11,7 +11,10 @@ const shortLengthMax = 256;
 
 type InputEncoder = (inputJson: string) => Uint8Array;
 
-/** Returns an encoder of the MessagePack of `{ type, name, input, [member]: value }`. Everything but the input is encoded once. */
+/**
+ * Returns an encoder of the MessagePack of `{ type, name, input, [member]: value }`. Everything but the input is
+ * encoded once.
+ */
 function inputEncoder(type: string, name: string, member: string, value: string | number): InputEncoder {
   const before = pack(['type', type, 'name', name, 'input']).slice();
   // The list's header becomes that of a map with four members.

@@ -2,10 +2,11 @@ import { commandsPerRequestMax, isNatural } from '@kimberlite/base';
 import type { CommandResult, Outcome } from '@kimberlite/language';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
-// The reply to a compact request whose commands all succeeded for the first time, with no result but an Upsert's. It is the
-// MessagePack list [first position, op, timestamp, a result byte per command]. In reply to shaped calls, a transaction has
-// the byte `transaction`, the number of its commands less one, and a byte for each of them. A machine's reply without rejections has one
-// text in place of the bytes, with a line for each call: the result's JSON, or `!` and the error's. Any other reply is a list of lists.
+// The reply to a compact request whose commands all succeeded for the first time, with no result but an Upsert's. It is
+// the MessagePack list [first position, op, timestamp, a result byte per command]. In reply to shaped calls, a
+// transaction has the byte `transaction`, the number of its commands less one, and a byte for each of them. A machine's
+// reply without rejections has one text in place of the bytes, with a line for each call: the result's JSON, or `!` and
+// the error's. Any other reply is a list of lists.
 
 const noResult = 0;
 const replaced = 1;

@@ -10,7 +10,8 @@ import { ParseCache } from './parse-cache.ts';
 
 // The answer to a read by primary key:
 //   `compactMarker` · length of the columns u16 · columns · position i64 · timestamp i64 · a cell per column
-// The columns are a list of names, then each one's index in `columnTypes` as a byte. There are none if no row was found. A json cell is its text.
+// The columns are a list of names, then each one's index in `columnTypes` as a byte. There are none if no row was
+// found. A json cell is its text.
 
 interface Columns {
   readonly names: readonly string[];

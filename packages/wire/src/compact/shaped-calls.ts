@@ -6,9 +6,10 @@ import { ParseCache } from './parse-cache.ts';
 import { compactMarker } from './marker.ts';
 import { SlabWriter } from '../slabs/slab-writer.ts';
 
-// From protocol version 3, every data command can be sent as a shape and packed values (see language/src/shapes). Until it joins
-// a request, a shaped call is:
-//   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · chained u8 · heading · values
+// From protocol version 3, every data command can be sent as a shape and packed values (see language/src/shapes). Until
+// it joins a request, a shaped call is:
+//   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · chained u8 · heading ·
+//     values
 // The body of a shaped query is:
 //   `compactMarker` · `shapedTag` · heading · values
 
@@ -40,7 +41,8 @@ const calls = /* @__PURE__ */ new SlabWriter();
 let isWriting = false;
 
 /**
- * Encodes an unvalidated data command for `joinCommands`, or returns null if it is invalid or has no shape. Never throws.
+ * Encodes an unvalidated data command for `joinCommands`, or returns null if it is invalid or has no shape. Never
+ * throws.
  * @param idempotencyId Replaces the command's own.
  * @param takesWhere If false, a command with conditions yields null.
  * @param version A protocol version that is in force. The default is the first one with shapes.

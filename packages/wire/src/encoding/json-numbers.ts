@@ -9,7 +9,10 @@ const printedDigitsMax = 100;
 /** A number without an exponent that is no longer than this always survives. */
 const safeLengthMax = 15;
 
-/** A number's magnitude as its significant digits and the power of ten that they start at. Equal values give equal parts. */
+/**
+ * A number's magnitude as its significant digits and the power of ten that they start at. Equal values give equal
+ * parts.
+ */
 function decimalOf(number: string): readonly [digits: string, exponent: number] {
   const [mantissa = '', exponent = '0'] = number.replace(/^-/, '').split(/[eE]/);
   const [whole = '', fraction = ''] = mantissa.split('.');

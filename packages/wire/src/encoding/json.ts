@@ -61,7 +61,9 @@ function usable(value: unknown, text: string): Result<unknown, string> {
   return found === null ? ok(value) : err(`This JSON cannot be used: ${found}.`);
 }
 
-/** Parses the JSON of a command or query. It refuses a number that it would round. The error is a message for the user. */
+/**
+ * Parses the JSON of a command or query. It refuses a number that it would round. The error is a message for the user.
+ */
 export function parseJson(text: string): Result<unknown, string> {
   const parsed = parseSyntax(text);
   return parsed.ok ? usable(parsed.value, text) : parsed;

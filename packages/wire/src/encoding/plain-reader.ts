@@ -2,7 +2,10 @@ import { assert } from '@kimberlite/base';
 import { decodeText } from './decode-text.ts';
 import { msgpackDepthMax } from '../limits.ts';
 
-/** Reads one value, and throws unless it is plain MessagePack. The result is msgpackr's, but texts keep a leading U+FEFF. */
+/**
+ * Reads one value, and throws unless it is plain MessagePack. The result is msgpackr's, but texts keep a leading
+ * U+FEFF.
+ */
 export function readPlain(bytes: Uint8Array, copiesBytes: boolean, valuesMax = Infinity): unknown {
   const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;

@@ -108,7 +108,7 @@ class StableWriter {
 const writer = new StableWriter();
 
 /**
- * Encodes plain data into a buffer of its own, after `reservedBytes` that the caller overwrites. Members keep their order,
- * and `undefined` becomes null.
+ * Encodes plain data into a buffer of its own, after `reservedBytes` that the caller overwrites. Members keep their
+ * order, and `undefined` becomes null.
  */
 export const packStable = (value: unknown, reservedBytes = 0): Uint8Array => writer.pack(value, reservedBytes);

@@ -1,2 +1,3 @@
-// Decodes what a connection delivers. Browser bundles get `browser-unpack-message.ts` instead (`browser` in package.json).
+// Decodes what a connection delivers. Browser bundles get `browser-unpack-message.ts` instead (`browser` in
+// package.json).
 export { unpack } from './msgpack.ts';

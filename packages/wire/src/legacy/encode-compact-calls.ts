@@ -5,8 +5,8 @@ import { compactMarker } from '../compact/marker.ts';
 import { SlabWriter } from '../slabs/slab-writer.ts';
 import { kinds, optionNames, readCompactGet } from './read-compact-calls.ts';
 
-// Released exports, with which tests and the simulator stand in for older clients. The SDK does not use them. Both return null for
-// a call that is invalid or has no compact form.
+// Released exports, with which tests and the simulator stand in for older clients. The SDK does not use them. Both
+// return null for a call that is invalid or has no compact form.
 
 const callBytesMax = 262_144;
 const writer = /* @__PURE__ */ new SlabWriter();

@@ -148,7 +148,8 @@ function encodeMark(mark: SuffixMark): Uint8Array {
 }
 
 /**
- * Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64 · optionally spare disk space u64 · optionally the
+ * Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64 · optionally spare disk space u64 ·
+ *   optionally the
  * space for checkpoints: op u64, bytes u64, freeing u8.
  */
 function encodeVitals(writer: FixedWriter, vitals: Vitals, version: number): void {

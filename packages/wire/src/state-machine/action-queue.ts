@@ -20,7 +20,10 @@ import { encodeCommands } from '../client/commands.ts';
 
 export type { ActionCaller, ActionEnd, ActionStep, StartedAction } from '@kimberlite/kernel';
 
-/** What a host needs to run a state machine's started actions. A function that reads rows may throw `SegmentUnavailable`. */
+/**
+ * What a host needs to run a state machine's started actions. A function that reads rows may throw
+ * `SegmentUnavailable`.
+ */
 export interface ActionQueue<State> {
   readonly leaseMs: number;
   /** The tenants that have ready actions. */
@@ -31,7 +34,9 @@ export interface ActionQueue<State> {
   readonly readyActions: (state: State, tenantId: number) => ReadonlyMap<string, number>;
   /** The ids of the ready runs of one action, the longest due first. */
   readonly readyRuns: (state: State, tenantId: number, name: string) => Iterator<string, undefined>;
-  /** The log time before which none of the tenant's actions may begin. If it is infinite, an effect announces its end. */
+  /**
+   * The log time before which none of the tenant's actions may begin. If it is infinite, an effect announces its end.
+   */
   readonly heldUntil: (state: State, tenantId: number) => number;
   /** Undefined also if the tenant has moved away. */
   readonly find: (state: State, tenantId: number, runId: string) => StartedAction | undefined;

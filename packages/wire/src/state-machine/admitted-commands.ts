@@ -2,7 +2,9 @@ import { type Checksum, requestQueueBytesMax } from '@kimberlite/base';
 import type { ParsedCommand } from '@kimberlite/kernel';
 import { type Body, readCommands } from '../client/commands.ts';
 
-/** The cache's size in heap bytes. Only a full queue of small rows exceeds it, and some of those are then decoded again. */
+/**
+ * The cache's size in heap bytes. Only a full queue of small rows exceeds it, and some of those are then decoded again.
+ */
 const heapBytesMax = 4 * requestQueueBytesMax;
 /** The share of a small heap that the cache may take. */
 const heapShareMax = 1 / 24;

@@ -109,7 +109,9 @@ function layoutOf(table: Table, select: Layout['select']): Layout | null {
   return layout;
 }
 
-/** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */
+/**
+ * Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest.
+ */
 export function answerGet(state: KernelState, { tenantId, table: name, key, select }: KeyRead): Uint8Array | null {
   if (movedProblem(state, tenantId) !== undefined) return null;
   const found = findPackedRow(state, tenantId, name, key);

@@ -5,8 +5,8 @@ import { decodeCommands } from '../client/commands.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
-// The first command of a restored cluster. It carries the primary's wall clock because the op's timestamp will not do: when
-// the backup's time is in the future, every restore of it continues from the same timestamp.
+// The first command of a restored cluster. It carries the primary's wall clock because the op's timestamp will not do:
+// when the backup's time is in the future, every restore of it continues from the same timestamp.
 
 const type = 'FinishRestore';
 const body = z.tuple([z.object({ type: z.literal(type), clockUs: z.number().int().nonnegative() })]);

@@ -46,7 +46,9 @@ export interface HeapModel<State> {
   readonly budgetGrowth: Growth<State>;
   /** Whether a request has a command that can write many rows. */
   readonly hasBulkWrite?: (request: Parameters<Growth<State>>[1]) => boolean;
-  /** A system command that lowers the budget in use to `limitBytes` without losing rows. Null if nothing can be freed. */
+  /**
+   * A system command that lowers the budget in use to `limitBytes` without losing rows. Null if nothing can be freed.
+   */
   readonly reclaim?: (state: State, limitBytes: number) => Uint8Array | null;
   /** Frees caches, so that a measurement of the heap does not count them. */
   readonly dropCaches: () => void;

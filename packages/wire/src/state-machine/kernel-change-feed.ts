@@ -139,7 +139,10 @@ function readingsOf(reader: ChangeReader<KernelState>): readonly ChangeReading[]
   return [reader.reading];
 }
 
-/** Whether the reader selects no change after position `after`. It is false if finding that out would take more than one slice. */
+/**
+ * Whether the reader selects no change after position `after`. It is false if finding that out would take more than one
+ * slice.
+ */
 export function detectsNothing(reader: ChangeReader<KernelState>, state: KernelState, after: number): boolean {
   const readings = readingsOf(reader);
   const slice = sliceChanges(state, readings[0]?.tenantId ?? 0, { through: after, taken: 0 });

@@ -131,7 +131,10 @@ interface Run {
   isHalted: boolean;
 }
 
-/** Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it came. */
+/**
+ * Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it
+ * came.
+ */
 export function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
   if (outcome.ok || !isInForce('halted-requests', version)) return false;
   const isCall = command.type === 'Invoke' || (command.type === 'Transaction' && command.result !== undefined);
@@ -423,7 +426,8 @@ export function createKernelStateMachine({
         const applied =
           applyFirstCommand(state, request) ??
           apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter, forks);
-        // Remove the request from the cache only after it is applied, because a request that lacks a segment is applied again.
+        // Remove the request from the cache only after it is applied, because a request that lacks a segment is applied
+        // again.
         admitted.take(request.checksum);
         forks.release(request.op, applied.state.position);
         return applied;

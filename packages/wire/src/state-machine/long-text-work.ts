@@ -1,10 +1,13 @@
 /**
- * The work in text indexes after which an op may go on for longer than the failure timeout. It is above that of a build's background
- * slice and of a tenant's turn of expiries, so that those do not keep delaying failure detection.
+ * The work in text indexes after which an op may go on for longer than the failure timeout. It is above that of a
+ * build's background slice and of a tenant's turn of expiries, so that those do not keep delaying failure detection.
  */
 const announcedWorkMin = 32_768;
 
-/** Reports an op once it has done much work in text indexes. A small command can cause that, so its size gives no warning. */
+/**
+ * Reports an op once it has done much work in text indexes. A small command can cause that, so its size gives no
+ * warning.
+ */
 export class LongTextWork {
   private readonly mayPause: () => void;
   private op = 0;

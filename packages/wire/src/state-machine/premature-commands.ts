@@ -15,8 +15,8 @@ import { encodeOutcomes } from '../client/outcomes.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/marker.ts';
 
-// Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
-// not know it. Only the reply that the primary sends gives the real reason.
+// Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that
+// does not know it. Only the reply that the primary sends gives the real reason.
 
 /** Whether the version in force cannot read the form of this body. */
 export const isPremature = (body: Uint8Array, version: number): boolean =>
@@ -37,7 +37,8 @@ export function explainedReply(
 ): Uint8Array {
   const explained = outcomes.map((outcome, i): Outcome => {
     const [command, checked] = [admitted[i], inVersion[i]];
-    // A command that was not run keeps that outcome, as in the stored reply, so that the client sends it again in order.
+    // A command that was not run keeps that outcome, as in the stored reply, so that the client sends it again in
+    // order.
     const isNotRun = !outcome.ok && isCrowdedOut(outcome.error);
     if (command === undefined || checked?.ok !== false || isNotRun)
       return isInForce('stable-replies', version) ? outcome : withVersion1Wording(outcome);

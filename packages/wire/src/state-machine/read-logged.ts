@@ -52,7 +52,8 @@ function readExpanded({ body, client }: Request, version: number): Result<Logged
     if (command === undefined) return malformed();
     if (guard === undefined || !command.ok) commands.push(command);
     else if (command.value.type !== 'Transaction') return malformed();
-    // A guarded transaction with an idempotency key needs a fingerprint. Otherwise the key would be remembered with the hash of the whole command.
+    // A guarded transaction with an idempotency key needs a fingerprint. Otherwise the key would be remembered with the
+    // hash of the whole command.
     else if (command.value.idempotencyId !== undefined && command.value.fingerprint === undefined) return malformed();
     else commands.push(ok(guardedBy(guard, command.value)));
     chained.push(call === undefined ? others.value.chained?.[next] === true : isChained);
@@ -75,6 +76,9 @@ export function readLogged(
     : readOrdinary(request, version);
 }
 
-/** Whether the primary has replaced the request's calls with transactions. The checksum stays the same, so the admitted commands must not be taken for the logged ones. */
+/**
+ * Whether the primary has replaced the request's calls with transactions. The checksum stays the same, so the admitted
+ * commands must not be taken for the logged ones.
+ */
 export const wasExpanded = ({ commands }: Body<ParsedCommand>, version: number): boolean =>
   isInForce('expanded-requests', version) && commands.some(isInvoke);

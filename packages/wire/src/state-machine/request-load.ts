@@ -9,7 +9,10 @@ import {
 import type { RequestLoad } from '@kimberlite/vsr';
 import type { RequestContent } from './admitted-commands.ts';
 
-/** The work that one op should carry. It is well below the kernel's limit, so that a low estimate seldom causes a rejection. */
+/**
+ * The work that one op should carry. It is well below the kernel's limit, so that a low estimate seldom causes a
+ * rejection.
+ */
 const opWork = bulkWorkMax / 4;
 /** Work for each byte of a request, which every replica decodes and stores. */
 const byteWork = 1 / 32;
@@ -26,7 +29,10 @@ export const tenantOf = (command: ClientCommand | undefined): number => {
 
 export const isInvoke = (command: ClientCommand): command is Invoke => command.type === 'Invoke';
 
-/** The group under which a command is queued: usually its tenant. A move's control steps use group 0, so that they wait neither for the fence that they end nor behind the tenant's full queue. */
+/**
+ * The group under which a command is queued: usually its tenant. A move's control steps use group 0, so that they wait
+ * neither for the fence that they end nor behind the tenant's full queue.
+ */
 const groupOf = (command: ClientCommand | undefined): number =>
   command?.type === 'MoveTenant' && command.step !== 'store' ? 0 : tenantOf(command);
 
@@ -47,7 +53,10 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
   return withFences(state, commands, estimate.needsPrefetch(bytes) ? { needsPrefetch: true, ...load } : load);
 }
 
-/** The group of revocations while a fence may hold them. In group 0 they would use up the queue share of the movers' steps. */
+/**
+ * The group of revocations while a fence may hold them. In group 0 they would use up the queue share of the movers'
+ * steps.
+ */
 const heldGroup = -1;
 
 const fencedBy = (command: ClientCommand): number | never[] =>
@@ -62,7 +71,8 @@ function withFences(state: KernelState, commands: readonly ClientCommand[], load
     )
   )
     return load;
-  // A revocation changes the digest of every leaving tenant, so a steady flow of them would outdate each copy before its release.
+  // A revocation changes the digest of every leaving tenant, so a steady flow of them would outdate each copy before
+  // its release.
   const leaving = commands.some(({ type }) => type === 'RevokeTokens') ? leavingTenants(state) : [];
   const groups = [...new Set([...commands.map(groupOf), ...leaving])];
   const fences = commands.flatMap(fencedBy);

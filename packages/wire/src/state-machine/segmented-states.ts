@@ -18,7 +18,10 @@ import type { AdmittedCommands } from './admitted-commands.ts';
 import { readLogged } from './read-logged.ts';
 import { tenantOf } from './request-load.ts';
 
-/** How many requests are read ahead after a cache miss. Reading ahead decodes a request once more, which is wasted while all data is cached. */
+/**
+ * How many requests are read ahead after a cache miss. Reading ahead decodes a request once more, which is wasted while
+ * all data is cached.
+ */
 const requestsPerMiss = 16;
 
 /** Stored bytes for each byte that the state counts. Its counts leave out the branch segments. */

@@ -1,14 +1,20 @@
 import { type Caution, type KeptForks, type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
 
-/** How long a tenant's mutations go without a guard after one has failed: several round trips of the calls that run again. */
+/**
+ * How long a tenant's mutations go without a guard after one has failed: several round trips of the calls that run
+ * again.
+ */
 const unguardedUs = 500_000;
 
 /**
- * The tenants whose guards have failed lately. Any change to a tenant fails a guard, so whatever the primary cannot foresee could
- * starve its mutations. Their reads are therefore checked one by one for a while. This is not replicated.
+ * The tenants whose guards have failed lately. Any change to a tenant fails a guard, so whatever the primary cannot
+ * foresee could starve its mutations. Their reads are therefore checked one by one for a while. This is not replicated.
  */
 export class StaleRuns {
-  /** Records recent rejections of plain transactions, which then run with a savepoint for a while (see `OptimisticBatch`). */
+  /**
+   * Records recent rejections of plain transactions, which then run with a savepoint for a while (see
+   * `OptimisticBatch`).
+   */
   readonly caution: Caution = { transactions: 0 };
   private readonly failedAt = new Map<number, number>();
   private readonly forks: KeptForks | undefined;

@@ -20,9 +20,10 @@ import {
 } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
-// What the session table keeps of a reply from protocol version 2. A reply without rejections or returned rows is stored as it
-// is sent. Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments, and
-// with the tenant's id after each result that has returned rows. That of a halted request has its marker before either form.
+// What the session table keeps of a reply from protocol version 2. A reply without rejections or returned rows is
+// stored as it is sent. Any other is stored as a marker byte and the same list, with each error replaced by its kind
+// and arguments, and with the tenant's id after each result that has returned rows. That of a halted request has its
+// marker before either form.
 
 /** MessagePack never uses this byte, so no reply on the wire starts with it. */
 const marker = 0xc1;
@@ -74,7 +75,10 @@ function readOutcome(item: unknown): Outcome | null {
   return unpackedOutcome(Array.isArray(item) ? item.slice(0, successFields) : item);
 }
 
-/** Reads a stored reply of any protocol version. Null if it is damaged, or a run of outcomes, which holds no tenant's data. */
+/**
+ * Reads a stored reply of any protocol version. Null if it is damaged, or a run of outcomes, which holds no tenant's
+ * data.
+ */
 function readReply(stored: Uint8Array): { readonly outcomes: readonly Outcome[]; readonly owners: Owners } | null {
   const items = unpack(stored[0] === marker ? stored.subarray(1) : stored);
   if (!items.ok || !Array.isArray(items.value)) return null;

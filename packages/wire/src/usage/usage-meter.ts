@@ -10,7 +10,10 @@ import {
 import { type Usage, Work, type WorkCaller } from './work.ts';
 import { queryOfGet } from '../compact/key-query.ts';
 
-/** One read by key in this many is timed, and stands for the others. It is prime, so that callers who take turns are all timed. */
+/**
+ * One read by key in this many is timed, and stands for the others. It is prime, so that callers who take turns are all
+ * timed.
+ */
 const getsPerSample = 31;
 /**
  * The longest sample that is believed. A longer one includes a pause of the process, which scaling the sample up would
@@ -33,7 +36,10 @@ export interface UsagePorts {
   readonly slow: (work: Work) => void;
 }
 
-/** Charges a node's time and cache misses to the work that is current, and so to one tenant at most. It affects no result. */
+/**
+ * Charges a node's time and cache misses to the work that is current, and so to one tenant at most. It affects no
+ * result.
+ */
 export class UsageMeter implements Tracer {
   /** Work that ends after this much time is reported as slow. */
   slowMs = Number.POSITIVE_INFINITY;
@@ -178,7 +184,10 @@ export class UsageMeter implements Tracer {
     this.calls += 1;
   }
 
-  /** Ends a request's commands. If they were for several tenants, the remaining work, such as encoding the reply, is charged to no tenant. */
+  /**
+   * Ends a request's commands. If they were for several tenants, the remaining work, such as encoding the reply, is
+   * charged to no tenant.
+   */
   afterCommands(): void {
     if (this.isShared) this.beforeCommand(0);
   }

@@ -1,7 +1,10 @@
 import type { Caller, ClientId } from '@kimberlite/base';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire/client';
 
-/** For whom a node makes a call. Without a `token` and a `caller`, it is unrestricted where the serving node allows that. */
+/**
+ * For whom a node makes a call. Without a `token` and a `caller`, it is unrestricted where the serving node allows
+ * that.
+ */
 export interface Sender {
   /** The serving node verifies it. */
   readonly token?: string | undefined;
@@ -29,5 +32,8 @@ export type DeliveryEnd =
   /** The message got no answer. A `lost` message may have reached the replica, whereas an `unsent` one has not. */
   | { readonly type: 'unsent' | 'lost'; readonly why: string };
 
-/** Returns a function that gives the delivery up. `ended` is called at most once: never after that, and never before the return. */
+/**
+ * Returns a function that gives the delivery up. `ended` is called at most once: never after that, and never before the
+ * return.
+ */
 export type Deliver = (delivery: Delivery, ended: (end: DeliveryEnd) => void) => () => void;

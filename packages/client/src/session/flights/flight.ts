@@ -88,7 +88,8 @@ export class Flight {
     const calls = session === 0 ? [] : this.fitting();
     const packed = calls.map((call) => (call.isMutation ? chainCommand(call.packed) : call.packed));
     const body = session === 0 ? new Uint8Array(0) : joinCommands(packed);
-    // Setting the floor to the request's own number abandons all earlier requests, so the primary does not wait for one that it has refused.
+    // Setting the floor to the request's own number abandons all earlier requests, so the primary does not wait for one
+    // that it has refused.
     const number = requestNumber(session === 0 ? 0 : ++this.session.lastRequest);
     const request = { session, number, floor: number, checksum: hasher(body), body };
     if (session !== 0) this.request = { calls, message: { type: 'request', request }, wasLost: false };
@@ -152,7 +153,10 @@ export class Flight {
     else for (const call of this.calls) end(call, { type: 'answer', answer: answer.value.value, op, staleForUs });
   }
 
-  /** The calls at the end that did not fit into their op stay pending. No later one has taken effect, so they keep their order. */
+  /**
+   * The calls at the end that did not fit into their op stay pending. No later one has taken effect, so they keep their
+   * order.
+   */
   committed(body: Uint8Array): void {
     const calls = this.request?.calls ?? [];
     const outcomes = decodeOutcomes(body);

@@ -77,13 +77,17 @@ function timeoutOf(obstacle: Flight['obstacle']): CallFailure {
   return failure(reason === 'overloaded' ? 'Overloaded' : 'Timeout', 'not-applied', text);
 }
 
-/** Takes each flight to a replica that serves it, through refusals and failovers. It has no clock or socket of its own. */
+/**
+ * Takes each flight to a replica that serves it, through refusals and failovers. It has no clock or socket of its own.
+ */
 export class Flights {
   private readonly options: FlightsOptions;
   private readonly flights = new YoungMap<Flight, null>();
   /** The flights that take further commands until the end of this iteration, by their group. */
   private gathering = new Map<unknown, Flight>();
-  /** Sessions that are free for the next flight. Those of visitors are kept apart, because replicas evict them first. */
+  /**
+   * Sessions that are free for the next flight. Those of visitors are kept apart, because replicas evict them first.
+   */
   private readonly idleSessions = { users: [] as Session[], visitors: [] as Session[] };
   private known: View | undefined;
   /** The latest op that a caller has seen. A weak read includes it if the primary can be reached. */
@@ -183,7 +187,10 @@ export class Flights {
     else flight.dueMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Gives up a transmission. A query also gets a new client id, because a replica addresses replies and cancellations by that id, and the lost transmission must not affect the next. */
+  /**
+   * Gives up a transmission. A query also gets a new client id, because a replica addresses replies and cancellations
+   * by that id, and the lost transmission must not affect the next.
+   */
   private lost(flight: Flight): void {
     flight.lost();
     if (flight.level !== null) flight.session = this.newSession();
@@ -302,7 +309,8 @@ export class Flights {
     this.options.after(tickMs, () => this.tick(this.flights.size > 0));
     const { self, view, isServing } = this.options;
     this.learn(view());
-    // Resend this node's writes as soon as its replica stops being the primary. With a stalled disk it never reaches the next view, and would leave them unanswered.
+    // Resend this node's writes as soon as its replica stops being the primary. With a stalled disk it never reaches
+    // the next view, and would leave them unanswered.
     if (this.wasServing && !isServing())
       for (const flight of this.flights.keys())
         if (flight.sent?.to === self && flight.level === null) this.send(flight);
@@ -313,7 +321,10 @@ export class Flights {
     for (const flight of this.flights.keys()) this.check(flight, nowMs);
   }
 
-  /** Times out a flight's calls, and resends it if that is due. A flight of commands keeps its session until the reply even if they have timed out, because the session's next flight would queue behind them. */
+  /**
+   * Times out a flight's calls, and resends it if that is due. A flight of commands keeps its session until the reply
+   * even if they have timed out, because the session's next flight would queue behind them.
+   */
   private check(flight: Flight, nowMs: number): void {
     const late = flight.calls.filter(({ settle, deadlineMs }) => settle !== null && deadlineMs <= nowMs);
     if (late.length > 0) flight.fail(late, timeoutOf(flight.obstacle));

@@ -1,7 +1,7 @@
 import type { features } from '@kimberlite/base';
 
-// Released nodes give these facts only in a message. Their wording can no longer change, so matching it is safe. Nothing else in
-// the SDK may decide by a node's message.
+// Released nodes give these facts only in a message. Their wording can no longer change, so matching it is safe.
+// Nothing else in the SDK may decide by a node's message.
 
 const codedRefusalsVersion: (typeof features)['coded-refusals'] = 4;
 
@@ -15,6 +15,9 @@ export function refusedCommand(message: string, nodeVersion: number): number | u
 export const awaitsUpgrade = (message: string, nodeVersion: number): boolean =>
   nodeVersion < codedRefusalsVersion && message.includes(' needs protocol version ');
 
-/** Whether protocol version 1 rejected a column or its value. Every release has this wording, because that version hashes it. */
+/**
+ * Whether protocol version 1 rejected a column or its value. Every release has this wording, because that version
+ * hashes it.
+ */
 export const isVersion1ColumnProblem = (message: string): boolean =>
   /^table "[^"]+" has no column |^column "[^"]+" of table "[^"]+" takes a 64-bit integer /.test(message);

@@ -15,7 +15,9 @@ interface NodeLog {
   problem: string | null;
 }
 
-/** The latest lines of all nodes that match one filter. Each node has its own stream, so an absent one delays no other. */
+/**
+ * The latest lines of all nodes that match one filter. Each node has its own stream, so an absent one delays no other.
+ */
 export class LogFeed {
   private readonly client: Pick<AdminClient, 'logs'>;
   private readonly filter: Readonly<Record<string, string>>;

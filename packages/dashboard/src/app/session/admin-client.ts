@@ -88,7 +88,10 @@ export class AdminClient {
     return this.get(adminUrl, '/releases', releasesTimeoutMs);
   }
 
-  /** Throws if the node refuses or falls silent. Ends once the page is hidden, because a browser allows few connections to a node. */
+  /**
+   * Throws if the node refuses or falls silent. Ends once the page is hidden, because a browser allows few connections
+   * to a node.
+   */
   async *logs(adminUrl: string, query: string, signal: AbortSignal): AsyncGenerator<LogsBatch> {
     const own = new AbortController();
     const expire = (): void => own.abort(new Error('it does not answer'));

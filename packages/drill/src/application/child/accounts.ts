@@ -7,7 +7,10 @@ import { describe, type TokenSource } from './context.ts';
 import { parseJson, showBody } from './outcomes.ts';
 import { checkKeys } from './shape.ts';
 
-/** How long a refused request is retried. It spans two minutes, because the rate limits on sign-ups and mails count by the minute. */
+/**
+ * How long a refused request is retried. It spans two minutes, because the rate limits on sign-ups and mails count by
+ * the minute.
+ */
 const retryMsMax = 130_000;
 /** How long to wait for a verification mail. The action that sends it may need retries. */
 const mailMsMax = 60_000;

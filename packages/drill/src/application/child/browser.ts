@@ -44,8 +44,8 @@ export interface Answer {
 }
 
 /**
- * The path and query to send. The header `Kimberlite-Tenant` alone would not keep a request from real users' data: the HTTP API
- * ignores it, and `?tenantId=` can override it.
+ * The path and query to send. The header `Kimberlite-Tenant` alone would not keep a request from real users' data: the
+ * HTTP API ignores it, and `?tenantId=` can override it.
  */
 export function pathInTenant({ pathname, search, searchParams }: URL, { tenantId }: Target): string {
   if (pathname === '/v1/exec' || pathname === '/v1/query')

@@ -9,7 +9,10 @@ import { RunningUser, type Site } from './user.ts';
 const beatMs = 100;
 /** The most users that start at once. It is low because each sign-up computes a password's hash. */
 const startingMax = 8;
-/** The most live queries that are compared with a fresh call in one interval, which bounds the added load. If more are due, an outdated result is noticed later. */
+/**
+ * The most live queries that are compared with a fresh call in one interval, which bounds the added load. If more are
+ * due, an outdated result is noticed later.
+ */
 const comparedMax = 32;
 
 async function inLanes<T>(items: readonly T[], lanes: number, work: (item: T) => Promise<unknown>): Promise<void> {

@@ -81,7 +81,9 @@ export async function watched<T>(
   }
 }
 
-/** Finds a blocked main thread, and asks the debugger where it is. It also ends a blocked process whose drill has died. */
+/**
+ * Finds a blocked main thread, and asks the debugger where it is. It also ends a blocked process whose drill has died.
+ */
 const watchdog = `
 const { parentPort, workerData: { beats, file, hangMs, parent } } = require('node:worker_threads');
 const end = (place) => {

@@ -30,12 +30,17 @@ function resultOf({ status, value, error }: LiveCallSnapshot<unknown>): Result |
   return status === 'ready' ? { value } : asResult(error);
 }
 
-/** One user's live query. Only a fresh call tells a result that is out of date from one that has no reason to change. */
+/**
+ * One user's live query. Only a fresh call tells a result that is out of date from one that has no reason to change.
+ */
 export class FollowedQuery {
   /** When the result last changed, or was last compared. */
   seenAt: number;
   isComparing = false;
-  /** Whether the live query has had an answer. Until then, the name may be that of a mutation, which a fresh call would run. */
+  /**
+   * Whether the live query has had an answer. Until then, the name may be that of a mutation, which a fresh call would
+   * run.
+   */
   hasAnswered = false;
   private readonly drill: Pick<Drill, 'now' | 'record'>;
   private readonly source: Source;

@@ -1,4 +1,5 @@
-// Checks what a module exports. Its types are not checked when it loads, and a misspelt key would drop a check in silence.
+// Checks what a module exports. Its types are not checked when it loads, and a misspelt key would drop a check in
+// silence.
 import type { Workload } from '@kimberlite/client/workload';
 import { describe } from './context.ts';
 

@@ -48,7 +48,9 @@ const failingCalls: readonly Call[] = [
   { name: 'slowQuery', input: { ms: 60_000 }, fails: 'FunctionFailed' },
 ];
 
-/** A tenant's users that keep calling functions that are slow, fail, never end, or get an invalid or oversized input. */
+/**
+ * A tenant's users that keep calling functions that are slow, fail, never end, or get an invalid or oversized input.
+ */
 export class FunctionNoise {
   private readonly stage: RiggedStage;
   private readonly tenantId: number;

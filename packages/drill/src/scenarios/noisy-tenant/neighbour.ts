@@ -26,7 +26,10 @@ export class Neighbour {
     this.tenant = tenant;
   }
 
-  /** Starts measuring. Returns a function that stops, and resolves with whether a held lock was lost. That function rejects if a message was lost. */
+  /**
+   * Starts measuring. Returns a function that stops, and resolves with whether a held lock was lost. That function
+   * rejects if a message was lost.
+   */
   async start(): Promise<() => Promise<boolean>> {
     const { tenant } = this;
     const schema = { columns: { id: 'int' }, primaryKey: ['id'] } as const;

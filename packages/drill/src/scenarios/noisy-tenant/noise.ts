@@ -43,7 +43,10 @@ const forEach = (count: number, call: (i: number) => Promise<unknown>): Promise<
 const countRows = async (table: Table, where = {}): Promise<number> =>
   Number((await table.query({ where, aggregates: { n: 'count' } })).rows[0]?.['n']);
 
-/** A tenant whose timers and expiries all fall due at once, while it writes in bulk, feeds many subscriptions and misuses functions. */
+/**
+ * A tenant whose timers and expiries all fall due at once, while it writes in bulk, feeds many subscriptions and
+ * misuses functions.
+ */
 export class Noise {
   private readonly stage: RiggedStage;
   private readonly tenant: Tenant;
@@ -84,8 +87,8 @@ export class Noise {
   }
 
   /**
-   * Measures the host's speed: the median time of the largest possible update and a small write after it, which commits once a
-   * backup has applied the first.
+   * Measures the host's speed: the median time of the largest possible update and a small write after it, which commits
+   * once a backup has applied the first.
    */
   private async timeBulkWrite(): Promise<number> {
     const timesMs: number[] = [];

@@ -21,7 +21,10 @@ export interface NoisyTenantOptions {
 }
 
 const delayMsMax = 500;
-/** The allowed delay, as a multiple of one bulk write's time. A timer takes a commit and a delivery. Each can wait for a bulk write, which takes twice as long on busy cores. */
+/**
+ * The allowed delay, as a multiple of one bulk write's time. A timer takes a commit and a delivery. Each can wait for a
+ * bulk write, which takes twice as long on busy cores.
+ */
 const bulkWritesMax = 4;
 
 /** The limit grows on a host that is too slow for the usual one. */
@@ -44,7 +47,10 @@ async function createTenant({ rig }: RiggedStage, tenantId: number, name: string
   return { tenant: db.tenant(tenantId), remove: () => db.deleteTenant(tenantId) };
 }
 
-/** Runs the noise once without measuring. A new process runs each kind of work several times slower until it has compiled the code, which is not the noisy tenant's doing. */
+/**
+ * Runs the noise once without measuring. A new process runs each kind of work several times slower until it has
+ * compiled the code, which is not the noisy tenant's doing.
+ */
 async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
   const { tenant, remove } = await createTenant(stage, stage.tenantId + 1, 'usual');
   const noise = new Noise(stage, tenant, scale);
@@ -56,7 +62,10 @@ async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
   await remove();
 }
 
-/** One tenant floods the cluster with timers, expiries, bulk writes, subscriptions and function calls. Another must hardly notice. */
+/**
+ * One tenant floods the cluster with timers, expiries, bulk writes, subscriptions and function calls. Another must
+ * hardly notice.
+ */
 export const noisyTenant =
   ({ scale, judge }: NoisyTenantOptions): RiggedInject =>
   async (stage) => {

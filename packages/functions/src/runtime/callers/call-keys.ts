@@ -9,8 +9,8 @@ interface Job {
 const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('base64url');
 
 /**
- * The idempotency keys of one run's mutations. A default key numbers the calls with equal name and input, so it does not depend on
- * the order of different calls, which may change between attempts.
+ * The idempotency keys of one run's mutations. A default key numbers the calls with equal name and input, so it does
+ * not depend on the order of different calls, which may change between attempts.
  */
 export class CallKeys {
   private readonly job: Job;
@@ -34,7 +34,10 @@ export class CallKeys {
     return key;
   }
 
-  /** Frees a key under which no outcome was stored, so that the next equal call reuses it. If that call committed under a higher number instead, the action's next attempt would commit it again under this one. */
+  /**
+   * Frees a key under which no outcome was stored, so that the next equal call reuses it. If that call committed under
+   * a higher number instead, the action's next attempt would commit it again under this one.
+   */
   release(key: string): void {
     const found = this.taken.get(key);
     if (found === undefined) return;
@@ -44,6 +47,9 @@ export class CallKeys {
   }
 }
 
-/** Whether a result of `CallKeys.take` belongs to one run: a default key, or the `runId`. Other runs may use any other key too. */
+/**
+ * Whether a result of `CallKeys.take` belongs to one run: a default key, or the `runId`. Other runs may use any other
+ * key too.
+ */
 export const isKeyOfRun = (key: string, name: string, runId: string): boolean =>
   key.includes(':') || key === hashOf(name, runId);

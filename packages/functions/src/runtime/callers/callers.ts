@@ -3,7 +3,8 @@ import { isRevoked, isSignedOut, type KernelState } from '@kimberlite/kernel';
 import type { CallerOrVisitor } from '../../context.ts';
 import { withClaims } from './claims.ts';
 
-// Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's list.
+// Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's
+// list.
 
 /** The part of a definition that says who may call it. */
 export interface Guarded {
@@ -62,9 +63,9 @@ export function denialOf(name: string, caller: CallerOrVisitor, definition: Guar
 }
 
 /**
- * What a caller's idempotency keys are hashed with, or null to use them as they are. Users have keys of their own, so that one can
- * neither read nor block another's outcome. Tokens without a subject share by role. Visitors share too, because a retry may come
- * from another address.
+ * What a caller's idempotency keys are hashed with, or null to use them as they are. Users have keys of their own, so
+ * that one can neither read nor block another's outcome. Tokens without a subject share by role. Visitors share too,
+ * because a retry may come from another address.
  */
 export function keyOwnerOf(holder: Caller | undefined): readonly unknown[] | null {
   if (holder?.isVisitor === true) return ['visitor'];
@@ -73,7 +74,11 @@ export function keyOwnerOf(holder: Caller | undefined): readonly unknown[] | nul
   return subject === null && role === 'admin' ? null : [issuer, subject ?? { role }];
 }
 
-/** A separate owner for the idempotency keys of an action or a route whose caller's id is ambiguous, and otherwise null. Handlers see the id `anonymous` for visitors and for tokens without a subject, and `timer` for timers, but a real token may have either as its subject. */
+/**
+ * A separate owner for the idempotency keys of an action or a route whose caller's id is ambiguous, and otherwise null.
+ * Handlers see the id `anonymous` for visitors and for tokens without a subject, and `timer` for timers, but a real
+ * token may have either as its subject.
+ */
 export function separateKeyOwnerOf(holder: Caller | undefined): readonly unknown[] | null {
   if (holder?.internalRole === undefined) return null;
   const { issuer, subject, internalRole: role, lacksSubject } = holder;

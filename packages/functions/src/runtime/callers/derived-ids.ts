@@ -12,10 +12,11 @@ function hasList(value: unknown): boolean {
 /**
  * Gives ids to the actions and timers of a mutation that a restored cluster may run again.
  *
- * Neither order nor input alone identifies them. A mutation that renews one subscription may pass the time or a new invoice's id,
- * which differ in the second run, so only the order counts. A mutation that charges each row of a query may find other rows, and the
- * order would give one customer another's id. So the input counts too, once the mutation may be going through stored work: it
- * has looked at several rows of a table or at a row with a list, or it has read a row and starts one function again.
+ * Neither order nor input alone identifies them. A mutation that renews one subscription may pass the time or a new
+ * invoice's id, which differ in the second run, so only the order counts. A mutation that charges each row of a query
+ * may find other rows, and the order would give one customer another's id. So the input counts too, once the mutation
+ * may be going through stored work: it has looked at several rows of a table or at a row with a list, or it has read a
+ * row and starts one function again.
  */
 export class DerivedIds {
   private readonly identity: CallIdentity;

@@ -7,8 +7,8 @@ interface Run {
 }
 
 /**
- * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an unrestricted caller.
- * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
+ * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an
+ * unrestricted caller. `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
  */
 export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller {
   const { id, role, issuer } = job.caller;
@@ -24,7 +24,8 @@ export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller 
     subject: id,
     internalRole: role,
     tokenId,
-    // A token without a subject has the id "anonymous". Date it in the far future, so that revoking a real subject of that name does not end it.
+    // A token without a subject has the id "anonymous". Date it in the far future, so that revoking a real subject of
+    // that name does not end it.
     issuedAtMs: token?.subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
     expiresAtMs,
   };

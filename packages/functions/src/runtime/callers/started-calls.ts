@@ -15,10 +15,11 @@ const entryOf = (tenantId: number, { id, role, issuer }: CallerOrVisitor, key: s
   JSON.stringify([tenantId, id, role, issuer, key]);
 
 /**
- * The mutations that this node's started actions are waiting for. Both run on the primary, so a call need not carry its identity.
+ * The mutations that this node's started actions are waiting for. Both run on the primary, so a call need not carry its
+ * identity.
  *
- * An application may use a `runId` such as `renew:42` every month, so the time of the start is part of the identity. A derived id
- * already names one piece of work, which a restored cluster starts at another time.
+ * An application may use a `runId` such as `renew:42` every month, so the time of the start is part of the identity. A
+ * derived id already names one piece of work, which a restored cluster starts at another time.
  */
 export class StartedCalls {
   private readonly identities = new Map<string, CallIdentity>();

@@ -1,9 +1,9 @@
 import { Cron, CronPattern } from 'croner';
 import { dayMs, secondMs, TimeZone } from '@kimberlite/client/internal';
 
-// The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due when the
-// clocks first reach it, so a skipped time is due at the change and a repeated time once. A pattern for every hour sets a pace
-// rather than a time of day, so it also runs while an hour repeats.
+// The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due
+// when the clocks first reach it, so a skipped time is due at the change and a repeated time once. A pattern for every
+// hour sets a pace rather than a time of day, so it also runs while an hour repeats.
 
 /** Parsed schedules that are kept. Applications use a few, so the cache is simply emptied when it is full. */
 const cachedMax = 256;
@@ -85,7 +85,10 @@ function scheduleOf(pattern: string, timeZone: string): Schedule {
   return schedule;
 }
 
-/** The first due time after `afterUs`, in microseconds since 1970, or null if there is none. Throws for an invalid schedule. */
+/**
+ * The first due time after `afterUs`, in microseconds since 1970, or null if there is none. Throws for an invalid
+ * schedule.
+ */
 export function nextCronTime(pattern: string, afterUs: number, timeZone = 'UTC'): number | null {
   const nextMs = scheduleOf(pattern, timeZone).next(wholeSecondMs(afterUs));
   return nextMs === Infinity ? null : nextMs * 1000;

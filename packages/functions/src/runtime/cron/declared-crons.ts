@@ -2,8 +2,8 @@ import type { Database } from '@kimberlite/client';
 import { type CommandInput, isRecord, unpackStored } from '@kimberlite/kernel';
 import { nextCronTime } from './cron.ts';
 
-// A declared job is an ordinary timer with a reserved prefix. It is set by a plain Schedule, which does not look for the mutation,
-// because tables are migrated before the nodes load the module.
+// A declared job is an ordinary timer with a reserved prefix. It is set by a plain Schedule, which does not look for
+// the mutation, because tables are migrated before the nodes load the module.
 
 export const cronsKind = 'kimberlite.crons';
 /** Jobs of one module. Their commands are sent at once. */
@@ -37,8 +37,8 @@ async function readJobs(client: Database, tenantId: number): Promise<Map<string,
 }
 
 /**
- * Brings a tenant's declared timers to a module's export `crons`, and returns a line for each change. Any value that is not from
- * `defineCrons` declares no jobs. The timer of an unchanged job is left alone.
+ * Brings a tenant's declared timers to a module's export `crons`, and returns a line for each change. Any value that is
+ * not from `defineCrons` declares no jobs. The timer of an unchanged job is left alone.
  */
 export async function scheduleCrons(
   client: Database,

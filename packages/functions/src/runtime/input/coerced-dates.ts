@@ -1,8 +1,9 @@
 import { parseIsoTime } from '@kimberlite/client/internal';
 import { schemaAdapter, wrapParse } from './schema-parts.ts';
 
-// `z.coerce.date()` makes a new Date, which lacks the microseconds of its input. The schema may come from the application's own
-// copy of zod, so each instance is adapted. Repairing the output instead would also undo a transform that rounds on purpose.
+// `z.coerce.date()` makes a new Date, which lacks the microseconds of its input. The schema may come from the
+// application's own copy of zod, so each instance is adapted. Repairing the output instead would also undo a transform
+// that rounds on purpose.
 
 /** Makes each `z.coerce.date()` in the schema keep microseconds. */
 export const adaptCoercedDates = schemaAdapter((internals) => {

@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import { type Internals, schemaAdapter, wrapParse } from './schema-parts.ts';
 
-// zod collects every issue, and a megabyte of `{},` has millions. A collection that has an issue fails whatever follows, so it can
-// drop the further ones without changing which inputs are valid.
+// zod collects every issue, and a megabyte of `{},` has millions. A collection that has an issue fails whatever
+// follows, so it can drop the further ones without changing which inputs are valid.
 
 /** Issues that the unfinished collections of one input hold together. */
 const issuesMax = 5_000;

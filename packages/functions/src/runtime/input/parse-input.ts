@@ -9,8 +9,8 @@ import { shortened } from '../sandbox/limits.ts';
 import { withinMemory } from './memory-budget.ts';
 import { isZod3, zod3WithinMemory } from './zod3-budget.ts';
 
-// Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
-// a value is converted only where the schema has refused it.
+// Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes
+// are base64. Such a value is converted only where the schema has refused it.
 
 type Issue = z.core.$ZodIssue;
 

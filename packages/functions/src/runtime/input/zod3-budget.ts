@@ -1,5 +1,5 @@
-// zod 3 copies a list before it validates the items, so no getter in the input can interrupt it. But it obtains a context from one of
-// two methods before it adds an issue, and its internals no longer change.
+// zod 3 copies a list before it validates the items, so no getter in the input can interrupt it. But it obtains a
+// context from one of two methods before it adds an issue, and its internals no longer change.
 import { withinMemory } from './memory-budget.ts';
 
 const methods = ['_getOrReturnCtx', '_processInputParams'] as const;

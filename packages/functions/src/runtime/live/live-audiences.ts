@@ -5,7 +5,10 @@ import type { Definitions } from './live-definitions.ts';
 
 // Equal live calls take each other's results. docs/internals/functions.md#sharing-a-run has the rules.
 
-/** The results that a node keeps for further viewers, with their filters. The oldest go first, and their viewers run again. */
+/**
+ * The results that a node keeps for further viewers, with their filters. The oldest go first, and their viewers run
+ * again.
+ */
 const keptBytesMax = 33_554_432;
 /** The most results kept for one audience. Several are needed, because its viewers can be at different positions. */
 const resultsMax = 4;
@@ -16,8 +19,9 @@ const resultsMax = 4;
 const wait = { ms: 250, factor: 8 } as const;
 
 /**
- * The runs that must agree before a handler's result is shared. It may draw from a generator or a pool that the node cannot watch, and
- * two tosses of a coin often agree. An audience that has ever had different results therefore needs many more.
+ * The runs that must agree before a handler's result is shared. It may draw from a generator or a pool that the node
+ * cannot watch, and two tosses of a coin often agree. An audience that has ever had different results therefore needs
+ * many more.
  */
 const agreeingMin = { usual: 2, afterDifference: 64 } as const;
 
@@ -34,7 +38,10 @@ export interface Outcome {
   readonly tookMs: number;
 }
 
-/** Who would have got a run's result too: every viewer with the same rights, those with the same caller, or no other viewer. */
+/**
+ * Who would have got a run's result too: every viewer with the same rights, those with the same caller, or no other
+ * viewer.
+ */
 export type Reach = 'rights' | 'caller' | 'none';
 
 /** A result that holds from `position` through `through`. */

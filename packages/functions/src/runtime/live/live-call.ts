@@ -25,8 +25,8 @@ const queryKeys = (hasher: Hasher, query: Uint8Array, caller: Caller | undefined
 });
 
 /**
- * These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its caller.
- * A run that reads claims is not shared.
+ * These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its
+ * caller. A run that reads claims is not shared.
  * `isRevoked` is always false, because a watch has the token of its connection, which a revocation closes.
  */
 function functionKeys(hasher: Hasher, call: Uint8Array, caller: Caller | undefined): ViewerKeys {

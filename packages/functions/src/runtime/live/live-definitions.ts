@@ -3,12 +3,16 @@ import { findTenant, type KernelState, namedKey } from '@kimberlite/kernel';
 /** The objects that define a table or a projection. They are compared by identity to detect a change. */
 type Definition = readonly unknown[];
 
-/** Caches the definitions of each state, because every round checks every live call, and most of them read the same few tables. */
+/**
+ * Caches the definitions of each state, because every round checks every live call, and most of them read the same few
+ * tables.
+ */
 const known = new WeakMap<KernelState, Map<string, Definition>>();
 
 /**
- * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
- * change log, so any command counts. An index can decide whether a full page has a cursor, and a text index whether a search fails.
+ * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has
+ * no change log, so any command counts. An index can decide whether a full page has a cursor, and a text index whether
+ * a search fails.
  */
 function definitionOf(state: KernelState, tenantId: number, name: string, key: string): Definition {
   if (name.startsWith('$')) return [state.position];

@@ -13,7 +13,8 @@ import {
 import { conditionBytes } from '@kimberlite/wire';
 import { PageRanges } from './live-pages.ts';
 
-// Turns what a query function has read into change filters. They may match more changes than necessary, but never fewer.
+// Turns what a query function has read into change filters. They may match more changes than necessary, but never
+// fewer.
 
 /** Each filter is compiled and indexed again after every run. More queries of one table than this share one filter. */
 const filtersPerTableMax = 8;
@@ -30,7 +31,9 @@ interface TableReads {
   readonly conditions: Where[];
 }
 
-/** The conditions on a projection's groups that hold for their rows too: those on grouping columns that must all be met. */
+/**
+ * The conditions on a projection's groups that hold for their rows too: those on grouping columns that must all be met.
+ */
 const onRows = (where: Where, groupBy: readonly string[]): readonly Where[] =>
   requiredConditions(where).flatMap(([name, given]) => (groupBy.includes(name) ? [{ [name]: given } as Where] : []));
 
@@ -60,8 +63,8 @@ export function wholeTablesOf(state: KernelState, tenantId: number, sources: rea
 }
 
 /**
- * The dependencies of a run whose reads all succeeded. If the conditions would take more than `bytesMax`, the tables with the
- * largest ones are followed as a whole.
+ * The dependencies of a run whose reads all succeeded. If the conditions would take more than `bytesMax`, the tables
+ * with the largest ones are followed as a whole.
  */
 export function dependenciesOf(
   state: KernelState,

@@ -25,7 +25,10 @@ export interface Ended {
   readonly asChange?: (() => Uint8Array) | undefined;
   readonly error: KernelError | null;
   readonly sources: readonly Source[];
-  /** Which other viewers would have got the same result or rejection. Null if that is unknown, because the run began without other viewers. */
+  /**
+   * Which other viewers would have got the same result or rejection. Null if that is unknown, because the run began
+   * without other viewers.
+   */
   readonly reach: Reach | null;
   /** From `Viewer.startRun`. */
   readonly ticket: number;
@@ -34,7 +37,9 @@ export interface Ended {
 /** Whether the run ended in the handler's own answer. A rejection counts, because all the reads before it succeeded. */
 const isAnswer = (error: KernelError | null): boolean => error === null || error.code === 'FunctionRejected';
 
-/** A query or a query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows. */
+/**
+ * A query or a query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows.
+ */
 export abstract class Followed implements LiveCall<KernelState> {
   readonly tenantId: number;
   readonly reader: ChangeReader<KernelState>;
@@ -123,7 +128,8 @@ export abstract class Followed implements LiveCall<KernelState> {
       return null;
     }
     const outcome = this.outcomeOf(ended, context);
-    // Share only results and rejections. The text of any other error can depend on the caller, and its cause may have passed.
+    // Share only results and rejections. The text of any other error can depend on the caller, and its cause may have
+    // passed.
     this.viewer?.share(outcome, state, isAnswer(ended.error) ? ended.reach : 'none', ended.ticket);
     return this.finish(outcome, ended.asChange);
   }

@@ -7,7 +7,10 @@ const inspect = Symbol.for('nodejs.util.inspect.custom');
 export class Observed {
   reach: Reach = 'rights';
 
-  /** Wraps the caller to notice whether the handler reads its identity. Reading the role does not count, because viewers share only within one role. */
+  /**
+   * Wraps the caller to notice whether the handler reads its identity. Reading the role does not count, because viewers
+   * share only within one role.
+   */
   caller(caller: CallerOrVisitor): CallerOrVisitor {
     const read = (): CallerOrVisitor => {
       if (this.reach === 'rights') this.reach = 'caller';
@@ -36,14 +39,17 @@ export class Observed {
 /** The run whose handler is executing, if other viewers could take its result. */
 let current: Observed | null | undefined;
 
-/** Keeps the executing handler's result from other viewers. Comparing two runs would often miss a choice between few values. */
+/**
+ * Keeps the executing handler's result from other viewers. Comparing two runs would often miss a choice between few
+ * values.
+ */
 export function noteRandomDraw(): void {
   if (current) current.reach = 'none';
 }
 
 /**
- * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. It watches `Math.random`, and the
- * node reports other draws. Call it outside the sandbox, whose termination skips `finally`.
+ * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. It watches
+ * `Math.random`, and the node reports other draws. Call it outside the sandbox, whose termination skips `finally`.
  */
 export function observing<T>(runs: readonly (Observed | null)[], work: (starts?: (index: number) => void) => T): T {
   if (runs.every((run) => run === null)) return work();

@@ -8,9 +8,15 @@ import {
   type Where,
 } from '@kimberlite/kernel';
 
-/** Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole range. */
+/**
+ * Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole
+ * range.
+ */
 const slicesMax = 8;
-/** Only queries with a lower `limit` are narrowed. Finding the end of a longer page costs more than it is likely to save. */
+/**
+ * Only queries with a lower `limit` are narrowed. Finding the end of a longer page costs more than it is likely to
+ * save.
+ */
 const limitMax = 1_000;
 
 interface Order {
@@ -39,7 +45,10 @@ export class PageRanges {
     this.state = state;
   }
 
-  /** The rows of its own table on which a query depends: its page, and the next row, which decides whether it has a cursor. */
+  /**
+   * The rows of its own table on which a query depends: its page, and the next row, which decides whether it has a
+   * cursor.
+   */
   conditionOf({ with: _related, ...query }: Query, followsRelations: boolean): Where {
     const { where: given = {}, limit = limitMax } = query;
     const places = this.state.tables.get(namedKey(query.tenantId, query.table))?.places;

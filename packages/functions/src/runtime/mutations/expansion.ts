@@ -48,7 +48,10 @@ const takesKey = ({ ending, retryRejected }: Ran, { rejection }: Recording): boo
 const isForeseen = (ran: Ran | undefined): boolean =>
   ran !== undefined && (ran.recording === null ? ran.ending !== notRun : ran.isLogged === true);
 
-/** UTF-16 units of an op's results that are sure to fit its replies. Beyond that, applying the op may reject a run that succeeded on the fork. */
+/**
+ * UTF-16 units of an op's results that are sure to fit its replies. Beyond that, applying the op may reject a run that
+ * succeeded on the fork.
+ */
 const fittingResultsMax = 131_072;
 
 /**
@@ -78,8 +81,8 @@ function matchCoarseAttempt(fork: Fork, ran: Ran, inOp: string | undefined): voi
 }
 
 /**
- * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until the
- * sandbox has ended, because encoders keep state that a termination could leave half written.
+ * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until
+ * the sandbox has ended, because encoders keep state that a termination could leave half written.
  */
 export class Expansion {
   /** The requests that have been started. They are logged, with any calls that did not run marked as such. */
@@ -137,7 +140,8 @@ export class Expansion {
           ? this.runner.startedCalls.identityOf(tenantId, callerOf(holder), key)
           : undefined,
     };
-    // Drop the idempotency key of a call that will be denied. A subject's tokens share their keys, so it could otherwise get another token's stored outcome.
+    // Drop the idempotency key of a call that will be denied. A subject's tokens share their keys, so it could
+    // otherwise get another token's stored outcome.
     if (key === undefined || call.isRevoked === true || this.runner.denies(call))
       return { call, ending: notRun, recording: null };
     if (retryRejected === true && !isInForce('retry-rejected', this.op.version))
@@ -192,15 +196,16 @@ export class Expansion {
   }
 
   /**
-   * Leaves a timer due if its reads have stopped it, and a request queued if they have stopped its first call. Throws if the op
-   * would then do nothing. A later call is logged as not run.
+   * Leaves a timer due if its reads have stopped it, and a request queued if they have stopped its first call. Throws
+   * if the op would then do nothing. A later call is logged as not run.
    */
   private leaveStopped(unavailable: SegmentUnavailable): void {
     const request = this.requests[this.started - 1] as Request | null;
     if (request === null) {
       const last = this.timerRuns.at(-1);
       if (last?.ending === notRun || last?.recording?.isStale === true) this.timerRuns.pop();
-      // Keep the op if slow reads stopped it before any timer ran. Expired rows may have taken the time, and only logging the op removes them.
+      // Keep the op if slow reads stopped it before any timer ran. Expired rows may have taken the time, and only
+      // logging the op removes them.
       if (this.timerRuns.length === 0 && (last !== undefined || unavailable.reason === 'lost')) this.started = 0;
     } else if (request.runs[0] === this.current) this.started -= 1;
     if (this.started > 0) return;
@@ -331,7 +336,9 @@ export class Expansion {
     return ran.logged();
   }
 
-  /** One run stands for all due times that have passed. A schedule that this node cannot interpret ends with this run. */
+  /**
+   * One run stands for all due times that have passed. A schedule that this node cannot interpret ends with this run.
+   */
   private cronProgress({ dueAt, call: { cron, timeZone } }: DueCall): CronProgress {
     if (cron === undefined) return { nextAt: null };
     const { timestamp, version } = this.op;

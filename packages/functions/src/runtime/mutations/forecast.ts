@@ -16,8 +16,8 @@ const isPreparedAs = ({ fork, bodies }: KeptFork, { op, requests }: OpInFlight):
   requests.every((request, i) => willApply(request) && bytesEqual(request.body, bodies[i] as Uint8Array));
 
 /**
- * Keeps a fork where the log will be: with the same positions, and the same rows for the tenants that an op calls functions of. The
- * commands of other tenants are only counted. A mistake costs a conflict.
+ * Keeps a fork where the log will be: with the same positions, and the same rows for the tenants that an op calls
+ * functions of. The commands of other tenants are only counted. A mistake costs a conflict.
  */
 export class Forecast {
   readonly fork: Fork;
@@ -55,7 +55,9 @@ export class Forecast {
     return this.halted.size > 0;
   }
 
-  /** Goes through a request. `step` must take the position of one command, and returns false if that halts the request. */
+  /**
+   * Goes through a request. `step` must take the position of one command, and returns false if that halts the request.
+   */
   request(request: ProposedRequest, commands: number, step: (index: number) => boolean): void {
     if (request.isSkipped === true) return;
     const { client, session = 0, number = 0, floor = 0 } = request;

@@ -29,11 +29,19 @@ import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/r
 export interface Ran {
   readonly call: Call;
   key?: { readonly id: string; readonly fingerprint: string };
-  /** The fingerprint of the same call from an SDK of release 0.3.0, which sends no microseconds. Absent if it is the key's. */
+  /**
+   * The fingerprint of the same call from an SDK of release 0.3.0, which sends no microseconds. Absent if it is the
+   * key's.
+   */
   readonly coarseFingerprint?: string;
-  /** The key before protocol version 5, if it differs. An outcome that is stored under it still prevents a second commit. */
+  /**
+   * The key before protocol version 5, if it differs. An outcome that is stored under it still prevents a second
+   * commit.
+   */
   readonly formerKey?: { readonly id: string; readonly fingerprint: string };
-  /** The key remembers only a commit. The kernel must enforce that, because only the log decides whether a run commits. */
+  /**
+   * The key remembers only a commit. The kernel must enforce that, because only the log decides whether a run commits.
+   */
   readonly retryRejected?: true;
   ending: Ending;
   /** Null if the ending does not depend on any rows. */
@@ -49,7 +57,10 @@ const emptyCallBytes = 768;
 /** The most that one call may take: a request of its own, with a timer's name and times. */
 export const callBytesMax = bodyBytesMax - 1_024;
 
-/** Whether the call's idempotency key is logged with this ending. It is not for a failure of the module, so that the key can be used again once the module is fixed. */
+/**
+ * Whether the call's idempotency key is logged with this ending. It is not for a failure of the module, so that the key
+ * can be used again once the module is fixed.
+ */
 export const isRemembered = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'Conflict' || failure === 'NotRun';
 
@@ -93,7 +104,10 @@ const noCommands = new Uint8Array(joinCommands([]));
 /** The most bytes that an item takes, including one for chaining it and one for its tag in an expanded body. */
 const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
 
-/** Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its bytes. */
+/**
+ * Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its
+ * bytes.
+ */
 function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: number, runner: FunctionRunner): number {
   const { call, ending, retryRejected } = ran;
   let run = ran.recording?.run;
@@ -122,8 +136,8 @@ function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: nu
 }
 
 /**
- * A request whose calls cannot run is logged as it came, unless it has tokens. Each of its commands is then logged as a call that
- * did not run, or as itself if all fit.
+ * A request whose calls cannot run is logged as it came, unless it has tokens. Each of its commands is then logged as a
+ * call that did not run, or as itself if all fit.
  */
 function withoutTokens(commands: readonly ClientCommand[], chained: Body<ClientCommand>['chained']): Uint8Array | null {
   const call = commands.find((command) => command.type === 'Invoke' && command.token !== undefined);
@@ -174,7 +188,10 @@ export class RanTimer implements Ran {
   readonly call: Call;
   ending = notRun;
   recording: Recording | null = null;
-  /** Whether the timer is retried if this run fails. Every run carries the flag, because a run can still fail when it is applied. */
+  /**
+   * Whether the timer is retried if this run fails. Every run carries the flag, because a run can still fail when it is
+   * applied.
+   */
   retriesFailure = false;
   private readonly due: DueCall;
   private readonly progress: CronProgress;

@@ -16,7 +16,10 @@ const aheadCountMax = 127;
  * its cost.
  */
 const aheadMsMin = 0.5;
-/** A waiting query's state must be caught up before it runs. Once that has taken this long in all, no further query joins the group. */
+/**
+ * A waiting query's state must be caught up before it runs. Once that has taken this long in all, no further query
+ * joins the group.
+ */
 const catchUpMsMax = 0.5;
 
 /** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */

@@ -1,4 +1,5 @@
-// A query function that was abandoned at a costly query runs again to pick up the result. It only asks the same query if it sees the same times and random numbers, so its later runs repeat the values that the earlier ones drew.
+// A query function that was abandoned at a costly query runs again to pick up the result. It only asks the same query
+// if it sees the same times and random numbers, so its later runs repeat the values that the earlier ones drew.
 
 /** The values of one source in order. A busy loop reads the same time very often, so repeats are counted. */
 class Tape {
@@ -44,7 +45,9 @@ export class Repeatable {
     return 16 * (this.times.length + this.randoms.length);
   }
 
-  /** Runs `work` with `Date` and `Math.random` replaced. Call it outside the sandbox, whose termination skips `finally`. */
+  /**
+   * Runs `work` with `Date` and `Math.random` replaced. Call it outside the sandbox, whose termination skips `finally`.
+   */
   run<T>(work: () => T): T {
     const { Date: realDate } = globalThis;
     const { now: realNow } = realDate;

@@ -23,7 +23,10 @@ export interface AskedQuery {
   /** What the handler gets in place of `callerOf(caller)`. */
   readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
-  /** Set unless it is a live query. Its run may have an `answer` in place of the result's text, and incomplete `sources`. */
+  /**
+   * Set unless it is a live query. Its run may have an `answer` in place of the result's text, and incomplete
+   * `sources`.
+   */
   readonly isOneOff?: boolean;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
   readonly ranHandler?: ((tookMs: number) => void) | undefined;
@@ -38,7 +41,10 @@ export interface QueryRun {
   readonly sources: readonly Source[];
 }
 
-/** A handler that is abandoned at a costly query should ask for the same query when it runs again. After this many runs that do not, it runs to its end instead. */
+/**
+ * A handler that is abandoned at a costly query should ask for the same query when it runs again. After this many runs
+ * that do not, it runs to its end instead.
+ */
 const missesMax = 2;
 /**
  * Each run repeats the work of the earlier ones, so a later run may do up to this many times as much before it is
@@ -78,7 +84,10 @@ function finished(
   return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), answer, sources };
 }
 
-/** A query function that needs more steps, because it has not started, was abandoned at a costly query, or gets another attempt. Its state must stay readable meanwhile. */
+/**
+ * A query function that needs more steps, because it has not started, was abandoned at a costly query, or gets another
+ * attempt. Its state must stay readable meanwhile.
+ */
 export class UnfinishedRun {
   private readonly runner: FunctionRunner;
   private readonly asked: AskedQuery;
@@ -120,7 +129,10 @@ export class UnfinishedRun {
     this.runner.meter?.end(this.asked.work, code);
   }
 
-  /** Starts recording times and random numbers. The first run did not, so the next may ask for another query: the handler runs once more before any work goes into finishing `left`. */
+  /**
+   * Starts recording times and random numbers. The first run did not, so the next may ask for another query: the
+   * handler runs once more before any work goes into finishing `left`.
+   */
   private startRepeating(left: PresentQuery): void {
     this.repeatable = new Repeatable();
     this.known.add(left);
@@ -165,8 +177,9 @@ export class UnfinishedRun {
 export type StartedRun = QueryRun | UnfinishedRun;
 
 /**
- * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far more than a
- * typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock. `starts` is called before each.
+ * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far
+ * more than a typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock.
+ * `starts` is called before each.
  */
 export function runQueries(
   runner: FunctionRunner,

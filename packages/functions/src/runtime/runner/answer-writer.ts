@@ -3,8 +3,9 @@ import { encodeMember, restUsOf } from '@kimberlite/client/internal';
 import { type AnswerMoment, callAnswerMarginBytes, wrapCallAnswer } from '@kimberlite/wire';
 import { queryResultBytesMax } from '../sandbox/limits.ts';
 
-// Writes the result of a query function straight into its answer, as the UTF-8 of `encodeValue`'s text. That saves a tagged copy of
-// the result, the text itself, and two copies of its bytes. Values that are rare in results are left to `encodeMember`.
+// Writes the result of a query function straight into its answer, as the UTF-8 of `encodeValue`'s text. That saves a
+// tagged copy of the result, the text itself, and two copies of its bytes. Values that are rare in results are left to
+// `encodeMember`.
 
 /** Answers share a buffer, because allocating one takes longer than writing most of them. */
 const slabBytes = 65_536;
@@ -35,13 +36,17 @@ function newSlab(sizeBytes: number): Slab {
   return { bytes, data, end: sizeBytes - callAnswerMarginBytes - scalarBytesMax };
 }
 
-/** Whether there is a control character, a quote or a backslash. It tests four bytes at a time, and overwrites those after `to`. */
+/**
+ * Whether there is a control character, a quote or a backslash. It tests four bytes at a time, and overwrites those
+ * after `to`.
+ */
 function needsEscapes(data: DataView, from: number, to: number): boolean {
   data.setInt32(to, 0x20202020);
   let found = 0;
   for (let at = from; at < to; at += 4) {
     const word = data.getInt32(at, true);
-    // A subtraction sets a byte's top bit if the byte is smaller. Flipping bit 1 moves the quote next to the control characters.
+    // A subtraction sets a byte's top bit if the byte is smaller. Flipping bit 1 moves the quote next to the control
+    // characters.
     found |= (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word;
   }
   return (found & 0x80808080) !== 0;
@@ -213,7 +218,10 @@ class AnswerWriter {
   }
 }
 
-/** The writer for the next answer. Null while it is in use, so that a writer which a termination or an error has interrupted is never used again. */
+/**
+ * The writer for the next answer. Null while it is in use, so that a writer which a termination or an error has
+ * interrupted is never used again.
+ */
 let idle: AnswerWriter | null = null;
 
 /** The answer with this result, or null if the result is over its limit. Throws as `encodeValue` does. */

@@ -8,17 +8,28 @@ import type { Call } from './runner.ts';
 // For example, a call that spent most of its attempt in the database gets three times as long for the next, up to two
 // seconds. An endless loop that has used `handlerMsMax` itself gets no other attempt.
 
-/** How much longer the next attempt may take. It grows faster if the database took most of the time, because that work has limits. */
+/**
+ * How much longer the next attempt may take. It grows faster if the database took most of the time, because that work
+ * has limits.
+ */
 const growth = { own: 1.5, database: 3 } as const;
 /** The longest pause that a node can announce to its peers. */
 export const timeoutMsMax = 2_000;
 const attemptsMax = 10;
-/** Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`. */
+/**
+ * Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`.
+ */
 const idleAttemptsMax = 4;
 const idleShare = 0.05;
-/** The handler's own time in all attempts. It ends an endless loop on a busy host, where no one attempt reaches the limit. */
+/**
+ * The handler's own time in all attempts. It ends an endless loop on a busy host, where no one attempt reaches the
+ * limit.
+ */
 const ownMsMax = 2.5 * handlerMsMax;
-/** How long a terminated call is remembered while it waits for its next attempt. That is longer than any caller has to rest. */
+/**
+ * How long a terminated call is remembered while it waits for its next attempt. That is longer than any caller has to
+ * rest.
+ */
 export const keptMs = 5_000;
 
 /** What is known of an attempt that was terminated. */

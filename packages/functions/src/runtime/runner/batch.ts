@@ -6,7 +6,10 @@ import type { Call, Ending } from './runner.ts';
 /** Queries in one batch. They share the time, the reads and the result size of one handler. */
 const batchQueriesMax = 64;
 
-/** The built-in query behind `preload`. Its input has the name and the encoded input of each query, and the runner calls `runBatch`. */
+/**
+ * The built-in query behind `preload`. Its input has the name and the encoded input of each query, and the runner calls
+ * `runBatch`.
+ */
 export const batchCall = query(
   z.array(z.tuple([z.string(), z.string()])).max(batchQueriesMax, `preload takes at most ${batchQueriesMax} queries`),
   () => undefined,

@@ -3,11 +3,16 @@ import { isSameCall, keptMs } from './attempts.ts';
 import type { SegmentReads } from '../sandbox/ports.ts';
 import type { Call } from './runner.ts';
 
-// A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments that it has read, so that each attempt gets further however small the cache is.
+// A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments
+// that it has read, so that each attempt gets further however small the cache is.
 //
-// For example, a first attempt may wait 20 ms for the disk. A query whose attempts have waited 400 ms in all may wait 100 ms in the next.
+// For example, a first attempt may wait 20 ms for the disk. A query whose attempts have waited 400 ms in all may wait
+// 100 ms in the next.
 
-/** How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait so far. */
+/**
+ * How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait
+ * so far.
+ */
 const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4, shareMin: 1 / 16 } as const;
 /** A call fails once its attempts have waited this long, which is also the limit of a query. */
 export const diskWaitMsMax = 60_000;
@@ -93,7 +98,10 @@ export class ColdReads {
     this.hasEnded = true;
   }
 
-  /** Ends the entry, and returns whether reads have stopped it. `terminatedAfterMs` is its timeout, if it has reached that. */
+  /**
+   * Ends the entry, and returns whether reads have stopped it. `terminatedAfterMs` is its timeout, if it has reached
+   * that.
+   */
   leave(terminatedAfterMs: number | null): boolean {
     this.isInside = false;
     this.reads?.().unlimitReads();

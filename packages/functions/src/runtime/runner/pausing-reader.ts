@@ -50,7 +50,10 @@ export class KnownQueries {
     return run;
   }
 
-  /** Drops the unfinished queries other than `kept`, and counts the finished ones. A termination may have interrupted one. */
+  /**
+   * Drops the unfinished queries other than `kept`, and counts the finished ones. A termination may have interrupted
+   * one.
+   */
   tidy(kept: PresentQuery | null): void {
     for (const run of this.uncounted) {
       if (run.answered !== undefined) this.bytes += bytesOf(run.answered);
@@ -60,7 +63,10 @@ export class KnownQueries {
   }
 }
 
-/** Reads a state for one run of a query function. Once its queries have taken a few milliseconds, it abandons the run by throwing, so that the current query can continue in slices. */
+/**
+ * Reads a state for one run of a query function. Once its queries have taken a few milliseconds, it abandons the run by
+ * throwing, so that the current query can continue in slices.
+ */
 export class PausingReader extends StateReader {
   /** The query at which the run was abandoned. */
   paused: PresentQuery | null = null;

@@ -36,15 +36,18 @@ export interface FunctionRunnerOptions {
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
   /**
-   * Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. The call of a
-   * function that is held runs later.
+   * Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null.
+   * The call of a function that is held runs later.
    */
   readonly beforeRun?: (name: string) => string | { readonly isHeld: true } | null;
   /** Called before a further attempt, which may block the process for this long. */
   readonly mayBlock?: (timeoutMs: number) => void;
   /** Returns the host's reads. It is needed if the sandbox can terminate a handler that reads segments. */
   readonly reads?: () => SegmentReads;
-  /** The work after which a query function's run is abandoned at its next query, which then continues in slices. The simulator's small tables need a lower value than the default. */
+  /**
+   * The work after which a query function's run is abandoned at its next query, which then continues in slices. The
+   * simulator's small tables need a lower value than the default.
+   */
   readonly inlineWorkMax?: number;
   /** Receives what each tenant's functions and live queries cost. */
   readonly meter?: UsageMeter | undefined;
@@ -242,8 +245,8 @@ export class FunctionRunner {
   }
 
   /**
-   * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, or its reads stop it, returns
-   * how its call ended. Whatever `work` was changing is then in an unknown state.
+   * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, or its reads stop
+   * it, returns how its call ended. Whatever `work` was changing is then in an unknown state.
    */
   guard(work: () => void, kind: Call['kind'], startMs: number): Ending | null {
     const { sandbox } = this;
@@ -267,7 +270,8 @@ export class FunctionRunner {
       ending = notRun;
     } else if (typeof end === 'object') {
       const { error } = end;
-      // A handler's stack overflow in the middle of a write can leave the fork unusable, and cause later errors. If no handler is running or has failed, the error is a bug of the node.
+      // A handler's stack overflow in the middle of a write can leave the fork unusable, and cause later errors. If no
+      // handler is running or has failed, the error is a bug of the node.
       if (this.running === null && this.finished.every(({ outcome }) => outcome !== 'failed')) throw error;
       if (this.running !== null) ending = this.failed(this.running.call, describeError(error, this.running.site), 0);
     } else if (this.running !== null) {
@@ -364,7 +368,10 @@ export class FunctionRunner {
     return notRun;
   }
 
-  /** A busy host makes any run slow now and then. A function that is slow every time without computing blocks the process itself. */
+  /**
+   * A busy host makes any run slow now and then. A function that is slow every time without computing blocks the
+   * process itself.
+   */
   private withoutStall(name: string, startedMs: number, tookMs: number): number {
     if (tookMs < slowHandlerMs) {
       if (this.slowRuns.size > 0) this.slowRuns.delete(name);
@@ -383,7 +390,8 @@ export class FunctionRunner {
       return { result: 'the token was revoked while the call waited; get a new one', failure: 'PermissionDenied' };
     const denial = call.isInternal === true ? null : denialOf(name, caller, definition);
     if (denial !== null) return { result: denial, failure: 'PermissionDenied' };
-    // Never start an async handler: the code after its first `await` would run outside the sandbox, without a time limit.
+    // Never start an async handler: the code after its first `await` would run outside the sandbox, without a time
+    // limit.
     if (isAsync(definition.handler)) throw returnedPromise();
     const input = parseInput(definition.input, call.input);
     if (!input.ok) {
@@ -419,7 +427,9 @@ export class FunctionRunner {
     }
   }
 
-  /** The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make. */
+  /**
+   * The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make.
+   */
   private dateOf(timestamp: number): Date {
     if (this.now?.timestamp !== timestamp || this.now.date.getTime() !== Math.floor(timestamp / 1000))
       this.now = { timestamp, date: toDate(timestamp) };
@@ -438,7 +448,8 @@ export class FunctionRunner {
       rejected?.isWrite === true ? { rejectedWrite: true, ...described } : described,
       tookMs,
     );
-    // If the kernel rejected a write, the caller gets that rejection in place of this ending. It is either logged, or arises again when the write is applied.
+    // If the kernel rejected a write, the caller gets that rejection in place of this ending. It is either logged, or
+    // arises again when the write is applied.
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }
 

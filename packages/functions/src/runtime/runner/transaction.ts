@@ -17,7 +17,10 @@ const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at
 /** Members of a Schedule that are not a handler's to set. */
 const importedMembers = ['origin', 'scheduledAt', 'failed'];
 
-/** The longest expected delay between an op's timestamp and its handlers. A longer one means that log time is behind the wall clock. */
+/**
+ * The longest expected delay between an op's timestamp and its handlers. A longer one means that log time is behind the
+ * wall clock.
+ */
 const opAgeUsMax = 250_000;
 
 /** A handler's `tx`. `context.ts` has its public types. */

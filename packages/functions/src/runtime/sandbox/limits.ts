@@ -1,11 +1,14 @@
-// Handlers block the replica's event loop. A primary that is silent for 200 ms is replaced, and its last heartbeat may be 40 ms old,
-// so all handlers of an op together must end well within the rest.
+// Handlers block the replica's event loop. A primary that is silent for 200 ms is replaced, and its last heartbeat may
+// be 40 ms old, so all handlers of an op together must end well within the rest.
 
 /** The CPU time of one run of a handler, without the database's work. */
 export const handlerMsMax = 100;
 /** A first attempt is terminated this much later, so that an endless loop has certainly passed the limit by then. */
 export const handlerSlackMs = 5;
-/** The kernel's units of work, a few milliseconds, after which a query function's run is abandoned at its next query. That query continues in slices, and the handler then runs again. */
+/**
+ * The kernel's units of work, a few milliseconds, after which a query function's run is abandoned at its next query.
+ * That query continues in slices, and the handler then runs again.
+ */
 export const inlineWorkMax = 49_152;
 /** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;

@@ -5,11 +5,13 @@ export interface Sandbox {
   /** The clock by which tokens are issued. Without it, log time stands in. */
   readonly wallMs?: () => number;
   /**
-   * Runs `work`, and terminates it after `timeoutMs` without running its `catch` and `finally` blocks. `stalled` means that it was
-   * terminated although the process was not computing for most of that time.
+   * Runs `work`, and terminates it after `timeoutMs` without running its `catch` and `finally` blocks. `stalled` means
+   * that it was terminated although the process was not computing for most of that time.
    */
   readonly run: (work: () => void, timeoutMs: number) => 'done' | 'timed-out' | 'stalled';
-  /** The CPU time since the latest `run` began. Without it, `stalled` means none and `timed-out` more than any limit. */
+  /**
+   * The CPU time since the latest `run` began. Without it, `stalled` means none and `timed-out` more than any limit.
+   */
   readonly cpuMs?: () => number;
 }
 
@@ -27,7 +29,10 @@ export interface FunctionRun {
   readonly name: string;
   readonly kind: 'mutation' | 'query' | 'action' | 'route';
   readonly tenantId: number;
-  /** `refused` means that the input or the caller's role kept the handler from running, or that the disks had no space for its writes. */
+  /**
+   * `refused` means that the input or the caller's role kept the handler from running, or that the disks had no space
+   * for its writes.
+   */
   readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';
   readonly tookMs: number;
   /** Set if it failed. `site` is the frame of the application's code that threw, or else the function's definition. */

@@ -29,7 +29,10 @@ function vmEntry(): Enter {
   };
 }
 
-/** The work runs in this process's own context, with all of its rights. `preferred` replaces `vm` whenever it is available. */
+/**
+ * The work runs in this process's own context, with all of its rights. `preferred` replaces `vm` whenever it is
+ * available.
+ */
 export function vmSandbox(preferred?: Enter): Sandbox {
   const enterVm = vmEntry();
   let before = cpuUsage();

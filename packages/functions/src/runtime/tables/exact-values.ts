@@ -1,8 +1,9 @@
 import { KimberliteError, type layoutOf } from '@kimberlite/client/internal';
 import { type ExpectedTypes, type Row, typeSet } from '@kimberlite/kernel';
 
-// Without an edition, a typed table can return a value that its type excludes, such as a bigint for an `int`, whose type is `number`.
-// The handler then computes a wrong result, or fails far from the cause. In the edition, the read fails and names the column.
+// Without an edition, a typed table can return a value that its type excludes, such as a bigint for an `int`, whose
+// type is `number`. The handler then computes a wrong result, or fails far from the cause. In the edition, the read
+// fails and names the column.
 
 type Layout = ReturnType<typeof layoutOf>;
 

@@ -9,7 +9,10 @@ const isDefinition = (value: unknown): value is TableDefinition =>
   isRecord(value['columns']) &&
   Object.values(value['columns']).every((column) => typeof (Object(column).type ?? column) === 'string');
 
-/** Marks functions with their module's `tables` and `migration`. It skips what is malformed, which only a migration refuses. */
+/**
+ * Marks functions with their module's `tables` and `migration`. It skips what is malformed, which only a migration
+ * refuses.
+ */
 export function withSchemaExports<F extends object>(
   functions: F,
   { tables, migration }: Readonly<Record<string, unknown>>,

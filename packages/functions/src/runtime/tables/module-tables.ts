@@ -20,7 +20,8 @@ import {
 import { editionHas } from '../../editions.ts';
 import { exportedSchemaOf } from './exported-schema.ts';
 
-// The sandbox can terminate a handler in the middle of any method, so the caches here take only finished entries. Their keys are lists of columns, because a stored table gets a new list whenever it is altered.
+// The sandbox can terminate a handler in the middle of any method, so the caches here take only finished entries. Their
+// keys are lists of columns, because a stored table gets a new list whenever it is altered.
 
 /** The names that differ between a module and a stored table. */
 export interface ColumnNames {
@@ -43,7 +44,10 @@ const noTables: RenamedTables = new Map();
 
 const isSame = (x: Digest, y: Digest): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;
 
-/** Lists the tables that have entries in the migration log. It stops early if the keys have another form, as when the application has its own table with the log's name. */
+/**
+ * Lists the tables that have entries in the migration log. It stops early if the keys have another form, as when the
+ * application has its own table with the log's name.
+ */
 function* loggedTables(log: TableState): Generator<string> {
   for (let at = log.rows.ascend(); at.key !== undefined; ) {
     const table = String(showRow(log.columns, at.value)['table']);
@@ -81,7 +85,9 @@ export class ModuleTables {
   /** The exported definitions, which also stand for tables that a handler uses by name. */
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   private readonly schema: ExportedSchema;
-  /** Tables without a rename that the module lacks. A rename is recorded before it alters its table, so this stays true. */
+  /**
+   * Tables without a rename that the module lacks. A rename is recorded before it alters its table, so this stays true.
+   */
   private readonly current = new WeakSet<readonly Column[]>();
   private readonly byLog = new WeakMap<
     readonly Column[],
@@ -110,7 +116,8 @@ export class ModuleTables {
     if (this.current.has(table.columns)) return sameNames;
     const definition = given ?? this.definitions.get(table.name);
     const renamed = this.renamedTables(state, table.tenantId).get(table.name);
-    // Cache the result only if the table has every defined column. An import can bring a renamed table before the migration log's record of the rename.
+    // Cache the result only if the table has every defined column. An import can bring a renamed table before the
+    // migration log's record of the rename.
     if (renamed === undefined && Object.keys(definition?.columns ?? {}).every((name) => table.places.has(name)))
       this.current.add(table.columns);
     if (renamed === undefined || definition === undefined) return sameNames;

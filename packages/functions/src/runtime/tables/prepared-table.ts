@@ -22,7 +22,8 @@ import {
 import { QueryTemplates } from './query-templates.ts';
 import type { Session } from './session.ts';
 
-// What all calls of handlers on one table share. The sandbox can terminate a handler in the middle of any method, so the caches here take only finished entries.
+// What all calls of handlers on one table share. The sandbox can terminate a handler in the middle of any method, so
+// the caches here take only finished entries.
 
 /** The conversions of a table without a definition. */
 const untypedMapping = (conversion: typeof untyped): RowMapping => ({
@@ -80,7 +81,10 @@ export class PreparedTable {
       : null;
   }
 
-  /** The reader of the stored table's rows, if its columns have the names and types that the module expects. Otherwise null. */
+  /**
+   * The reader of the stored table's rows, if its columns have the names and types that the module expects. Otherwise
+   * null.
+   */
   plainReader(stored: TableState, { tables, reader }: Session): RowReader | null {
     const { plain } = this;
     if (plain !== null && plain.reader.columns === stored.columns && plain.moduleId === tables.id) return plain.reader;
@@ -110,7 +114,10 @@ export class PreparedTable {
     return copyInput(this.mapping.input({ where }).where);
   }
 
-  /** Whether the stored table has every column as it is defined. No call then needs a check of its own columns' types or values. */
+  /**
+   * Whether the stored table has every column as it is defined. No call then needs a check of its own columns' types or
+   * values.
+   */
   matches(stored: { readonly columns: readonly Column[] }): boolean {
     const { layout } = this;
     if (layout === null) return true;

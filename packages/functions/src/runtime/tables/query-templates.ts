@@ -2,9 +2,10 @@ import { isWellFormed, ok, type Result } from '@kimberlite/base';
 import { copyInput, type RowMapping } from '@kimberlite/client/internal';
 import { isRecord, type KernelError, type Query, queryLimitMax, validateQuery, type Where } from '@kimberlite/kernel';
 
-// Converting, validating and copying a query take longer than reading a few rows. A handler repeats a few forms of query, which differ
-// only in their operands, limit and cursor. The first valid query of a form therefore becomes a template, and later ones need only
-// those values checked. Anything unusual or invalid takes the general path, which also words the error.
+// Converting, validating and copying a query take longer than reading a few rows. A handler repeats a few forms of
+// query, which differ only in their operands, limit and cursor. The first valid query of a form therefore becomes a
+// template, and later ones need only those values checked. Anything unusual or invalid takes the general path, which
+// also words the error.
 
 /** These bound the memory of one table's templates. The oldest is dropped. */
 const templatesMax = 16;
@@ -20,7 +21,10 @@ const marks = { list: -1, record: -2, end: -3, number: -4, text: -5, flag: -6 } 
 const isComparison = (name: string): boolean =>
   name === 'gte' || name === 'gt' || name === 'lte' || name === 'lt' || name === 'eq' || name === 'ne';
 
-/** A query, split into its form and its values. Each method returns false or undefined for what no template can stand for. */
+/**
+ * A query, split into its form and its values. Each method returns false or undefined for what no template can stand
+ * for.
+ */
 class SplitQuery {
   readonly form: unknown[] = [];
   where: Where | undefined = undefined;
@@ -144,7 +148,10 @@ type Checked = Result<Query, KernelError>;
 export class QueryTemplates {
   private readonly table: string;
   private readonly mapping: RowMapping;
-  /** The list is replaced and never changed in place, because the sandbox can terminate a handler in the middle of any method. */
+  /**
+   * The list is replaced and never changed in place, because the sandbox can terminate a handler in the middle of any
+   * method.
+   */
   private templates: readonly Template[] = [];
 
   constructor(table: string, mapping: RowMapping) {

@@ -15,9 +15,9 @@ import {
 } from '@kimberlite/kernel';
 import type { ColumnNames, ModuleTables } from './module-tables.ts';
 
-// Rewrites a valid call of older code to the stored names, and its result back. The kernel, the log and the filters of live queries
-// therefore see only stored names. The names that a query gives to computed columns and aggregates go through the same one-to-one
-// map, so one that equals a column's new name does not collide with it.
+// Rewrites a valid call of older code to the stored names, and its result back. The kernel, the log and the filters of
+// live queries therefore see only stored names. The names that a query gives to computed columns and aggregates go
+// through the same one-to-one map, so one that equals a column's new name does not collide with it.
 
 type Members = Readonly<Record<string, unknown>>;
 

@@ -10,7 +10,8 @@ import {
 } from '@kimberlite/kernel';
 import { type PreparedTable, preparedTable } from './prepared-table.ts';
 
-// If every table that a query reads is stored as it is defined, no type or value needs a check, and its rows only need their Dates.
+// If every table that a query reads is stored as it is defined, no type or value needs a check, and its rows only need
+// their Dates.
 
 /** The timestamps in one level of a result. */
 export interface ResultDates {

@@ -148,7 +148,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       if (typeof until === 'string') query = rankedLike(query, until);
     }
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
-    // A fork lacks some of what system tables show, such as the size of the history. A mutation that read one would always conflict when it is applied.
+    // A fork lacks some of what system tables show, such as the size of the history. A mutation that read one would
+    // always conflict when it is applied.
     if (session.recording !== null && name.startsWith('$'))
       throw new TypeError(`a mutation cannot read the system table "${name}"; read it in a query`);
     if (query.select?.includes('$version') === true && session.hasWritten(name)) throw unknownVersion();
@@ -203,7 +204,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return isRenamed ? new RenamedCall(tables, state, stored, definition) : null;
   }
 
-  /** Whether a call can only meet columns that are as the definition says. A search can also reach those of related tables. */
+  /**
+   * Whether a call can only meet columns that are as the definition says. A search can also reach those of related
+   * tables.
+   */
   #isAsDefined(isSearch: boolean): boolean {
     const table = this.#table;
     if (table.layout === null) return true;

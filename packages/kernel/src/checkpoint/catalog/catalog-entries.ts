@@ -11,7 +11,8 @@ import type { IndexState, KernelState, MoveRecord, TableState, TenantState } fro
 import type { MapCursor } from '../../storage/collections/map-cursor.ts';
 import type { ByteMap } from '../../storage/pages/byte-map.ts';
 
-// The catalog lists everything in a state except the records of its maps and its changes. Entries ascend by owner, kind and key.
+// The catalog lists everything in a state except the records of its maps and its changes. Entries ascend by owner, kind
+// and key.
 
 interface Entities {
   readonly tenant: TenantState;

@@ -10,7 +10,8 @@ import {
 } from '@kimberlite/base';
 import { recordBytesMax } from '@kimberlite/language';
 
-// Stores the catalog's bytes as a tree of segments. Each payload starts with its type. All are linked as branches, in order.
+// Stores the catalog's bytes as a tree of segments. Each payload starts with its type. All are linked as branches, in
+// order.
 
 const types = {
   /** Ends a sequence of whole entries, and links to the roots of their maps. */
@@ -91,7 +92,9 @@ export function readRoot(source: SegmentSource, name: Checksum): Linked | undefi
   return type === types.root ? content : undefined;
 }
 
-/** Yields the sequences below a root in order, and null for each other segment. Returns false if the tree is malformed. */
+/**
+ * Yields the sequences below a root in order, and null for each other segment. Returns false if the tree is malformed.
+ */
 export function* readSequences(source: SegmentSource, root: SegmentLinks): Generator<Linked | null, boolean> {
   const begun: Uint8Array[] = [];
   function* descend({ branches }: SegmentLinks, depth: number): Generator<Linked | null, boolean> {

@@ -16,7 +16,8 @@ import type { Linked } from './catalog-tree.ts';
 
 // An entry is
 //   u8 kind · u32 length + key · its packed definition, as in the flat encoding · its sums · its maps
-// A map is its i64 number of records and, unless that is 0, u8 height · i64 bytes. Its root is the next unused link of the
+// A map is its i64 number of records and, unless that is 0, u8 height ·
+//   i64 bytes. Its root is the next unused link of the
 // segment: a leaf at height 0, and otherwise a branch.
 
 /** An entry whose data has been stored. */

@@ -117,8 +117,9 @@ export class StateStore {
   }
 }
 
-// Opening a state hashes no record, so one that was damaged in memory would stay for good under its segment's valid checksum.
-// Records are therefore compared with their hashes or checksums as they are stored, unless the replicas compare their checkpoints.
+// Opening a state hashes no record, so one that was damaged in memory would stay for good under its segment's valid
+// checksum. Records are therefore compared with their hashes or checksums as they are stored, unless the replicas
+// compare their checkpoints.
 
 /** One short step of adopting a checkpoint. */
 type Adoption = () => void;

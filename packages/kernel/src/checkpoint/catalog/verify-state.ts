@@ -18,8 +18,8 @@ import type { ByteMap } from '../../storage/pages/byte-map.ts';
 import { matchesChecksum } from '../../storage/pages/record-checksum.ts';
 import { describeEntry, entriesOf, type Entry } from './catalog-entries.ts';
 
-// Opening a state checks its catalog against its hash. This checks the data against the catalog. Each map is read once and in
-// order: a derived one is compared with its source by a sum of hashes, because lookups would miss the cache.
+// Opening a state checks its catalog against its hash. This checks the data against the catalog. Each map is read once
+// and in order: a derived one is compared with its source by a sum of hashes, because lookups would miss the cache.
 
 /** Returns whether the data is intact. The cache may be trimmed at each yield. */
 type Check = Generator<undefined, boolean, undefined>;

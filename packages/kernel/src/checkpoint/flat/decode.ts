@@ -289,7 +289,8 @@ function readOutcome(into: PartialState, key: string, reader: PackedReader, end:
   const outcome = isCompact
     ? decodeOutcome(tenantId, position, reader, end)
     : readVersion1Outcome(tenantId, position, reader.plain());
-  // An outcome cannot be newer than the state, except in a tenant that is still arriving: its timestamps come from the source cluster's clock.
+  // An outcome cannot be newer than the state, except in a tenant that is still arriving: its timestamps come from the
+  // source cluster's clock.
   if (outcome === undefined || (outcome.timestamp > into.timestamp && !isUnfinishedCopy(into, tenantId))) return false;
   const window = into.idempotency.get(windowKey) ?? emptyWindow(tenantId, into.edit);
   const { idKey } = outcome;

@@ -34,7 +34,8 @@ import type { ByteMap } from '../../storage/pages/byte-map.ts';
 
 // The flat encoding of a state is a sequence of records (part, key, value), ascending by part and key, each
 //   u8 part · u32 length + key · u32 length + value (packed, see packed.ts; for rows, see row-view.ts).
-// It holds nothing derived or internal: no index entries, counts or page boundaries. Equal states therefore give equal bytes.
+// It holds nothing derived or internal: no index entries, counts or page boundaries. Equal states therefore give equal
+// bytes.
 
 /** Takes the record at `at`. Like every method of a visitor, it returns true to pause. */
 type VisitRecord = (memory: Memory, at: number) => boolean;
@@ -57,8 +58,8 @@ function visitSlice(map: ByteMap<unknown>, from: string, take: VisitRecord): str
 }
 
 /**
- * Newer states may be written during any pause. Each slice first undoes those writes, and a bounded part of any backlog, so
- * the visit always advances and never stalls the caller.
+ * Newer states may be written during any pause. Each slice first undoes those writes, and a bounded part of any
+ * backlog, so the visit always advances and never stalls the caller.
  */
 function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<undefined, undefined> {
   let from: string | null = map.size === 0 ? null : '';
@@ -187,10 +188,11 @@ class Encoder implements EntryVisitor {
 }
 
 /**
- * Lazily encodes the state as canonical chunks for `decode`. Later commands can run while a checkpoint is written. A chunk
- * has at most `chunkBytes` plus one record, and may be short or empty.
+ * Lazily encodes the state as canonical chunks for `decode`. Later commands can run while a checkpoint is written. A
+ * chunk has at most `chunkBytes` plus one record, and may be short or empty.
  *
- * A reader that passes true to `next` only borrows the chunk, until its following call. Copies would be garbage of the state's size.
+ * A reader that passes true to `next` only borrows the chunk, until its following call. Copies would be garbage of the
+ * state's size.
  */
 export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined, boolean | undefined> {
   const encoder = new Encoder();

@@ -28,7 +28,9 @@ export interface StateDecoder {
   readonly finish: () => Result<KernelState, string>;
 }
 
-/** The length of the record at `at`. If the `available` bytes do not determine it yet, a lower bound that exceeds them. */
+/**
+ * The length of the record at `at`. If the `available` bytes do not determine it yet, a lower bound that exceeds them.
+ */
 function recordLength(data: DataView, at: number, available: number): number {
   if (available < beforeKeyBytes) return beforeKeyBytes;
   const valueAt = beforeKeyBytes + data.getUint32(at + 1) + beforeValueBytes;

@@ -16,8 +16,9 @@ interface Seen {
 const incarnationOf = ({ key, created }: Pick<TableState, 'key' | 'created'>): string => `${key}/${created}`;
 
 /**
- * What a cluster has issued and revoked, collected from its states after a restore's target. The last state is not enough, because
- * it lacks the tables and tenants that were deleted. All of it is in memory, so it outlasts the files of those states.
+ * What a cluster has issued and revoked, collected from its states after a restore's target. The last state is not
+ * enough, because it lacks the tables and tenants that were deleted. All of it is in memory, so it outlasts the files
+ * of those states.
  */
 export class LaterHistory {
   /** The latest state that was noted in full, and its protocol version. */

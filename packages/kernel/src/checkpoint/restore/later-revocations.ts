@@ -3,8 +3,8 @@ import type { KernelState } from '../../state/state.ts';
 import { endEdit, newEdit } from '../../storage/collections/ordered-map.ts';
 
 /**
- * Gives a state the revocations of a later state of its history, so that restoring it makes no token valid again. Returns
- * the state and the number of entries that are new or renewed.
+ * Gives a state the revocations of a later state of its history, so that restoring it makes no token valid again.
+ * Returns the state and the number of entries that are new or renewed.
  */
 export function withLaterRevocations(
   state: KernelState,
@@ -14,7 +14,8 @@ export function withLaterRevocations(
   const pruned: string[] = [];
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next())
     if (!later.entries.has(at.key)) pruned.push(at.key);
-  // Remove the entries that the later state has pruned. Together with its new ones, they could exceed the limit on revocations.
+  // Remove the entries that the later state has pruned. Together with its new ones, they could exceed the limit on
+  // revocations.
   for (const key of pruned) removeRevocation(into, key);
   let count = 0;
   for (const at = later.entries.ascend(); at.key !== undefined; at.next()) {

@@ -1,8 +1,9 @@
 import { namedKey } from '@kimberlite/language/packed';
 import type { KernelState, TableState } from '../../state/state.ts';
 
-// better-auth ends a session, or uses up a link, by deleting its row. A restore runs no application code, so it recognises those
-// tables by their columns. An application may rename the tables and the columns, but the types and their order then stay.
+// better-auth ends a session, or uses up a link, by deleting its row. A restore runs no application code, so it
+// recognises those tables by their columns. An application may rename the tables and the columns, but the types and
+// their order then stay.
 
 /** The columns that each model starts with. A test compares them with the tables of `defineAuth`. */
 const models = {

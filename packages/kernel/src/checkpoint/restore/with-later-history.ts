@@ -10,7 +10,10 @@ import { withLaterRevocations } from './later-revocations.ts';
 import { withLaterSignOuts } from './later-sign-outs.ts';
 import { signInExpiryColumn } from './sign-in-tables.ts';
 
-/** Adds to a past state what its cluster went on to issue and revoke. Equal inputs give equal states, as a restore's nodes need. */
+/**
+ * Adds to a past state what its cluster went on to issue and revoke. Equal inputs give equal states, as a restore's
+ * nodes need.
+ */
 export class WithLaterHistory {
   state: KernelState;
   /** The protocol version that `state` needs. It rises only for a record that the target's version cannot store. */

@@ -161,7 +161,10 @@ export function applyAdvanceActions(draft: Draft, { tenantId, steps }: AdvanceAc
   }
 }
 
-/** Handles a row of `$actions` that has reached its expiry. A lost lease is no failure, because the attempt may never have begun. */
+/**
+ * Handles a row of `$actions` that has reached its expiry. A lost lease is no failure, because the attempt may never
+ * have begun.
+ */
 export function expireAction(draft: Draft, tenantId: number, key: string): void {
   const action = readAction(draft, tenantId, key);
   assert(action !== undefined, 'a due action exists');

@@ -78,7 +78,8 @@ function firstRow(
   };
   if (failed === undefined) return row;
   const ran = { ...row, runs: 1, failures: 1, lastError: failed.error, lastErrorPart: failed.part ?? null };
-  // If a failed timer has no further due time, an export writes the failed one as its `dueAt`. Such a timer must not run again.
+  // If a failed timer has no further due time, an export writes the failed one as its `dueAt`. Such a timer must not
+  // run again.
   const continues = (isCron || everyMs !== null) && dueAt !== failed.dueAt;
   return continues ? ran : { ...ran, state: 'failed', dueAt: null };
 }

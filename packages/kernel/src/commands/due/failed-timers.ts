@@ -17,9 +17,13 @@ import { notesOf, type TimerFailure, withNotes } from '../../rows/timer-notes.ts
 import { findRetry, leaveQueue } from './timer-retries.ts';
 import { callOf, readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
-// A failure is a note in the timer's own row, and a count in its tenant. It adds no row, because a full quota of rows may be its cause.
+// A failure is a note in the timer's own row, and a count in its tenant. It adds no row, because a full quota of rows
+// may be its cause.
 
-/** The wait before a failed mutation is tried again is half the time since its first failure, from a second to a quarter of an hour. */
+/**
+ * The wait before a failed mutation is tried again is half the time since its first failure, from a second to a quarter
+ * of an hour.
+ */
 const backoffUs = { min: 1_000_000, max: 900_000_000 } as const;
 
 /** The time of the next try, or undefined if the retries have ended. */

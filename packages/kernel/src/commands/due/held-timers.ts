@@ -6,10 +6,13 @@ import { findTenant, type KernelState, type TableState } from '../../state/state
 import { newEdit, OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { emptyEntries } from '../../storage/pages/entry-map.ts';
 
-// Timers have no history, but an export must read them at the position of its rows, over many pages. So it asks one node to hold
-// on to the present version of `$timers`. That is not replicated: after a failover the export starts again at a new position.
+// Timers have no history, but an export must read them at the position of its rows, over many pages. So it asks one
+// node to hold on to the present version of `$timers`. That is not replicated: after a failover the export starts again
+// at a new position.
 
-/** How long a hold outlasts its last read, in microseconds of cluster time. It keeps replaced rows in memory meanwhile. */
+/**
+ * How long a hold outlasts its last read, in microseconds of cluster time. It keeps replaced rows in memory meanwhile.
+ */
 const idleUsMax = 30_000_000;
 /** The interval between searches for idle holds, so that a request does not pay for their number. */
 const sweepUs = 1_000_000;
@@ -18,7 +21,9 @@ const holdsPerScopeMax = 8;
 /** When a new hold starts, all holds together may exceed the size of the state by this many bytes. */
 const extraBytesMaxDefault = 64 * 2 ** 20;
 
-/** The query that starts a hold at the position of its answer. The hold has every tenant that the caller's token covers. */
+/**
+ * The query that starts a hold at the position of its answer. The hold has every tenant that the caller's token covers.
+ */
 export const holdTimersQuery = (tenantId: number): Query => ({
   tenantId,
   table: timersTable,
@@ -83,7 +88,9 @@ export class HeldTimers {
     return { ...state, position: hold.position, timestamp: hold.timestamp, tables: hold.tables };
   }
 
-  /** Ends the hold behind a result of `stateFor` that has lost a segment. No checkpoint may have that segment any more. */
+  /**
+   * Ends the hold behind a result of `stateFor` that has lost a segment. No checkpoint may have that segment any more.
+   */
   abandon({ tables }: QueryState): void {
     this.holds = this.holds.filter((hold) => hold.tables !== tables);
   }
@@ -106,7 +113,11 @@ export class HeldTimers {
     this.holds = this.holds.filter((each) => each !== oldest);
   }
 
-  /** Chooses the scope that must give up a hold: the one whose held bytes exceed the size of its current timers by the most. A tenant with one large export is thus the last to lose its hold. All existing holds of `adding` count as excess, because it is about to get a new one. */
+  /**
+   * Chooses the scope that must give up a hold: the one whose held bytes exceed the size of its current timers by the
+   * most. A tenant with one large export is thus the last to lose its hold. All existing holds of `adding` count as
+   * excess, because it is about to get a new one.
+   */
   private mostWasteful(state: QueryState, adding: Scope): Scope {
     const excess = new Map<Scope, number>();
     for (const { scope, bytes } of this.holds) {

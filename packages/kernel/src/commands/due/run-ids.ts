@@ -1,12 +1,12 @@
 import type { Transaction } from '@kimberlite/language';
 import { Digest, PackedWriter, zeroDigest } from '@kimberlite/language/packed';
 
-// A restored cluster runs a timer again at another time and position. So that a provider recognises the repeated action, its id
-// follows only from what the backup holds: the timer's origin and its due time.
+// A restored cluster runs a timer again at another time and position. So that a provider recognises the repeated
+// action, its id follows only from what the backup holds: the timer's origin and its due time.
 //
-// An origin is `ID@BASE`, and due times count from BASE. A timer that a client has set needs to store none: its name and
-// `scheduledAt` identify it. One that other due work has set gets new times when that work runs again. Its ID therefore comes from
-// that work, and its BASE is its first due time.
+// An origin is `ID@BASE`, and due times count from BASE. A timer that a client has set needs to store none: its name
+// and `scheduledAt` identify it. One that other due work has set gets new times when that work runs again. Its ID
+// therefore comes from that work, and its BASE is its first due time.
 
 const input = new PackedWriter(256);
 const hash = new Digest();
@@ -42,7 +42,10 @@ const derivedMark = '-8d1e-8c5a-';
 
 export const isDerivedRunId = (runId: string): boolean => runId.length === 36 && runId.startsWith(derivedMark, 13);
 
-/** A uuid of version 8 from a hash in hex. It ends with `count`, below 256, so that the ids of one hash sort in their order. */
+/**
+ * A uuid of version 8 from a hash in hex. It ends with `count`, below 256, so that the ids of one hash sort in their
+ * order.
+ */
 export function derivedRunId(hex: string, count: number): string {
   const tail = hex.slice(18, 28) + count.toString(16).padStart(2, '0');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}${derivedMark}${tail}`;

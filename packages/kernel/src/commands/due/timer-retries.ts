@@ -11,9 +11,9 @@ import { addInternalRow, postponeExpiry, removeRow } from '../rows/write-row.ts'
 import { addTable } from '../schema/apply-schema.ts';
 import { callOf, readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
-// A timer whose mutation is missing or was terminated waits in a queue for that mutation. Only the first of a queue is tried
-// again, so the cost of an outage does not grow with the number of timers. When it leaves the queue, the next one is due at once.
-// Each of the others has the end of its retries as its expiry, and gets a last try then.
+// A timer whose mutation is missing or was terminated waits in a queue for that mutation. Only the first of a queue is
+// tried again, so the cost of an outage does not grow with the number of timers. When it leaves the queue, the next one
+// is due at once. Each of the others has the end of its retries as its expiry, and gets a last try then.
 
 /** Why a run is worth another try. */
 export type RetryCause = keyof typeof timerRetries.backoffUsMax;
@@ -99,8 +99,8 @@ export interface FailedAttempt {
 }
 
 /**
- * Puts a timer into its queue, in place of its entry `before`. Timers of a missing mutation keep the order of their due times.
- * A terminated one goes to the back, because its own input may be the reason.
+ * Puts a timer into its queue, in place of its entry `before`. Timers of a missing mutation keep the order of their due
+ * times. A terminated one goes to the back, because its own input may be the reason.
  */
 export function joinQueue(draft: Draft, failed: FailedAttempt, before: Retry | undefined): void {
   const { tenantId, timer, dueAt, name, cause } = failed;

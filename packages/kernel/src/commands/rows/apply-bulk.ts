@@ -30,14 +30,18 @@ import { type ReturnedRows, returnedRows } from './returning.ts';
 import { searchNow } from './search-ahead.ts';
 import { isError } from './write-row.ts';
 
-// InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
+// InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a
+// savepoint.
 
 type Failure = KernelError | undefined;
 
 /** Rows of a command that may use the op's reserve of work, such as a job claim. */
 const smallRowsMax = 100;
 
-/** Counts the rows that a search examined. From protocol version 3, costly conditions and abandoned routes count as well. */
+/**
+ * Counts the rows that a search examined. From protocol version 3, costly conditions and abandoned routes count as
+ * well.
+ */
 export function spendOnSearch(draft: Draft, examined: number, work: number): void {
   spend(draft, examined);
   if (draft.rules.hasFairShares && work > examined) surcharge(draft, work - examined);

@@ -226,13 +226,15 @@ export function insertRow(
   const old = findExisting(table, key, found)?.old ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
-  // A merging Upsert gets here only if `findMerged` found no row. If a row exists after all, a generated key has collided with it.
+  // A merging Upsert gets here only if `findMerged` found no row. If a row exists after all, a generated key has
+  // collided with it.
   if (old !== null && (!isUpsert || command.merge === true))
     return duplicateKey(table, shownKeyOf(table, record.view()), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
     return preconditionFailed(table, shownKeyOf(table, record.view()), command.ifVersion, version);
   }
-  // If there is an id to record, get the draft's own copy of the table first. Otherwise `writeRow` would make that copy, and `noteId` would change the original.
+  // If there is an id to record, get the draft's own copy of the table first. Otherwise `writeRow` would make that
+  // copy, and `noteId` would change the original.
   const id = table.lastId === null ? undefined : idOf(table, record.view());
   const own = id === undefined ? table : draft.ownTable(table);
   const failure = writeAndReturn(draft, own, key, old, returned);
@@ -338,8 +340,9 @@ export function isRowWrite(command: { readonly type: string }): command is RowWr
 }
 
 /**
- * Writes one row, or returns the rejection and changes nothing. `fields` is the row or its key, and `changes` is an Update's `set` or
- * an Increment's `add`. They take the place of those in `form`, so that the calls of a handler can share one form.
+ * Writes one row, or returns the rejection and changes nothing. `fields` is the row or its key, and `changes` is an
+ * Update's `set` or an Increment's `add`. They take the place of those in `form`, so that the calls of a handler can
+ * share one form.
  */
 export function applyRow(
   draft: Draft,

@@ -13,7 +13,8 @@ import { columnNames } from '../../rows/columns.ts';
 import type { TableState } from '../../state/state.ts';
 import type { RowCells } from './row-cells.ts';
 
-// The search of an UpdateWhere computes the values of its `assign`, so they all see the rows as they were before the command.
+// The search of an UpdateWhere computes the values of its `assign`, so they all see the rows as they were before the
+// command.
 
 interface Target {
   /** The computed column with the new value, and its type. */

@@ -21,7 +21,9 @@ interface Removed {
   readonly shown: Row;
 }
 
-/** Deletes rows of a table that others refer to, and applies each reference's `onDelete`. It must run under a savepoint. */
+/**
+ * Deletes rows of a table that others refer to, and applies each reference's `onDelete`. It must run under a savepoint.
+ */
 export class Cascade {
   /** The other rows that were deleted or changed, and the work of finding and writing them. */
   private rows = 0;
@@ -48,7 +50,8 @@ export class Cascade {
     this.work = 0;
     const queue: Removed[] = [];
     this.removeOne(queue, table, key, old);
-    // Removing the row's own words from text indexes does not count towards the cascade's limit, or a row with a long text could never be deleted.
+    // Removing the row's own words from text indexes does not count towards the cascade's limit, or a row with a long
+    // text could never be deleted.
     if (this.work > 0) surcharge(this.draft, this.work);
     this.work = 0;
     let failure: Failure;

@@ -11,8 +11,9 @@ import { conflict } from '../../rejections/reject-call.ts';
 import { spendOnSearch } from './apply-bulk.ts';
 import { checkedKey } from './apply-row.ts';
 
-// A transaction's reads are repeated at its position. If each gives the same result, the transaction is equal to one that ran there,
-// whatever happened in between. That covers rows that have entered a query's range, and needs no history.
+// A transaction's reads are repeated at its position. If each gives the same result, the transaction is equal to one
+// that ran there, whatever happened in between. That covers rows that have entered a query's range, and needs no
+// history.
 
 /** Hashing a row up to this size costs no more than finding it. */
 const smallRowBytes = 1_024;
@@ -27,7 +28,10 @@ export function rowReadProblem(draft: Draft, row: RowView | undefined): KernelEr
   return problem;
 }
 
-/** The digest of a row's values. It leaves out the version, which the primary cannot know for a row that is not committed yet. */
+/**
+ * The digest of a row's values. It leaves out the version, which the primary cannot know for a row that is not
+ * committed yet.
+ */
 export function rowDigest(draft: Draft, row: RowView | undefined): Result<number, KernelError> {
   if (row === undefined) return ok(0);
   const problem = rowReadProblem(draft, row);

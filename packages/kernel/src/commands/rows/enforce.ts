@@ -16,7 +16,8 @@ import { type Tested, valueViolation } from '../../schema/value-rules.ts';
 import type { StoredReference } from '../../state/schema-records.ts';
 import type { TableState } from '../../state/state.ts';
 
-// Tests a row that is about to be written against its table's constraints, and against those of an alteration in progress.
+// Tests a row that is about to be written against its table's constraints, and against those of an alteration in
+// progress.
 
 type Failure = KernelError | undefined;
 

@@ -12,7 +12,10 @@ interface Found extends Existing {
   readonly columns: TableState['columns'];
 }
 
-/** The rows that a run has read last and not written since. A write takes its row from here, without a search or a second hash. */
+/**
+ * The rows that a run has read last and not written since. A write takes its row from here, without a search or a
+ * second hash.
+ */
 export class FoundRows {
   private readonly rows: (Found | undefined)[] = new Array(foundMax);
   private next = 0;

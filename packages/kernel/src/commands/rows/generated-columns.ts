@@ -8,8 +8,9 @@ import type { TableState } from '../../state/state.ts';
 import { forkBranch } from '../../storage/collections/ordered-map.ts';
 import { nextUuid } from './generated-uuids.ts';
 
-// A table with a generated id keeps the highest id that it has ever held, given or generated, and generates the next one.
-// Generated ids stay below 2^53, so that they are always numbers. Larger ids that a client gives cannot collide with them.
+// A table with a generated id keeps the highest id that it has ever held, given or generated, and generates the next
+// one. Generated ids stay below 2^53, so that they are always numbers. Larger ids that a client gives cannot collide
+// with them.
 
 const idColumn = (table: TableState): Column | undefined => table.generated.find(({ generated }) => generated === 'id');
 
@@ -53,7 +54,10 @@ interface Entity {
   lastId: number;
 }
 
-/** Caches each table's `Entity`, keyed by its list of columns. The columns are then packed only once, and each insert reuses the hash that the previous insert computed. */
+/**
+ * Caches each table's `Entity`, keyed by its list of columns. The columns are then packed only once, and each insert
+ * reuses the hash that the previous insert computed.
+ */
 const entities = new WeakMap<readonly Column[], Entity>();
 
 function entityOf(table: TableState): Entity {

@@ -4,8 +4,8 @@ import { OrderedMap } from '../../storage/collections/ordered-map.ts';
 
 // A generated uuid has version 7 of RFC 9562:
 //   48 bits: milliseconds · 4: version · 12: fraction of a millisecond · 2: variant · 30: counter · 32: hash
-// The time is the op's, and no two ops share one. The counter numbers the tenant's uuids in the op, so they never repeat, and
-// sort in the order of their inserts. It starts at a hash, which like the last 32 bits tells tenants apart.
+// The time is the op's, and no two ops share one. The counter numbers the tenant's uuids in the op, so they never
+// repeat, and sort in the order of their inserts. It starts at a hash, which like the last 32 bits tells tenants apart.
 //
 // A fork must generate the same uuids as the log. It knows the op and all of the tenant's commands in it, but not the
 // commands of other tenants, nor before protocol version 4 its positions, so those play no part.
@@ -27,7 +27,10 @@ function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): numb
   return hash.a >>> 0;
 }
 
-/** The characters of the next uuid. One call makes a flat string of them, which is faster to build and to read than a joined one. */
+/**
+ * The characters of the next uuid. One call makes a flat string of them, which is faster to build and to read than a
+ * joined one.
+ */
 const units = Array.from('00000000-0000-7000-0000-000000000000', (character) => character.charCodeAt(0));
 
 /** Writes the lowest digits of a value, eight at most. */

@@ -91,7 +91,8 @@ function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: P
   const isMet = matcher.matches(row);
   if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
   else if (where.shape.arities !== null) {
-    // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is kept.
+    // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is
+    // kept.
     const guard = new PreparedGuard(table, predicate.value, draft.version);
     if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);
   }

@@ -10,8 +10,8 @@ export interface PackedRowRead {
 }
 
 /**
- * Finds a row without decoding it. Returns undefined unless the name is a user's table and the fields are exactly a valid
- * primary key; `query` answers or explains every other case.
+ * Finds a row without decoding it. Returns undefined unless the name is a user's table and the fields are exactly a
+ * valid primary key; `query` answers or explains every other case.
  */
 export function findPackedRow(
   { tables }: Pick<KernelState, 'tables'>,

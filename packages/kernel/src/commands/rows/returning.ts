@@ -29,7 +29,10 @@ function cellBytes({ columns, defaults }: TableState, row: RowView, place: numbe
   return columns[place]?.type === 'json' ? Math.ceil(bytes * jsonGrowthMax) : bytes;
 }
 
-/** Collects the rows that a command returns. A row is added before it is written, so that one that does not fit changes nothing. */
+/**
+ * Collects the rows that a command returns. A row is added before it is written, so that one that does not fit changes
+ * nothing.
+ */
 export class ReturnedRows {
   readonly rows: Row[] = [];
   /** Whether a row was refused for its size. */

@@ -26,9 +26,9 @@ import { droppedBit, jsonBit, staysPacked, wordBit } from '../../rows/packing.ts
 import type { TableState } from '../../state/state.ts';
 import { generatedCell } from './generated-columns.ts';
 
-// Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
-// its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of several
-// mistakes is reported, so it is replicated behaviour.
+// Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already
+// in its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of
+// several mistakes is reported, so it is replicated behaviour.
 
 type Failure = KernelError | undefined;
 

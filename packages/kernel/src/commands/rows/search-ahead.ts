@@ -12,10 +12,14 @@ import type { KernelState, TableState } from '../../state/state.ts';
 import { forkBranch } from '../../storage/collections/ordered-map.ts';
 import { newValues } from './assigned-columns.ts';
 
-// A command cannot pause, but its search can run beforehand, in slices. The command takes that result only if the search had the
-// very same table and indexes, which no later command changes in place. Its outcome is therefore the same either way.
+// A command cannot pause, but its search can run beforehand, in slices. The command takes that result only if the
+// search had the very same table and indexes, which no later command changes in place. Its outcome is therefore the
+// same either way.
 
-/** Searches of one command whose table keeps changing. The last one only loads the rows, and the command searches by itself. */
+/**
+ * Searches of one command whose table keeps changing. The last one only loads the rows, and the command searches by
+ * itself.
+ */
 const attemptsMax = 3;
 
 interface Kept {
@@ -108,7 +112,10 @@ function takeKept(draft: Draft, table: TableState, choice: Choice): Searched | u
   return hasSameIndexes && isSame(found.asked, askedBy(table, choice, draft.version)) ? found.searched : undefined;
 }
 
-/** The search of a command that is being applied. `table` is the one that it found in the draft. May throw `SearchDeferred`. */
+/**
+ * The search of a command that is being applied. `table` is the one that it found in the draft. May throw
+ * `SearchDeferred`.
+ */
 export function searchNow(draft: Draft, table: TableState, choice: Choice): Searched {
   let searched = takeKept(draft, table, choice);
   if (searched !== undefined) return searched;
@@ -122,7 +129,9 @@ export function searchNow(draft: Draft, table: TableState, choice: Choice): Sear
 type Choice = Pick<UpdateWhere, 'where' | 'orderBy' | 'limit' | 'computed' | 'assign'>;
 
 interface Matches {
-  /** The primary keys and assigned values of the first rows that match: one more than the limit, if there are as many. */
+  /**
+   * The primary keys and assigned values of the first rows that match: one more than the limit, if there are as many.
+   */
   readonly keys: readonly Row[];
   /** Whether the query left out further rows. */
   readonly isCut: boolean;

@@ -5,8 +5,9 @@ import type { Draft } from '../../draft/draft.ts';
 import type { TableState } from '../../state/state.ts';
 import { exactKey } from './row-cells.ts';
 
-// Reaching a row takes several misses of the processor's cache in a row. A request's commands name their keys before any of them runs,
-// so the misses for many rows can overlap. Each command then takes its encoded key and its page from here. No outcome depends on that.
+// Reaching a row takes several misses of the processor's cache in a row. A request's commands name their keys before
+// any of them runs, so the misses for many rows can overlap. Each command then takes its encoded key and its page from
+// here. No outcome depends on that.
 
 /** The most rows to prefetch together. Many more would leave the processor's first cache before their use. */
 const rowsMax = 32;

@@ -20,8 +20,8 @@ import { entryBytes, entryMoves, moveEntries, movesGrowth, movesProblem } from '
 import { recordChange } from './record-change.ts';
 import { RowCells } from './row-cells.ts';
 
-// Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
-// last, because that invalidates the old row's view.
+// Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's
+// rows change last, because that invalidates the old row's view.
 
 type Failure = KernelError | undefined;
 
@@ -167,7 +167,10 @@ export function addInternalRow(draft: Draft, table: TableState, key: string, row
   assert(failure === undefined, 'an internal row fits its table');
 }
 
-/** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
+/**
+ * Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject
+ * it.
+ */
 export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
   draft.context.mutationWriter?.abandon();
   const own = draft.ownTable(table);

@@ -219,7 +219,8 @@ function changedColumn(table: TableState, place: number, change: ColumnChange): 
   const nullable = column.nullable || takesNull;
   const rekeyed = (column.rekeyed ?? 0) + (type !== column.type || nullable !== column.nullable ? 1 : 0);
   const unstored = table.defaults[place];
-  // Convert the value that is shown for rows older than the column. If that fails, only rows in history lose it, because a change of type stores a cell in every current row.
+  // Convert the value that is shown for rows older than the column. If that fails, only rows in history lose it,
+  // because a change of type stores a cell in every current row.
   const shown = unstored === undefined ? undefined : convertCell(column.type, type, unstored);
   const keepsShown = shown === undefined || bytesEqual(pack(shown), pack(fallback.value));
   return ok({

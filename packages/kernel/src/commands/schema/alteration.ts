@@ -28,8 +28,8 @@ import type { TableState } from '../../state/state.ts';
 import { alteredViolation, referenceViolation } from '../rows/enforce.ts';
 import { referenceIndexes, relink } from './links.ts';
 
-// Gives a table another schema. If its rows must be checked or rewritten, a scan does that in slices, as an index build does.
-// Meanwhile writes must fit both schemas, so a row stays valid once the scan has passed it.
+// Gives a table another schema. If its rows must be checked or rewritten, a scan does that in slices, as an index build
+// does. Meanwhile writes must fit both schemas, so a row stays valid once the scan has passed it.
 
 type Failure = KernelError | undefined;
 

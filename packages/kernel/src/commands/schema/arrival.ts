@@ -13,7 +13,8 @@ export const positionAfterSkip = ({ position, timestamp }: Draft, above = 0): nu
 
 /** Gives the current command that position. Call it only once the command cannot be rejected, or under a savepoint. */
 export function skipPositions(draft: Draft, above = 0): void {
-  // Record an empty gap where consecutive positions end. A state with a high position and no gap would be taken for a restore of protocol version 1.
+  // Record an empty gap where consecutive positions end. A state with a high position and no gap would be taken for a
+  // restore of protocol version 1.
   draft.restored ??= { cluster: null, isPending: false, gaps: [[draft.position - 1, draft.position]] };
   draft.position = positionAfterSkip(draft, above);
 }

@@ -6,7 +6,8 @@ import { allReferences } from '../../schema/schema.ts';
 import type { TableState } from '../../state/state.ts';
 import { addIndex, removeIndex } from './apply-index.ts';
 
-// Keeps what follows from a table's references in step with them: its indexes for them, and its parents' lists of referrers.
+// Keeps what follows from a table's references in step with them: its indexes for them, and its parents' lists of
+// referrers.
 
 export const parentKeys = (table: TableState): ReadonlySet<string> =>
   new Set(allReferences(table).map((reference) => namedKey(table.tenantId, reference.table)));

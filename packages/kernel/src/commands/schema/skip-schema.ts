@@ -2,8 +2,8 @@ import type { ClientCommand, KernelError, LoggedCommand } from '@kimberlite/lang
 import { namedKey } from '@kimberlite/language/packed';
 import type { Draft } from '../../draft/draft.ts';
 
-// `ifNotExists` and `ifExists`. They excuse only the named object: a missing tenant or table is still rejected, and so is a name
-// that belongs to another kind of object or to an index or projection of another table.
+// `ifNotExists` and `ifExists`. They excuse only the named object: a missing tenant or table is still rejected, and so
+// is a name that belongs to another kind of object or to an index or projection of another table.
 
 type Conditional = Extract<ClientCommand, { readonly type: `${'Create' | 'Drop'}${string}` | 'DeleteTenant' }>;
 

@@ -20,8 +20,8 @@ import type { OutcomeView } from '../../state/outcome-record.ts';
 // key stays until it expires.
 
 /**
- * A share within this part of the window is not singled out, and the window's oldest key goes instead. Otherwise, among a million
- * callers with one key each, a caller's second write would at once evict the key of its first.
+ * A share within this part of the window is not singled out, and the window's oldest key goes instead. Otherwise, among
+ * a million callers with one key each, a caller's second write would at once evict the key of its first.
  */
 const smallShare = 1 / 16;
 
@@ -47,7 +47,10 @@ function hasExpired({ timestamp }: Draft, window: IdempotencyWindow): boolean {
   return timestamp - window.oldestUs > idempotencyAgeMaxUs;
 }
 
-/** Removes one outcome from the draft's own window, an expired one if there is any. The `writer` loses a tie between shares. */
+/**
+ * Removes one outcome from the draft's own window, an expired one if there is any. The `writer` loses a tie between
+ * shares.
+ */
 export function evictOutcome(draft: Draft, window: IdempotencyWindow, measure: Measure, writer?: string): void {
   assert(window.edit === draft.edit, 'a draft evicts only from its own copy of a window');
   const chosen = hasExpired(draft, window) ? undefined : oldestOfLargest(window, measure, writer);

@@ -14,9 +14,9 @@ import { record, removeRow, writeRow } from '../rows/write-row.ts';
 import { addTable, applyCreateTable, applyCreateTenant, removeTable } from '../schema/apply-schema.ts';
 import { putSignOut } from './sign-out.ts';
 
-// Tokens, links and other systems still hold the ids that were issued after a restore's target. The tables and tenants of that time
-// are not in the restored state, so a record of each waits until the application creates it again. No state has such a record
-// before protocol version 6.
+// Tokens, links and other systems still hold the ids that were issued after a restore's target. The tables and tenants
+// of that time are not in the restored state, so a record of each waits until the application creates it again. No
+// state has such a record before protocol version 6.
 
 type Failure = KernelError | undefined;
 
@@ -69,8 +69,9 @@ export function recordLostTenant(draft: Draft, tenantId: number, name: string, l
 }
 
 /**
- * Creates a tenant. Applications choose tenant ids, and one that takes the highest plus one could never get past a refusal. A lost
- * tenant's id can therefore be used again, but its tokens then stop working, unless an import brings that same tenant back.
+ * Creates a tenant. Applications choose tenant ids, and one that takes the highest plus one could never get past a
+ * refusal. A lost tenant's id can therefore be used again, but its tokens then stop working, unless an import brings
+ * that same tenant back.
  */
 export function createTenantAfterIssued(draft: Draft, command: CreateTenant): Failure {
   const { tenantId, name, imported } = command;

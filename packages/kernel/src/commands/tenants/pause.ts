@@ -1,4 +1,5 @@
-// One tenant's backlog of timers or expired rows could fill op after op, and delay everything else. So a tenant that still has due work after its turn must pause in proportion to the work done, and other tenants' due work goes first.
+// One tenant's backlog of timers or expired rows could fill op after op, and delay everything else. So a tenant that
+// still has due work after its turn must pause in proportion to the work done, and other tenants' due work goes first.
 //
 // For example, after a turn with 20,000 units of work, the tenant's next turn is at least 4 ms later in log time.
 
@@ -25,14 +26,20 @@ export function pauseDueWork(draft: Draft, tenantId: number, allUntil: number): 
 export const areTimersPaused = (draft: Draft, tenantId: number): boolean =>
   (draft.tenant(tenantId)?.pause?.timersUntil ?? 0) > draft.timestamp;
 
-/** The time at which a tenant's timers may run again after a turn that took `work`. Only a costly timer takes a turn far beyond the op's limit. */
+/**
+ * The time at which a tenant's timers may run again after a turn that took `work`. Only a costly timer takes a turn far
+ * beyond the op's limit.
+ */
 function timersRestEnd(draft: Draft, work: number): number {
   if (work <= 2 * timersWorkMax) return 0;
   const workPerUs = draft.turns.size > 1 ? workPerRestUs.crowded : workPerRestUs.usual;
   return draft.timestamp + Math.min(restUsMax, Math.ceil((work - timersWorkMax) / workPerUs));
 }
 
-/** Ends a turn that took `work`. After a full one the tenant rests, and its timers rest longer if one of them was costly. */
+/**
+ * Ends a turn that took `work`. After a full one the tenant rests, and its timers rest longer if one of them was
+ * costly.
+ */
 export function endTurn(draft: Draft, tenantId: number, work: number, hasMore: boolean): void {
   const pause = draft.tenant(tenantId)?.pause ?? null;
   const quotaUntil = pause !== null && areTimersPaused(draft, tenantId) ? pause.timersUntil : 0;

@@ -89,7 +89,8 @@ export function reclaim(draft: Draft): void {
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
   if (reclaimHistory(draft, bytes) || draft.spareOutcomeBytes === 0) return;
-  // While a move compares a tenant's history, the other tenants keep theirs too, which may exceed the budget. That must not evict idempotency keys, so only the compared history counts here.
+  // While a move compares a tenant's history, the other tenants keep theirs too, which may exceed the budget. That must
+  // not evict idempotency keys, so only the compared history counts here.
   const heldBytes = Math.max(0, comparedBytes(draft) - changeBytesMax);
   if (draft.usedBytes + draft.spareOutcomeBytes + heldBytes > effectiveBudgetBytes(draft)) reclaimIds(draft, bytes);
 }

@@ -15,8 +15,8 @@ import {
 } from '../../state/revocations.ts';
 
 /**
- * Nodes check a token's expiry by the wall clock, and log time can be ahead of it. Pruning at `expiresAt` could therefore
- * make a revoked token valid again, so entries are pruned late, and only from a long list.
+ * Nodes check a token's expiry by the wall clock, and log time can be ahead of it. Pruning at `expiresAt` could
+ * therefore make a revoked token valid again, so entries are pruned late, and only from a long list.
  */
 export function pruneRevocations(draft: Draft): void {
   for (let i = 0; i < revocationsPrunedPerCommand && draft.revocations.entries.size > revocationsKept; i++) {

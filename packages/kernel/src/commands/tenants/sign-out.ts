@@ -24,8 +24,9 @@ const tableOf = (draft: Draft, tenantId: number, isExempt: boolean): ReturnType<
   addTable(draft, { tenantId, name: signOutsTable, columns: signOutColumns, keyPlaces: [0, 1] }, isExempt);
 
 /**
- * A full tenant must be able to end access, but not to grow. A transaction that has deleted rows, such as sessions, may therefore use
- * their space for the revocation and its later writes. Only the table of sign-outs, which a tenant gets once, comes on top.
+ * A full tenant must be able to end access, but not to grow. A transaction that has deleted rows, such as sessions, may
+ * therefore use their space for the revocation and its later writes. Only the table of sign-outs, which a tenant gets
+ * once, comes on top.
  */
 function useFreedSpace(draft: Draft, tenantId: number): void {
   const { usedBytes } = draft;

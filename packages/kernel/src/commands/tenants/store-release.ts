@@ -5,7 +5,10 @@ import { preconditionFailed } from '../../rejections/reject-row.ts';
 import { addClusterTable, putClusterRow, removeClusterRow } from '../../schema/cluster-tables.ts';
 import { findReleaseRows, releaseRowKey, releaseRows } from '../../schema/release-rows.ts';
 
-/** The kernel does not interpret the rows. A deploy begins by writing `head`, which fences off the writes of earlier ones. */
+/**
+ * The kernel does not interpret the rows. A deploy begins by writing `head`, which fences off the writes of earlier
+ * ones.
+ */
 export function applyStoreRelease(draft: Draft, { ifHead, put, remove }: StoreRelease): KernelError | undefined {
   const table = releaseRows(draft);
   const version = table.rows.get(releaseRowKey('head'))?.version ?? 0;

@@ -1,7 +1,7 @@
 import { afterPrefix, utf8Key } from '@kimberlite/language/packed';
 
-// A Korean keyboard builds a syllable from an initial consonant, a vowel and perhaps a final consonant, and shows each stage as
-// another character. A final can also move on to start the next syllable: 서울 passes through ㅅ, 서, 성 and 서우.
+// A Korean keyboard builds a syllable from an initial consonant, a vowel and perhaps a final consonant, and shows each
+// stage as another character. A final can also move on to start the next syllable: 서울 passes through ㅅ, 서, 성 and 서우.
 
 /** The words that a typed word may still become. */
 export interface Prefix {
@@ -64,7 +64,8 @@ export function prefixesOf(typed: string): readonly Prefix[] {
   }
   const staying = syllables(head, syllable, 1 + (compoundFinals[final] ?? 0));
   const shortened = syllable - final + (keptFinals[final] as number);
-  // The index has pairs of syllables. If the final moves on, the row has the pairs on both sides of the shortened syllable.
+  // The index has pairs of syllables. If the final moves on, the row has the pairs on both sides of the shortened
+  // syllable.
   const pairs = [withInitial(syllableKey(shortened), movedInitials[final] as number)];
   if (head !== '') pairs.push(syllables(head, shortened, 1));
   return pairs.map((pair) => ({ typed, ranges: [staying, pair] }));

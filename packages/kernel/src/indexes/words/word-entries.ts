@@ -4,8 +4,8 @@ import { countWords } from './words.ts';
 
 // A text index has one entry for each different word of each row. All of it is in the key:
 //   word · byte 0 · row key · u16 weight
-// A row's score is the sum of the weights of the sought words. It depends on no other row, so a write moves no other row across a
-// cursor, and a live search depends only on the rows of its `where`.
+// A row's score is the sum of the weights of the sought words. It depends on no other row, so a write moves no other
+// row across a cursor, and a live search depends only on the rows of its `where`.
 
 export const wordEnd = '\u0000';
 export const weightBytes = 2;
@@ -16,13 +16,17 @@ export const weightPerDoubling = 256;
 export const textsOf = (table: Layout, places: readonly number[], row: StoredRow | null): readonly string[] =>
   places.map((place) => (row === null ? '' : ((cellAt(table, row, place) as string | null) ?? '')));
 
-/** Keeps four significant bits, so that a small edit of a long text mostly leaves the weights of its other words alone. */
+/**
+ * Keeps four significant bits, so that a small edit of a long text mostly leaves the weights of its other words alone.
+ */
 function roundedLength(words: number): number {
   const shift = Math.max(0, 28 - Math.clz32(words));
   return (words >> shift) << shift;
 }
 
-/** `weightPerDoubling` times a logarithm that is linear between powers of two. `Math.log` may differ between engines. */
+/**
+ * `weightPerDoubling` times a logarithm that is linear between powers of two. `Math.log` may differ between engines.
+ */
 export function logarithm(natural: number): number {
   const zeros = Math.clz32(natural);
   return (31 - zeros) * weightPerDoubling + ((natural << (zeros + 1)) >>> 24);
@@ -41,7 +45,9 @@ type Shares = ReadonlyMap<string, number>;
 
 const noShares: Shares = /* @__PURE__ */ new Map();
 
-/** In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up. */
+/**
+ * In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up.
+ */
 export function sharesOf(texts: readonly string[]): Shares {
   let shares = noShares;
   for (const text of texts) {

@@ -1,5 +1,5 @@
-// Frozen: scripts/word-tables.mjs derived these from Unicode 17.0. Index entries and outcomes depend on them, so newer tables
-// need a protocol version. All numbers are hexadecimal.
+// Frozen: scripts/word-tables.mjs derived these from Unicode 17.0. Index entries and outcomes depend on them, so newer
+// tables need a protocol version. All numbers are hexadecimal.
 
 /** The first code point of each range, and its kind (see words.ts). */
 export const kindRanges: string = `

@@ -3,14 +3,15 @@ import { utf8Key } from '@kimberlite/language/packed';
 import { foldingTable, hexRows } from '@kimberlite/language/values';
 import { kindRanges, plainRanges } from './word-tables.ts';
 
-// Splits text into words, without case and accents. Index entries depend on every rule here, so a change needs a protocol version.
+// Splits text into words, without case and accents. Index entries depend on every rule here, so a change needs a
+// protocol version.
 
 /** `unspaced` is a letter of a script without spaces between words. A `mark` is part of the letter before it. */
 const kinds = { separator: 0, letter: 1, unspaced: 2, mark: 3, ignored: 4, phrase: 5 } as const;
 
 /**
- * U+FDFA stands for four words, and its form is over twice as long as any other. The two in the middle cannot join other letters,
- * so the character itself takes their place until strings are created.
+ * U+FDFA stands for four words, and its form is over twice as long as any other. The two in the middle cannot join
+ * other letters, so the character itself takes their place until strings are created.
  */
 const phrase = 0xfdfa;
 
@@ -56,7 +57,9 @@ const keptCodesMax = 262_144;
 /** The most code points that can replace a single one. */
 const formLengthMax = 8;
 
-/** Appends a code point, and returns the new length. Korean letters join into syllables, as in Unicode's composed form. */
+/**
+ * Appends a code point, and returns the new length. Korean letters join into syllables, as in Unicode's composed form.
+ */
 function append(into: Int32Array, length: number, code: number): number {
   const last = code >= 0x1161 && code <= 0x11c2 && length > 0 ? (into[length - 1] as number) : 0;
   if (last >= 0x1100 && last <= 0x1112 && code <= 0x1175) {
@@ -96,8 +99,8 @@ function readCodes(text: string): number {
 }
 
 /**
- * Visits the words in `codes` in order. In a script without spaces, each pair of adjacent letters is a word. An index has each such
- * letter too, which a search needs only if it stands alone.
+ * Visits the words in `codes` in order. In a script without spaces, each pair of adjacent letters is a word. An index
+ * has each such letter too, which a search needs only if it stands alone.
  */
 function visitWords(length: number, use: 'index' | 'search', visit: (from: number, to: number) => void): void {
   const { kindOf } = tables as Tables;
@@ -167,8 +170,8 @@ function meet(from: number, to: number): void {
 }
 
 /**
- * How often each word of an index is in a text, in the order of first use. Work is counted by character and by different word, but a
- * character can give three words. A repeat must therefore be cheap, and creates no string.
+ * How often each word of an index is in a text, in the order of first use. Work is counted by character and by
+ * different word, but a character can give three words. A repeat must therefore be cheap, and creates no string.
  */
 export function countWords(text: string): Map<string, number> {
   met.length = 0;

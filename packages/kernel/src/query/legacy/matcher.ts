@@ -29,7 +29,10 @@ function operandLengths(predicate: Predicate, columnCount: number): readonly num
 
 const isHighSurrogate = (unit: number): boolean => unit >= 0xd800 && unit < 0xdc00;
 
-/** Cuts a text or bytes value to the part that decides any comparison with an operand of `length` key bytes. Each UTF-16 unit takes at least one byte, so the part that is cut off lies after the operand's end. */
+/**
+ * Cuts a text or bytes value to the part that decides any comparison with an operand of `length` key bytes. Each UTF-16
+ * unit takes at least one byte, so the part that is cut off lies after the operand's end.
+ */
 function clipped(cell: Cell, length: number): Cell {
   if (typeof cell !== 'string' && !(cell instanceof Uint8Array)) return cell;
   if (cell.length <= length + 1) return cell;
@@ -38,7 +41,9 @@ function clipped(cell: Cell, length: number): Cell {
   return cell.slice(0, isHighSurrogate(cell.charCodeAt(length)) ? length + 2 : length + 1);
 }
 
-/** Evaluates a condition on rows. Each cell is converted to its comparable form once, however many conditions name it. */
+/**
+ * Evaluates a condition on rows. Each cell is converted to its comparable form once, however many conditions name it.
+ */
 export class Matcher {
   /** Characters and bytes of text, bytes and json that were compared so far, and 1 for any other cell. */
   work = 0;

@@ -26,7 +26,10 @@ export interface Path {
 /** The length of the longest key in any map: an index entry, followed by its row's key. */
 const keyLengthMax = 2 * keyBytesMax;
 
-/** The key ranges for the first column that is not fixed to one value. Each starts with `prefix`, the key parts of the fixed columns. */
+/**
+ * The key ranges for the first column that is not fixed to one value. Each starts with `prefix`, the key parts of the
+ * fixed columns.
+ */
 function rangesOf(prefix: string, column: Narrowing | undefined): readonly KeyRange[] {
   // No key has so long a prefix. It may have a million characters, which every range would copy.
   if (prefix.length > keyLengthMax) return [];

@@ -23,7 +23,8 @@ export function withPath(state: QueryState, prepared: Prepared): Planned {
 
 /** As much of the key of the cursor's row as the cursor determines. A scan in the requested order can start there. */
 function seekPrefix({ path, table, order }: Planned, after: Place): string {
-  // Start with the fixed columns, which are equal in every row and need not be in the cursor. Without them, every page would scan from the first row.
+  // Start with the fixed columns, which are equal in every row and need not be in the cursor. Without them, every page
+  // would scan from the first row.
   let prefix = path.fixedParts;
   for (const place of path.access.places.slice(path.fixed)) {
     const asked = order.findIndex((by) => by.place === place);

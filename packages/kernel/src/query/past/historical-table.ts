@@ -56,7 +56,10 @@ type Restored = RowView | StoredChange;
 const viewOf = (row: Restored): RowView =>
   row instanceof RowView ? row : (rowBefore(row.block.content.get().block, row.offset) as RowView);
 
-/** A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into `restored`. */
+/**
+ * A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into
+ * `restored`.
+ */
 class PastRows extends RecordMap<RowView> {
   private readonly present: RowMap;
   private readonly changes = new PageTree();
@@ -124,8 +127,8 @@ function reaches(log: ChangeLog, at: Moment, oldest: WriteToLog | undefined, cre
 }
 
 /**
- * The table that a query names, as it was at `at`. `outer` is the query that reads it through a relation, if one does. Errors:
- * those of `findTable`, PositionUnavailable, QueryTooExpensive.
+ * The table that a query names, as it was at `at`. `outer` is the query that reads it through a relation, if one does.
+ * Errors: those of `findTable`, PositionUnavailable, QueryTooExpensive.
  */
 export function* historicalTable(
   state: QueryState,
@@ -152,7 +155,9 @@ export function* historicalTable(
   return yield* undoChanges(state, table, indexes, asked, at, effort);
 }
 
-/** Timers and actions have no history. Their past is known only if it is this state, or if the tenant has never had any. */
+/**
+ * Timers and actions have no history. Their past is known only if it is this state, or if the tenant has never had any.
+ */
 function pastTimers(state: QueryState, table: QueryTable, at: Moment): Result<HistoricalTable, KernelError> {
   const { position: newest, timestamp } = state;
   if ('position' in at && at.position > newest) return err(positionUnavailable({ oldest: null, newest }));
@@ -235,8 +240,8 @@ function* undoChanges(
   });
 }
 
-// A page in primary key order shows no row up to its cursor, so changes to those rows need not be undone. A scan that updates
-// the rows it has read would otherwise undo all its earlier writes again for every page.
+// A page in primary key order shows no row up to its cursor, so changes to those rows need not be undone. A scan that
+// updates the rows it has read would otherwise undo all its earlier writes again for every page.
 
 interface Paged {
   readonly table: string;
@@ -246,7 +251,10 @@ interface Paged {
   readonly key: string;
 }
 
-/** The changes of a block that the last page needed. The next page needs only some of them, because its cursor is higher. */
+/**
+ * The changes of a block that the last page needed. The next page needs only some of them, because its cursor is
+ * higher.
+ */
 interface Needed {
   readonly table: string;
   readonly key: string;
@@ -283,7 +291,9 @@ function neededIn(
   return needed;
 }
 
-/** The key up to which the query shows no row, or null. A query in the log has none: its work is replicated behaviour. */
+/**
+ * The key up to which the query shows no row, or null. A query in the log has none: its work is replicated behaviour.
+ */
 function cursorKey(state: QueryState, table: TableState, asked: Query, effort: Effort): string | null {
   if (effort.isInLog || asked.cursor === undefined || isGrouped(asked) || asked.search !== undefined) return null;
   const prepared = prepare(state, table, asked, undefined);

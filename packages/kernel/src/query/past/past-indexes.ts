@@ -59,8 +59,8 @@ function mentions(part: unknown, isName: (text: string) => boolean): boolean {
 }
 
 /**
- * The indexes that a query could use. No route uses one without its first column. `relating` is the whole query, if it follows
- * relations. In the log, only such a query has indexes, because it would otherwise scan a table for each row.
+ * The indexes that a query could use. No route uses one without its first column. `relating` is the whole query, if it
+ * follows relations. In the log, only such a query has indexes, because it would otherwise scan a table for each row.
  */
 export function usefulIndexes(
   { columns, references }: TableState,

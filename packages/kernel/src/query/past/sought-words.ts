@@ -40,7 +40,8 @@ export class SoughtWords {
     this.table = table;
     this.effort = effort;
     const prefixes = typed === undefined ? [] : isWider ? prefixesOf(typed) : [plainPrefix(typed)];
-    // With `match: 'any'`, keep only the last prefix, which covers the whole typed word. The one before it would match too many rows by itself.
+    // With `match: 'any'`, keep only the last prefix, which covers the whole typed word. The one before it would match
+    // too many rows by itself.
     this.prefixes = this.isAny ? prefixes.slice(-1) : prefixes;
     this.words = new Map(Array.from(new Set(words), (word, term) => [word, term]));
     effort.chargePlanning(text.length);

@@ -1,7 +1,7 @@
 import { type DatePart, type LocalTime, offsetMinutesMax, type TimeGroup } from '@kimberlite/language';
 
-// The proleptic Gregorian calendar in integer arithmetic. Days are counted in eras of 400 years that begin on 1 March, so that a
-// leap day ends its year.
+// The proleptic Gregorian calendar in integer arithmetic. Days are counted in eras of 400 years that begin on 1 March,
+// so that a leap day ends its year.
 
 const minuteUs = 60_000_000;
 const dayMinutes = 1_440;
@@ -76,8 +76,8 @@ export function datePart(timeUs: number | bigint, part: DatePart, zone: LocalTim
 }
 
 /**
- * When the local hour, day, month or year around a time begins. An hour that the clocks repeat is a period of its own. The first
- * period begins at the earliest timestamp.
+ * When the local hour, day, month or year around a time begins. An hour that the clocks repeat is a period of its own.
+ * The first period begins at the earliest timestamp.
  */
 export function periodStart(timeUs: number | bigint, unit: TimeGroup['unit'], zone: LocalTime): number | bigint {
   const utc = minuteOf(timeUs);

@@ -44,7 +44,10 @@ export interface CursorStart {
   known: { readonly tenantId: number; readonly table: string; readonly data: DataView } | null;
 }
 
-/** Leaves the members that a cursor is bound to in `scratch`. A query is plain data, although its interfaces do not declare it. */
+/**
+ * Leaves the members that a cursor is bound to in `scratch`. A query is plain data, although its interfaces do not
+ * declare it.
+ */
 function packBoundMembers(query: Query, start: CursorStart | undefined): void {
   const { tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } = query;
   scratch.reset();
@@ -146,7 +149,10 @@ function partsOf(cursor: string): readonly Plain[] {
 /** In a ranked search's cursor, the rarities follow a score of this length. */
 export const scoreBytes = 8;
 
-/** Makes the first page of a ranked search use the rarities in one of its cursors, so that it still fits the later pages. */
+/**
+ * Makes the first page of a ranked search use the rarities in one of its cursors, so that it still fits the later
+ * pages.
+ */
 export function rankedLike(query: Query, cursor: string): Query {
   if (!isRanked(query) || query.cursor !== undefined) return query;
   const [shape, order, key] = partsOf(cursor);
@@ -157,8 +163,8 @@ export function rankedLike(query: Query, cursor: string): Query {
 }
 
 /**
- * Turns a cursor of the query `from` into one of `to`, which differs only in the names of columns. Any other cursor stays as it is.
- * `orderBy` has the table's present names.
+ * Turns a cursor of the query `from` into one of `to`, which differs only in the names of columns. Any other cursor
+ * stays as it is. `orderBy` has the table's present names.
  */
 export function carryCursor(
   state: Scope['state'],

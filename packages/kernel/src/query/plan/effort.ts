@@ -8,8 +8,8 @@ import { segmentReads } from '../../storage/segments/page-cache.ts';
 import type { Route } from './routes.ts';
 
 /**
- * A computation that pauses after each slice of work. Pages may be written or evicted during a pause, so no cursor over pages,
- * row view or shared buffer may be kept across a `yield`.
+ * A computation that pauses after each slice of work. Pages may be written or evicted during a pause, so no cursor over
+ * pages, row view or shared buffer may be kept across a `yield`.
  */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
@@ -33,8 +33,8 @@ const deferralMisses = 4 * sliceMissesMax;
 export const missWork = 256;
 
 /**
- * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is large so
- * that a query can keep up with a busy table.
+ * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is
+ * large so that a query can keep up with a busy table.
  */
 export const undoneWritesMax = 4_096;
 /** Planning below this much work is not reported as rows examined. */
@@ -100,8 +100,9 @@ export class Effort {
   }
 
   /**
-   * Returns true if the computation must yield because of cache misses. The next slice is then the rest of this one, so all
-   * counts stay independent of the cache. A pause also checks the memory, so there is none while that could fail the query.
+   * Returns true if the computation must yield because of cache misses. The next slice is then the rest of this one, so
+   * all counts stay independent of the cache. A pause also checks the memory, so there is none while that could fail
+   * the query.
    */
   interrupt(): boolean {
     if (segmentReads.count < this.readsEnd || this.isOverMemory) return false;

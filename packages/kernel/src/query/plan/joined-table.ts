@@ -10,8 +10,8 @@ import { compileProgram, type Program } from './program.ts';
 import { hasRelations } from './query-tables.ts';
 import { endColumn, followPath, pathProblem, type Tables } from './reference-path.ts';
 
-// A computed column, or a path in `select`, `orderBy`, `groupBy` or an aggregate, becomes a nullable column after the table's own, so
-// the code for those needs no other notion of them. joins.ts supplies the cells.
+// A computed column, or a path in `select`, `orderBy`, `groupBy` or an aggregate, becomes a nullable column after the
+// table's own, so the code for those needs no other notion of them. joins.ts supplies the cells.
 
 export interface JoinedColumn {
   /** Its place in the joined table. */

@@ -39,7 +39,10 @@ const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
 
 /** Combinations of listed values of several columns, beyond which later columns do not narrow the ranges. */
 const rangesMax = 1_024;
-/** A longer list still combines with single values of other columns, if repeating those takes at most this many bytes each. */
+/**
+ * A longer list still combines with single values of other columns, if repeating those takes at most this many bytes
+ * each.
+ */
 const repeatedBytesMax = 256;
 
 const isSingle = ([only, other]: Values): boolean =>
@@ -84,7 +87,10 @@ function intervalsOf(accepts: number, operand: string): Interval[] {
   return accepts & above ? [...lower, ...span(accepts & equal ? operand : end, top)] : lower;
 }
 
-/** Caches, for each predicate and column place, the values that follow from long `in` lists. Planning asks for them many times. */
+/**
+ * Caches, for each predicate and column place, the values that follow from long `in` lists. Planning asks for them many
+ * times.
+ */
 const longValues = new WeakMap<Predicate, Map<number, Values>>();
 
 function remembered(predicate: Predicate, place: number, values: Values, inputs: number): Values {

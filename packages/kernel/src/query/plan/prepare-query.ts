@@ -216,7 +216,9 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
   return accesses;
 }
 
-/** Resolves a query against a table, with `where` in place of the query's own condition. `compile` can add relations. */
+/**
+ * Resolves a query against a table, with `where` in place of the query's own condition. `compile` can add relations.
+ */
 export function prepare(
   state: QueryState,
   table: QueryTable,

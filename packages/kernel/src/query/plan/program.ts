@@ -104,7 +104,8 @@ class Compiler {
     const term = this.term(this.computed[name], uses);
     if (!term.ok) return term;
     const type = term.value.type === 'null' ? 'text' : term.value.type;
-    // Sum the inputs' counts of type changes, so that changing an operand's type invalidates cursors that sort by this column.
+    // Sum the inputs' counts of type changes, so that changing an operand's type invalidates cursors that sort by this
+    // column.
     const rekeyed = [...uses.inputs].reduce((sum, i) => sum + (this.inputs[i]?.column.rekeyed ?? 0), 0);
     const compiled = { column: { name, type, nullable: true, rekeyed }, term: term.value, ...uses };
     this.columns.set(name, compiled);

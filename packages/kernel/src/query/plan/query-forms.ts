@@ -2,8 +2,9 @@ import type { Result } from '@kimberlite/base';
 import type { Column, KernelError, Query } from '@kimberlite/language';
 import type { QueryTable } from '../../state/state.ts';
 
-// Applications repeat a few forms of query with different operands, so the names of each form are resolved once per schema.
-// Resolving counts as no work, so no outcome shows whether a form was known. An entry is added only when it is complete.
+// Applications repeat a few forms of query with different operands, so the names of each form are resolved once per
+// schema. Resolving counts as no work, so no outcome shows whether a form was known. An entry is added only when it is
+// complete.
 
 /** Forms of one table, which are compared one by one. The oldest is dropped. */
 const formsPerTableMax = 16;
@@ -39,8 +40,8 @@ type Resolve<Member extends keyof Query, T> = (
 ) => Result<T, KernelError>;
 
 /**
- * Remembers the results of `resolve`, which may depend only on these members of a valid query, and on the table's schema. A caller
- * may begin the `form` with other values that tell results apart.
+ * Remembers the results of `resolve`, which may depend only on these members of a valid query, and on the table's
+ * schema. A caller may begin the `form` with other values that tell results apart.
  */
 export function oncePerForm<Member extends keyof Query, T>(
   members: readonly Member[],

@@ -83,7 +83,10 @@ function tenantTables({ tables }: Tables, tenantId: number): readonly TableState
   return all;
 }
 
-/** The tables that a query on `table` reads through relations. That includes `table` only if a relation leads back to it. */
+/**
+ * The tables that a query on `table` reads through relations. That includes `table` only if a relation leads back to
+ * it.
+ */
 export function relatedTablesOf(state: Tables, table: QueryTable, query: unknown): readonly TableState[] {
   if (!hasRelations(table)) return [];
   const collector = new Collector(state);
@@ -92,8 +95,9 @@ export function relatedTablesOf(state: Tables, table: QueryTable, query: unknown
 }
 
 /**
- * The names of all tables that a query, an UpdateWhere or a DeleteWhere can read: its own first, then those that it reaches
- * through relations. The query need not be valid. If it is far beyond the limits, the result is every table of the tenant.
+ * The names of all tables that a query, an UpdateWhere or a DeleteWhere can read: its own first, then those that it
+ * reaches through relations. The query need not be valid. If it is far beyond the limits, the result is every table of
+ * the tenant.
  */
 export function queryTables(state: Tables, query: unknown): readonly string[] {
   try {

@@ -8,7 +8,8 @@ import { findRelation, parentOf, type Relation, relationNames } from '../../sche
 import type { StoredReference } from '../../state/schema-records.ts';
 import type { KernelState, QueryTable } from '../../state/state.ts';
 
-// Resolves names such as `customer.agent.name`. Queries and `queryTables` share this code, so they always agree on the tables.
+// Resolves names such as `customer.agent.name`. Queries and `queryTables` share this code, so they always agree on the
+// tables.
 
 export type Tables = Pick<KernelState, 'tables'>;
 

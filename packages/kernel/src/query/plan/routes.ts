@@ -87,7 +87,8 @@ function routeThrough(access: Access, { predicate, order, after }: Wanted, bound
     }
     orderedColumns += 1;
   }
-  // If the only ordered columns are those that the condition fixes, all rows tie on them and the scan cannot end early. Treat the route as unordered, unless they are the whole order.
+  // If the only ordered columns are those that the condition fixes, all rows tie on them and the scan cannot end early.
+  // Treat the route as unordered, unless they are the whole order.
   if (!isOrderedByKey && orderedColumns < order.length) orderedColumns = 0;
   const isDescending = descending === true && orderedColumns > 0;
   let prefix = '';

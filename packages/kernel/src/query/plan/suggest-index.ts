@@ -43,7 +43,10 @@ function narrow(column: Narrowing, part: Test | OneOf): void {
 /** The values a column may have, where they can be listed. */
 export const listed = ({ eq, among }: Narrowing): readonly string[] | undefined => (eq === undefined ? among : [eq]);
 
-/** Combines the branches of an `or` for one column: the union of their listed values, or else one range that covers them all. */
+/**
+ * Combines the branches of an `or` for one column: the union of their listed values, or else one range that covers them
+ * all.
+ */
 function either(ways: readonly Narrowing[]): Narrowing {
   const lists = ways.map(listed);
   if (lists.every((list) => list !== undefined)) return { ...anything(), among: [...new Set(lists.flat())].sort() };
@@ -95,7 +98,8 @@ export function suggestIndex(
   for (const [place, column] of found) if (column.eq !== undefined) places.push(place);
   const range = [...found].find(([, { eq, bounded, among }]) => eq === undefined && (bounded || among !== undefined));
   if (range !== undefined) places.push(range[0]);
-  // Add the sort columns only if they all have one direction, because an index is scanned one way. A page is then the first rows of the scan.
+  // Add the sort columns only if they all have one direction, because an index is scanned one way. A page is then the
+  // first rows of the scan.
   else if (order.every(({ descending }) => descending === order[0]?.descending)) {
     for (const { place } of order) if (!places.includes(place)) places.push(place);
   }

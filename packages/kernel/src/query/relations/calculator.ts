@@ -16,8 +16,8 @@ import type { RelatedTables } from './related-tables.ts';
 const workPerRow = 32;
 
 /**
- * Writes some computed cells of one row at a time. They mean nothing if a count has left `Effort.isWaiting` set. Throws a
- * `ComputationFailure`.
+ * Writes some computed cells of one row at a time. They mean nothing if a count has left `Effort.isWaiting` set. Throws
+ * a `ComputationFailure`.
  */
 export class Calculator implements CellWriter, Evaluation {
   readonly places: readonly number[];

@@ -67,7 +67,8 @@ export class ChildScan implements Sink {
     const { relatedRows } = effort;
     effort.relatedRows = 0;
     cells.keep();
-    // Cache misses must not interrupt this scan. After a pause the parent row is offered again, which counts as work, and work must not depend on the cache.
+    // Cache misses must not interrupt this scan. After a pause the parent row is offered again, which counts as work,
+    // and work must not depend on the cache.
     if (!this.isSatisfied()) scan.advance(Number.POSITIVE_INFINITY, false);
     effort.relatedRows = relatedRows + scan.examined - examined;
     cells.bytesRead += scan.bytesRead - bytesRead;

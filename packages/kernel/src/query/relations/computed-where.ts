@@ -33,8 +33,8 @@ function computedTest(joins: Joins, predicate: Predicate): ProbedTest<'computed'
 }
 
 /**
- * Compiles a query's `where`. The conditions that need computed columns become one last test, so that the planner can narrow by
- * the others, and only rows that pass those are computed.
+ * Compiles a query's `where`. The conditions that need computed columns become one last test, so that the planner can
+ * narrow by the others, and only rows that pass those are computed.
  */
 export function compileQueryWhere(
   related: RelatedTables,

@@ -108,7 +108,10 @@ export class Joins implements AddedColumns {
     return gatherer;
   }
 
-  /** One of the table's own rows with all added cells. The result is valid until the next call, unless it leaves `Effort.isWaiting` set. */
+  /**
+   * One of the table's own rows with all added cells. The result is valid until the next call, unless it leaves
+   * `Effort.isWaiting` set.
+   */
   widen(stored: StoredRow): RowView {
     const { table, effort } = this;
     const { gatherer, own, added, cells, row } = this.whole ?? this.prepareWhole();
@@ -141,7 +144,9 @@ export class Joins implements AddedColumns {
   }
 }
 
-/** The source with a column for each path and expression in the query. `search` and `fetchRow` then supply their cells. */
+/**
+ * The source with a column for each path and expression in the query. `search` and `fetchRow` then supply their cells.
+ */
 export function withJoins(
   related: RelatedTables,
   source: Omit<Source, 'joins'>,

@@ -9,9 +9,9 @@ import type { Offer, Sink } from '../scan/scan.ts';
 import { type Found, type Search, search, type Source } from '../scan/search.ts';
 import { RelatedTest } from './related-test.ts';
 
-// A test of related rows can be answered from either end: by probing each row, or by finding the related rows that match and
-// listing their keys in an `in`, which the planner can narrow by. Nothing tells in advance which is cheaper, so both take turns.
-// The search that probes starts again whenever a list is complete.
+// A test of related rows can be answered from either end: by probing each row, or by finding the related rows that
+// match and listing their keys in an `in`, which the planner can narrow by. Nothing tells in advance which is cheaper,
+// so both take turns. The search that probes starts again whenever a list is complete.
 
 /** Work of the first turn, which is enough to read a few rows by key. Turns then double, up to a slice. */
 const firstTurnWork = 256;
@@ -79,7 +79,10 @@ function* listed(test: RelatedTest, held: Held): Steps<Predicate | null> {
   return parts.length === 1 ? (parts[0] as Predicate) : { kind: 'and', parts: [...parts, test] };
 }
 
-/** Collects the tests of related rows whose keys could narrow the search. A test that accepts a missing parent qualifies only if the reference has one column and cannot dangle, because a missing parent then equals a null in that column. */
+/**
+ * Collects the tests of related rows whose keys could narrow the search. A test that accepts a missing parent qualifies
+ * only if the reference has one column and cannot dangle, because a missing parent then equals a null in that column.
+ */
 function listable(predicate: Predicate, found: RelatedTest[] = []): readonly RelatedTest[] {
   if (predicate.kind === 'and' || predicate.kind === 'or') for (const part of predicate.parts) listable(part, found);
   if (!(predicate instanceof RelatedTest)) return found;

@@ -24,8 +24,8 @@ export class RelatedTables {
   }
 
   /**
-   * Opens every table that `queryTables` finds beyond the query's own. With `latestUs` null, the query's `at` is ignored.
-   * Errors: those of `historicalTable`.
+   * Opens every table that `queryTables` finds beyond the query's own. With `latestUs` null, the query's `at` is
+   * ignored. Errors: those of `historicalTable`.
    */
   static *open(
     state: QueryState,
@@ -60,7 +60,9 @@ export class RelatedTables {
   }
 }
 
-/** The access whose keys start with a reference's columns. Its index may be missing in the past, or while it is built. */
+/**
+ * The access whose keys start with a reference's columns. Its index may be missing in the past, or while it is built.
+ */
 export function childAccess({ table, accesses }: Source, { places }: StoredReference): Access | undefined {
   if (places.every((place, i) => table.keyPlaces[i] === place)) return accesses[0];
   const name = referenceAccessName(table, places);

@@ -9,8 +9,8 @@ import { ChildScan } from './child-scan.ts';
 import { ParentCache } from './parent-cache.ts';
 import type { RelatedTables } from './related-tables.ts';
 
-// Tests one row's related rows. A row can have more of them than fit into a slice. The probe then sets `Effort.isWaiting`, the scan
-// pauses before the row, and the probe continues when it is asked about that row again.
+// Tests one row's related rows. A row can have more of them than fit into a slice. The probe then sets
+// `Effort.isWaiting`, the scan pauses before the row, and the probe continues when it is asked about that row again.
 
 /** A condition on the rows of a relation. It holds if one of them matches. */
 export class RelatedTest implements ProbedTest {

@@ -29,7 +29,10 @@ function through(
   );
 }
 
-/** Whether a valid condition accepts null. A path is null where a reference is missing, even if its last column is never null. */
+/**
+ * Whether a valid condition accepts null. A path is null where a reference is missing, even if its last column is never
+ * null.
+ */
 function acceptsNull({ table, rest }: ReferencePath, given: unknown): boolean {
   const columns = table.columns.map(({ name, type }) => ({ name, type, nullable: true }));
   const nulls = { ...table, columns, defaults: columns.map(() => null) };

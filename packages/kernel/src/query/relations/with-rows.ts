@@ -33,8 +33,8 @@ import { Selection } from '../scan/selection.ts';
 import { type PreparedRows, prepareRows } from './prepare-rows.ts';
 import type { RelatedTables } from './related-tables.ts';
 
-// Adds the related rows of `with` to a finished page, one row at a time. Where the page ends depends only on the sizes of the rows,
-// so a query gives the same result in the log as outside it.
+// Adds the related rows of `with` to a finished page, one row at a time. Where the page ends depends only on the sizes
+// of the rows, so a query gives the same result in the log as outside it.
 
 /** Bytes that a related row, or the member that holds it, counts for beyond its names and values. */
 const nestingBytes = 8;
@@ -93,7 +93,10 @@ class Level {
     return predicate.value;
   }
 
-  /** Selects the related rows that a link leads to. They are incomplete if a limit for queries in the log is exceeded, or the page is too large. */
+  /**
+   * Selects the related rows that a link leads to. They are incomplete if a limit for queries in the log is exceeded,
+   * or the page is too large.
+   */
   *select(link: string | Predicate): Steps<Result<Selection, KernelError>> {
     const { source, prepared, planned } = this;
     const { effort } = source;
@@ -252,8 +255,8 @@ export class WithRows {
   }
 }
 
-// The related rows of one row agree in the columns of the link. A map whose keys start with those columns is therefore planned
-// once, for the rest of its keys, and each row only supplies the prefix.
+// The related rows of one row agree in the columns of the link. A map whose keys start with those columns is therefore
+// planned once, for the rest of its keys, and each row only supplies the prefix.
 
 /** A route with one leg, whose range is set for each row. */
 interface LinkRoute extends Route {

@@ -10,8 +10,9 @@ import { type Access, type Route, routesFor, seek } from '../plan/routes.ts';
 import { obviousRoute, planningWork, type Source } from './search.ts';
 import { afterOf } from './selection.ts';
 
-// Most queries list the rows with given values in an index's first columns, in that index's order. The planner takes the same route
-// for all values, so it runs once for such a form. Each query is charged the same work, so no outcome shows whether it has run.
+// Most queries list the rows with given values in an index's first columns, in that index's order. The planner takes
+// the same route for all values, so it runs once for such a form. Each query is charged the same work, so no outcome
+// shows whether it has run.
 
 /** What the planner has found for a form. */
 interface FixedPlan extends Pick<Prepared, 'order' | 'totalOrder' | 'shown' | 'cursorStart'>, Omit<Route, 'legs'> {

@@ -22,8 +22,8 @@ const powersOfTen = Array.from({ length: shortLengthMax }, (_, exponent) => Numb
 const [minus, point, zero] = [0x2d, 0x2e, 0x30];
 
 /**
- * The sums of decimals in a query's groups. Each is two of the group's numbers: a safe integer of units at `slot + 1`, and
- * their scale at `slot + 2`. What does not fit there goes into a bigint.
+ * The sums of decimals in a query's groups. Each is two of the group's numbers: a safe integer of units at `slot + 1`,
+ * and their scale at `slot + 2`. What does not fit there goes into a bigint.
  */
 class DecimalSums {
   private readonly effort: Effort;
@@ -110,7 +110,9 @@ function packComparable(type: ColumnType, value: Comparable): void {
   result.byteString(cell === 'decimal' ? decimalOfKey(value) : value);
 }
 
-/** Aggregates rows by group, with the same results as a projection. Rows are only added, so it needs far less memory. */
+/**
+ * Aggregates rows by group, with the same results as a projection. Rows are only added, so it needs far less memory.
+ */
 export class Groups implements Sink {
   readonly places: readonly number[];
   readonly isSatisfied = null;
@@ -170,7 +172,9 @@ export class Groups implements Sink {
     }
   }
 
-  /** A group as a row: its `groupBy` cells, then its aggregates. The view is valid until the next call on any instance. */
+  /**
+   * A group as a row: its `groupBy` cells, then its aggregates. The view is valid until the next call on any instance.
+   */
   row(group: number, version: number): RowView {
     const from = result.reset().beginLength();
     result.i64(version);

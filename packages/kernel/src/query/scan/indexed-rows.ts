@@ -16,8 +16,9 @@ const batchRowsMax = 24;
 const batchedBytesMin = 262_144;
 
 /**
- * Finds the rows of successive index entries. They lie all over the table, so most of a lookup is a chain of waits for main memory.
- * It therefore takes each step for several rows before the next, which lets those waits overlap. It is valid as long as its cursor.
+ * Finds the rows of successive index entries. They lie all over the table, so most of a lookup is a chain of waits for
+ * main memory. It therefore takes each step for several rows before the next, which lets those waits overlap. It is
+ * valid as long as its cursor.
  */
 export class IndexedRows {
   /** The key and the offset of the row that `next` has found. */
@@ -42,7 +43,9 @@ export class IndexedRows {
     this.tree = records instanceof PageTree ? records : null;
   }
 
-  /** The row of the cursor's entry. Call it once for each entry. `wanted` estimates the rows that the scan still needs. */
+  /**
+   * The row of the cursor's entry. Call it once for each entry. `wanted` estimates the rows that the scan still needs.
+   */
   next(wanted: number): Memory {
     const { cursor, tree } = this;
     if (this.taken === this.keys.length) {

@@ -14,8 +14,8 @@ export function withLength<A extends Uint8Array | Int32Array | Float64Array>(arr
 const [startField, ownerField, hashField, nextField, fields] = [0, 1, 2, 3, 4];
 
 /**
- * Numbers distinct combinations of cells in order of appearance, outside the object heap. It grows by linear hashing, one
- * bucket at a time, so no insert rehashes the whole table.
+ * Numbers distinct combinations of cells in order of appearance, outside the object heap. It grows by linear hashing,
+ * one bucket at a time, so no insert rehashes the whole table.
  */
 export class KeyTable {
   size = 0;
@@ -38,7 +38,10 @@ export class KeyTable {
     return this.bytes.subarray(this.keys[id * fields + startField], this.keys[(id + 1) * fields + startField]);
   }
 
-  /** The number of the key made of these cells, which is the former `size` if it is new. Keys of different owners differ. */
+  /**
+   * The number of the key made of these cells, which is the former `size` if it is new. Keys of different owners
+   * differ.
+   */
   add(owner: number, cells: Cells, places: readonly number[]): number {
     const { data, offsets } = cells;
     const start = this.keys[this.size * fields + startField] as number;

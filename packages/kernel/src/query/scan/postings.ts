@@ -24,7 +24,9 @@ export interface Postings {
 export const reaches = (key: string, target: string, isAbove: boolean): boolean =>
   isAbove ? key > target : key >= target;
 
-/** A batch doubles while a search uses its entries, and halves while it skips them. A prefix has many batches at once. */
+/**
+ * A batch doubles while a search uses its entries, and halves while it skips them. A prefix has many batches at once.
+ */
 const batchEntries = { min: 4, max: 256, maxInPrefix: 32 } as const;
 /** A search that has stopped at one in this many entries gains nothing by skipping. */
 const denseEntries = 16;
@@ -185,7 +187,10 @@ export class PrefixPostings implements Postings {
   }
 }
 
-/** The rows that are in all lists. Each list in turn skips to the highest row so far, so the shortest one decides the cost. */
+/**
+ * The rows that are in all lists. Each list in turn skips to the highest row so far, so the shortest one decides the
+ * cost.
+ */
 export class Intersection {
   key: string;
   /** The sum of the row's weights. */

@@ -1,7 +1,10 @@
 import { compareKey, keyLengthAt, keyOffset } from '@kimberlite/language/packed';
 import type { KeyRange } from '../plan/key-ranges.ts';
 
-/** Where a scan of a range stops. Most of its keys share a long start with that bound, so it compares four bytes at a time. */
+/**
+ * Where a scan of a range stops. Most of its keys share a long start with that bound, so it compares four bytes at a
+ * time.
+ */
 export class RangeEnd {
   /** Undefined if the range reaches the end of its map. */
   readonly key: string | undefined;

@@ -95,8 +95,8 @@ export class Scan implements Offer {
   }
 
   /**
-   * Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. Cache misses can
-   * interrupt it too, but only after a row or a range, so that it advances with any cache.
+   * Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. Cache misses
+   * can interrupt it too, but only after a row or a range, so that it advances with any cache.
    */
   advance(costMax: number, isInterruptible = true): void {
     this.isInterruptible = isInterruptible;

@@ -11,8 +11,8 @@ import { suggestIndex } from '../plan/suggest-index.ts';
 import { entriesPerWork, Scan, type Sink } from './scan.ts';
 
 // Chooses a route and follows it. There are no statistics about values, so the planner counts the keys in each route's
-// ranges, up to a budget that grows in stages. Meanwhile the best route that is in the wanted order runs on a part of that
-// budget, because it may fill the page long before any other has read all its rows.
+// ranges, up to a budget that grows in stages. Meanwhile the best route that is in the wanted order runs on a part of
+// that budget, because it may fill the page long before any other has read all its rows.
 
 /** A route with at most this many rows is taken without further comparison. */
 const fewRows = 256;
@@ -188,7 +188,8 @@ function tooExpensive(
       ? { bound: 'rowsExaminedMax', limit: rowsExaminedMax }
       : { bound: 'charactersExaminedMax', limit: charactersExaminedMax };
   const order = wanted.askedOrder.some(({ place }) => joins?.isAdded(place)) ? [] : wanted.askedOrder;
-  // Every access suggests the same columns, or none if it already has them. Taking the shortest list therefore suggests no index that exists.
+  // Every access suggests the same columns, or none if it already has them. Taking the shortest list therefore suggests
+  // no index that exists.
   const lists = accesses.map((access) => suggestIndex({ access }, wanted.predicate, table.columns, order));
   const suggested = least(lists, ({ length }) => length) ?? [];
   return queryTooExpensive(table, bound, suggested);

@@ -43,7 +43,9 @@ export function* awaitRow(fetch: (key: string) => StoredRow, key: string, effort
   }
 }
 
-/** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `offset + limit` of them. */
+/**
+ * Collects one page. Rows that do not arrive in order go through a heap that keeps the first `offset + limit` of them.
+ */
 export class Selection implements Sink, RowList {
   readonly places: readonly number[];
   readonly isSatisfied: (() => boolean) | null;

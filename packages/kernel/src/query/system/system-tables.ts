@@ -327,8 +327,8 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 }
 
 /**
- * The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. The columns about failures appear
- * while the tenant has one, or if the query names them, so that other rows look as in earlier releases.
+ * The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. The columns about
+ * failures appear while the tenant has one, or if the query names them, so that other rows look as in earlier releases.
  */
 export function visibleTimers(
   state: Catalogue & { readonly timersVersion?: number },

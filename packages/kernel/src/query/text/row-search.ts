@@ -26,8 +26,8 @@ export const withoutFilters = (route: Route): Route => ({
 });
 
 /**
- * Finds the matches without the text index, by splitting the texts of the rows that another index gives for `where`. It takes turns
- * with the search of the text index, so that the cheaper of the two decides the cost.
+ * Finds the matches without the text index, by splitting the texts of the rows that another index gives for `where`. It
+ * takes turns with the search of the text index, so that the cheaper of the two decides the cost.
  */
 export class RowSearch {
   /** The query's work at which the next turn is due. */

@@ -17,9 +17,13 @@ import { advanceScan, bytesPerRow, type Found, plan, type Source } from '../scan
 import { heapWork, Selection } from '../scan/selection.ts';
 import { RowSearch, withoutFilters } from './row-search.ts';
 
-// Answers a query with `search`. The index gives the keys and scores, so a row is read only if it may belong to the answer.
+// Answers a query with `search`. The index gives the keys and scores, so a row is read only if it may belong to the
+// answer.
 
-/** After this much work, a search tries once to narrow by another index, which must have at most this many rows for `where`. */
+/**
+ * After this much work, a search tries once to narrow by another index, which must have at most this many rows for
+ * `where`.
+ */
 const narrowing = { afterWork: 8_192, rowsMax: 2_048 } as const;
 
 /** Takes matches without their rows. */
@@ -64,7 +68,9 @@ function* narrow(source: Source, predicate: Predicate, matches: Intersection): S
   }
 }
 
-/** Steps to the next match that is wanted. Returns false at the end of the matches or of the slice, and at `workMax`. */
+/**
+ * Steps to the next match that is wanted. Returns false at the end of the matches or of the slice, and at `workMax`.
+ */
 function advance({ effort }: Source, matches: Intersection, collector: Collector | null, workMax: number): boolean {
   do {
     effort.work += 1;

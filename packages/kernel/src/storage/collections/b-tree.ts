@@ -16,8 +16,8 @@ export const nodeMaxDefault = 48;
 /** Maximum levels of a tree: far more than 2^53 entries need, even at minimum fill. */
 export const depthMax = 32;
 
-// Nodes are instances of classes, not literals. V8 allocates all objects of a literal in the old generation once most of
-// them have survived. Short-lived copies would then keep their values alive until a full collection.
+// Nodes are instances of classes, not literals. V8 allocates all objects of a literal in the old generation once most
+// of them have survived. Short-lived copies would then keep their values alive until a full collection.
 
 export class Leaf<V> {
   owner: Owner;
@@ -90,9 +90,9 @@ function headFrom(key: string, at: number): number {
 }
 
 /**
- * The start of a key as a number that never reverses key order. A search compares these numbers, which avoids a cache miss per
- * string. The head of an int key within 2^53 is the int itself. Many composite keys share a small first int, so the rest
- * adds a fraction. Keys with equal heads are compared as strings.
+ * The start of a key as a number that never reverses key order. A search compares these numbers, which avoids a cache
+ * miss per string. The head of an int key within 2^53 is the int itself. Many composite keys share a small first int,
+ * so the rest adds a fraction. Keys with equal heads are compared as strings.
  */
 export const headOf = (key: string): number => headFrom(key, 0);
 

@@ -44,7 +44,9 @@ interface Version {
   reinstate(): void;
 }
 
-/** The branch of a fork. Its edits change nothing that the forked state shares, so they can be abandoned at any point. */
+/**
+ * The branch of a fork. Its edits change nothing that the forked state shares, so they can be abandoned at any point.
+ */
 export const forkBranch = -1;
 
 export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages: false });
@@ -142,8 +144,8 @@ export class OrderedMap<V> {
     const { values } = node;
     const guess = (share * values.length) | 0;
     if (guess >= 0 && guess < values.length) {
-      // Serial ids and random keys are evenly spread. The cache misses for the guessed value and its head then overlap, whereas
-      // those of a binary search follow one another.
+      // Serial ids and random keys are evenly spread. The cache misses for the guessed value and its head then overlap,
+      // whereas those of a binary search follow one another.
       const guessed = values[guess];
       const near = guessed === undefined ? -1 : floorNear(node, head, guess);
       if (near >= 0) return values[near] as V;

@@ -15,13 +15,14 @@ export class Block implements Memory {
 }
 
 /**
- * The size of the blocks of history and undo logs: that of a page after a split. History and pages take each other's place, and
- * the system's allocator seldom joins the gaps that they leave, so it can reuse a gap only for a block that is no larger.
+ * The size of the blocks of history and undo logs: that of a page after a split. History and pages take each other's
+ * place, and the system's allocator seldom joins the gaps that they leave, so it can reuse a gap only for a block that
+ * is no larger.
  */
 export const logBlockBytes = 9_216;
 
-// Pages change size as they fill and empty. Their former blocks are reused, because the garbage collector frees a buffer
-// only in a full collection. Which block a page gets has no effect on its records.
+// Pages change size as they fill and empty. Their former blocks are reused, because the garbage collector frees a
+// buffer only in a full collection. Which block a page gets has no effect on its records.
 
 const blockBytesMin = 128;
 /** Larger blocks hold single large rows. They are allocated exactly and left to the garbage collector. */

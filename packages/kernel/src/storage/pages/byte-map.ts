@@ -10,8 +10,8 @@ import { type ReadRecord, RecordMap } from './record-map.ts';
 import { type SavedRecord, UndoLog, type UndoReader, wholeRecord } from './undo-log.ts';
 
 // A persistent ordered map of records. Successive versions share one tree, which the newest changes in place. An older
-// version reads that tree through an overlay built from the undo log, so a checkpoint in progress costs memory only for the
-// records written since. Writing to an older version gives it a copy-on-write tree of its own.
+// version reads that tree through an overlay built from the undo log, so a checkpoint in progress costs memory only for
+// the records written since. Writing to an older version gives it a copy-on-write tree of its own.
 
 /** The tree that successive versions share. */
 interface Lineage {
@@ -21,15 +21,18 @@ interface Lineage {
 }
 
 /**
- * A lineage ends once its undo log has this multiple of the tree's bytes, and `undoBytesMin`. That bounds the memory which a
- * retained old version keeps alive, at the cost of copying each page once more.
+ * A lineage ends once its undo log has this multiple of the tree's bytes, and `undoBytesMin`. That bounds the memory
+ * which a retained old version keeps alive, at the cost of copying each page once more.
  */
 const undoPerTreeByte = 8;
 const undoBytesMin = 4_194_304;
 
 /** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
 const scansMax = 32;
-/** Scans are counted in halves, because a scan for a single key costs half. A fractional counter would make V8 allocate a number for every version. */
+/**
+ * Scans are counted in halves, because a scan for a single key costs half. A fractional counter would make V8 allocate
+ * a number for every version.
+ */
 const halfScansMax = 2 * scansMax;
 
 /** The tree of all maps that were never written. */
@@ -48,7 +51,10 @@ function copyOf(source: PageTree, edit: Edit): Lineage {
   return { tree, undo: null };
 }
 
-/** Adds a replaced record to an old version's overlay. Only the first undo record of each key counts, since that is what the old version held. */
+/**
+ * Adds a replaced record to an old version's overlay. Only the first undo record of each key counts, since that is what
+ * the old version held.
+ */
 function undoInto({ changes }: Overlay, saved: UndoReader): void {
   const key = keyAt(saved.data, saved.at);
   if (changes.find(key) !== null) return;
@@ -69,7 +75,9 @@ export class ByteMap<V> extends RecordMap<V> {
   private undoneUntil = 0;
   /** The base of an opened map, until its first use gives it a tree. */
   private idleBase: StoredBase | null = null;
-  /** When this version first got a successor, and when it last did. All versions made from it descend from the first. */
+  /**
+   * When this version first got a successor, and when it last did. All versions made from it descend from the first.
+   */
   private firstLeft: Moment | null = null;
   private lastLeft: Moment | null = null;
 
@@ -150,7 +158,10 @@ export class ByteMap<V> extends RecordMap<V> {
     return at.key === undefined ? null : at.value;
   }
 
-  /** The moments at which a tree had this version's records. The last is in the history of `newestTree`, and not before its base. */
+  /**
+   * The moments at which a tree had this version's records. The last is in the history of `newestTree`, and not before
+   * its base.
+   */
   beginStore(): readonly Moment[] {
     assert(this.forked === null, 'a fork is never stored');
     if (this.newestTree === emptyTree) return [];
@@ -217,8 +228,9 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   /**
-   * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. A caller that knows
-   * whether the key `isNew` spares a fork the search. The replaced row's `difference` in history can spare the undo log its copy.
+   * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. A
+   * caller that knows whether the key `isNew` spares a fork the search. The replaced row's `difference` in history can
+   * spare the undo log its copy.
    */
   put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean, difference?: RecordAt): ByteMap<V> {
     const map = this.writable(edit);

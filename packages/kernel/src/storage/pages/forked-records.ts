@@ -21,7 +21,10 @@ const sorting = /* @__PURE__ */ newEdit();
 class ForkedSource implements RecordSource {
   foundAt = 0;
   source: RecordSource;
-  /** Whether these are the writes of an earlier op. Later ones go on top, so that these can be dropped when it is applied. */
+  /**
+   * Whether these are the writes of an earlier op. Later ones go on top, so that these can be dropped when it is
+   * applied.
+   */
   isCarried = false;
   /** Oldest first. */
   readonly log: Write[] = [];

@@ -10,8 +10,9 @@ function slotOf(key: string): number {
 }
 
 /**
- * A fork's latest write of each key. Keys are new strings, which a `Map` must hash in a slow native call. So the first key with each
- * cheap hash takes a slot, and only the others go to a `Map`. Keys that all collide therefore cost little more than in the `Map` alone.
+ * A fork's latest write of each key. Keys are new strings, which a `Map` must hash in a slow native call. So the first
+ * key with each cheap hash takes a slot, and only the others go to a `Map`. Keys that all collide therefore cost little
+ * more than in the `Map` alone.
  */
 export class LatestWrites<W extends { readonly key: string }> {
   private readonly slots = new Array<W | undefined>(1 << slotBits);
@@ -37,7 +38,10 @@ export class LatestWrites<W extends { readonly key: string }> {
     return replaced;
   }
 
-  /** Removes the key that was added last. In any other order, an empty slot would hide the keys that had collided with it. */
+  /**
+   * Removes the key that was added last. In any other order, an empty slot would hide the keys that had collided with
+   * it.
+   */
   removeNewest(key: string): void {
     const slot = slotOf(key);
     if (this.slots[slot]?.key === key) this.slots[slot] = undefined;

@@ -28,7 +28,10 @@ export interface StoredBase extends Pick<Moment, 'writes' | 'generation'> {
   readonly cache: PageLoader;
 }
 
-/** Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them alive. */
+/**
+ * Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them
+ * alive.
+ */
 export class Origin {
   base: StoredBase | null;
   /** When each copy was made, with the copy's origin. */

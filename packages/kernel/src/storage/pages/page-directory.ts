@@ -4,8 +4,8 @@ import { type StoredBase, type Moment, Origin } from './origin.ts';
 import { Page } from './page.ts';
 
 /**
- * A generation ends after this many bytes of writes, or an eighth of those since the tree was last stored. A checkpoint that is
- * taken within a generation cannot clear its marks, and a page can tell only 256 generations apart.
+ * A generation ends after this many bytes of writes, or an eighth of those since the tree was last stored. A checkpoint
+ * that is taken within a generation cannot clear its marks, and a page can tell only 256 generations apart.
  */
 const generationBytesMin = 4_096;
 const generationShare = 1 / 8;
@@ -16,7 +16,9 @@ const directoryNodeMax = 256;
 /** Differs from every key, because it is no byte. Comparing strings with null would take V8's general routine. */
 export const noKey = '\u0100';
 
-/** The pages and gaps that divide a tree's keys among them, with the bookkeeping that the cache and checkpoints need. */
+/**
+ * The pages and gaps that divide a tree's keys among them, with the bookkeeping that the cache and checkpoints need.
+ */
 export abstract class PageDirectory {
   size = 0;
   /** Bytes of all records and their slots, whether in memory or not. */
@@ -105,8 +107,8 @@ export abstract class PageDirectory {
   }
 
   /**
-   * Replaces adjacent pages with others over the same range. A function's run can be terminated in any call or loop, so in a
-   * read the change is made to a copy of the directory, which is assigned last.
+   * Replaces adjacent pages with others over the same range. A function's run can be terminated in any call or loop, so
+   * in a read the change is made to a copy of the directory, which is assigned last.
    */
   replace(old: readonly Page[], fresh: readonly Page[], isInRead = false): void {
     assert(old[0]?.low === fresh[0]?.low, 'new pages begin where those that they replace began');

@@ -18,14 +18,14 @@ import { isBelow, Page, pageBytesMax, pageLoads, sharedLength, slotBytes } from 
 const pageRecordsMax = 256;
 
 /**
- * What a checkpoint writes for a change far from the previous one, beyond the size of its page: the leaves until their boundaries are
- * the former ones again, and a share of the branches.
+ * What a checkpoint writes for a change far from the previous one, beyond the size of its page: the leaves until their
+ * boundaries are the former ones again, and a share of the branches.
  */
 const scatteredWriteBytes = 24_576;
 
 /**
- * A high estimate of the existing bytes that checkpoints must write again because of all writes so far. Only its growth during a
- * piece of work has a meaning. It depends on the cache, so nothing replicated may use it.
+ * A high estimate of the existing bytes that checkpoints must write again because of all writes so far. Only its growth
+ * during a piece of work has a meaning. It depends on the cache, so nothing replicated may use it.
  */
 export const rewritten = { bytes: 0 };
 
@@ -52,15 +52,21 @@ const fits = (liveBytes: number, count: number): boolean =>
 const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
 
 /**
- * A mutable ordered map of records. Copies share pages until they change. Once the tree has a base, a read or write may have to
- * load a page; if that throws, no record has changed.
+ * A mutable ordered map of records. Copies share pages until they change. Once the tree has a base, a read or write may
+ * have to load a page; if that throws, no record has changed.
  */
 export class PageTree extends PageDirectory implements RecordSource {
   foundAt = 0;
   private lastIndex = 0;
-  /** Whether the last two searches ended in one page, as with rising keys or a small table. The next then tries that page first. */
+  /**
+   * Whether the last two searches ended in one page, as with rising keys or a small table. The next then tries that
+   * page first.
+   */
   private staysInPage = false;
-  /** The tags of the page that the newest version last wrote, and the bytes of the tree that it has not counted in `rewritten`. */
+  /**
+   * The tags of the page that the newest version last wrote, and the bytes of the tree that it has not counted in
+   * `rewritten`.
+   */
   private writtenLow = noTag;
   private writtenHigh = noTag;
   private uncountedBytes = 0;
@@ -79,7 +85,10 @@ export class PageTree extends PageDirectory implements RecordSource {
     place.slot = this.lastIndex;
   }
 
-  /** Spares the next search for the key, unless its page has left the tree. The place may be of any age, and of any tree. */
+  /**
+   * Spares the next search for the key, unless its page has left the tree. The place may be of any age, and of any
+   * tree.
+   */
   returnTo({ key, page, slot }: KeyPlace): void {
     if (page === null || page.isReplaced || page.owner !== this.edit) return;
     const isInSlot = slot >= 0 && slot < page.count && compareKey(page.data, page.offset(slot), key, page.skip) === 0;
@@ -154,8 +163,8 @@ export class PageTree extends PageDirectory implements RecordSource {
   }
 
   /**
-   * Stores copies of those ascending records from `first` on that one page can take, and returns the index after them. The tree
-   * must not have their keys.
+   * Stores copies of those ascending records from `first` on that one page can take, and returns the index after them.
+   * The tree must not have their keys.
    */
   insertSorted(records: readonly RecordAt[], first: number, firstKey: string): number {
     let slot = ~this.search(firstKey);
@@ -192,7 +201,10 @@ export class PageTree extends PageDirectory implements RecordSource {
     this.rebalance(page, page.liveBytes - liveBytes);
   }
 
-  /** Writes a record of an undo log. It loads no page, so the caller must correct `size` and `liveBytes` if there is a base. */
+  /**
+   * Writes a record of an undo log. It loads no page, so the caller must correct `size` and `liveBytes` if there is a
+   * base.
+   */
   restore(data: DataView, at: number): void {
     const [key, { base }] = [keyAt(data, at), this.origin];
     const gap = base === null ? null : this.pages.floor(key);

@@ -11,13 +11,13 @@ import {
 import type { Edit } from '../collections/ordered-map.ts';
 import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
 
-// A page holds the records of one key range. Records fill its block from the front, in order of arrival. Slots fill it from
-// the back, in key order. A slot holds a record's offset and four bytes of its key, so that a search rarely reads a record.
-// The block is resized to fit, which keeps memory proportional to the data for any record size.
+// A page holds the records of one key range. Records fill its block from the front, in order of arrival. Slots fill it
+// from the back, in key order. A slot holds a record's offset and four bytes of its key, so that a search rarely reads
+// a record. The block is resized to fit, which keeps memory proportional to the data for any record size.
 //
-// A slot also marks what has changed, so that eviction and checkpoints need not compare the page with the tree's base. From the
-// top, its second word holds the low 8 bits of a generation, two flags and the offset. A mark may overstate a change or its
-// generation, which costs only work.
+// A slot also marks what has changed, so that eviction and checkpoints need not compare the page with the tree's base.
+// From the top, its second word holds the low 8 bits of a generation, two flags and the offset. A mark may overstate a
+// change or its generation, which costs only work.
 
 /** A page splits above this many bytes, unless it holds one record. */
 export const pageBytesMax = 16_384;
@@ -109,7 +109,10 @@ export class Page implements KeyRange {
   generation: number;
   readonly low: string;
   readonly high: string | undefined;
-  /** Equal bounds have equal tags. Estimates compare these, because reading the strings would miss the processor's cache. */
+  /**
+   * Equal bounds have equal tags. Estimates compare these, because reading the strings would miss the processor's
+   * cache.
+   */
   readonly lowTag: number;
   readonly highTag: number;
   /** Leading bytes that all keys in the page's range share. */
@@ -124,8 +127,8 @@ export class Page implements KeyRange {
   /** End of the records, including replaced and removed ones. */
   private used = 0;
   /**
-   * The first in a list of removed records of one size, or -1. Each starts with the offset of the next. Inserts reuse them, so an
-   * index whose entries move seldom has to compact its pages.
+   * The first in a list of removed records of one size, or -1. Each starts with the offset of the next. Inserts reuse
+   * them, so an index whose entries move seldom has to compact its pages.
    */
   private holeAt: number;
   private holeBytes: number;
@@ -137,12 +140,16 @@ export class Page implements KeyRange {
   /** The generation in which keys before the first record were deleted, or 0. */
   private startCleared: number;
   private forgottenBefore: number;
-  /** The slot after the latest insert, and the bytes of the inserts that have each followed the one before, up to `risenBytesMax`. */
+  /**
+   * The slot after the latest insert, and the bytes of the inserts that have each followed the one before, up to
+   * `risenBytesMax`.
+   */
   private risingSlot: number;
   private risenBytes: number;
 
   constructor(owner: Edit, low: string, high: string | undefined, liveBytes: number, isGap: boolean) {
-    // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of a write.
+    // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of
+    // a write.
     this.isGap = isGap;
     this.skip = sharedLength(low, high ?? '');
     this.block =
@@ -264,7 +271,10 @@ export class Page implements KeyRange {
     else this.prefetchGuessed(guessed);
   }
 
-  /** Touches the memory where the guessed record probably lies, so that its cache misses overlap the one for its slot. Evenly spaced records mostly lie in key order. */
+  /**
+   * Touches the memory where the guessed record probably lies, so that its cache misses overlap the one for its slot.
+   * Evenly spaced records mostly lie in key order.
+   */
   private prefetchGuessed(guessed: number): void {
     const { data } = this;
     const sizeBytes = (this.used / this.count) | 0;
@@ -274,7 +284,9 @@ export class Page implements KeyRange {
     prefetched.bits = bits;
   }
 
-  /** The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots. */
+  /**
+   * The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots.
+   */
   private guess(head: number): number {
     if (this.headSpan === 0) return -1;
     const index = (((head - this.firstHead) * (this.count - 1)) / (this.headSpan >>> 0) + 0.5) | 0;
@@ -294,7 +306,8 @@ export class Page implements KeyRange {
     let high = this.count;
     const near = Math.min(this.lastSlot, high - 1);
     if (near >= 0 && data.getInt32(firstSlot - near * slotBytes, true) === head) {
-      // Heads seldom differ in a page where a run of rising keys ends, but such keys arrive and leave next to each other.
+      // Heads seldom differ in a page where a run of rising keys ends, but such keys arrive and leave next to each
+      // other.
       const order = compareKey(data, this.offset(near), key, skip);
       if (order === 0) return near;
       if (order < 0) low = near + 1;
@@ -347,8 +360,9 @@ export class Page implements KeyRange {
   }
 
   /**
-   * The bytes to provide for, in a page that needs this many now. Rising keys fill a page at one place until it splits, which would
-   * copy it to a larger block five times. The extra space is a sixteenth of what such keys have added, so a short series wastes little.
+   * The bytes to provide for, in a page that needs this many now. Rising keys fill a page at one place until it splits,
+   * which would copy it to a larger block five times. The extra space is a sixteenth of what such keys have added, so a
+   * short series wastes little.
    */
   private expectedBytes(neededBytes: number): number {
     return Math.max(neededBytes, Math.min(neededBytes + (this.risenBytes >> 4), pageBytesMax));

@@ -1,7 +1,7 @@
 import { isAbsentAt, isHashedAt, valueAt, valueEnd } from '@kimberlite/language/packed';
 
-// Derived records are outside the state hash, and a start does not rebuild them. Their value therefore ends with a checksum of the
-// record, so that no checkpoint stores one that was damaged in memory.
+// Derived records are outside the state hash, and a start does not rebuild them. Their value therefore ends with a
+// checksum of the record, so that no checkpoint stores one that was damaged in memory.
 
 export const checksumBytes = 2;
 

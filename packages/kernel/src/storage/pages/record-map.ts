@@ -5,7 +5,10 @@ import type { Cursor, SortedMap } from '../collections/sorted-map.ts';
 /** Makes a value from the record at `at`. */
 export type ReadRecord<V> = (memory: Memory, at: number) => V;
 
-/** Reads records as a map of values. A cursor, or a value that refers to its record, is valid until the next write or trim. */
+/**
+ * Reads records as a map of values. A cursor, or a value that refers to its record, is valid until the next write or
+ * trim.
+ */
 export abstract class RecordMap<V> implements SortedMap<V> {
   size: number;
   readonly read: ReadRecord<V>;

@@ -2,8 +2,10 @@ import type { SharedCells } from '@kimberlite/language/mutations';
 import { copyRange, equalBytesAfter, equalBytesBefore, RowView, valueLengthBytes } from '@kimberlite/language/packed';
 import { Block, logBlockBytes } from './block.ts';
 
-// Most updates change a small part of their row, so history stores the old row as its difference from the new one, which follows it:
-//   u32 length · the old version · u32 equal bytes after the version · u32 equal bytes at the end · the old bytes between those
+// Most updates change a small part of their row, so history stores the old row as its difference from the new one,
+// which follows it:
+//   u32 length · the old version · u32 equal bytes after the version · u32 equal bytes at the end ·
+//     the old bytes between those
 // Replicas compare these bytes, so a change to any rule here needs a protocol version.
 
 const versionBytes = 8;
@@ -17,8 +19,8 @@ const equalBytesMin = 32;
 const equal = { prefixBytes: 0, suffixBytes: 0 };
 
 /**
- * Returns the bytes that a difference saves, or 0 if the old row is to be stored whole. It compares four bytes at a time. What is
- * known to be `shared` is not compared again, and the result is the same.
+ * Returns the bytes that a difference saves, or 0 if the old row is to be stored whole. It compares four bytes at a
+ * time. What is known to be `shared` is not compared again, and the result is the same.
  */
 export function compareRows(before: RowView, after: RowView, shared?: SharedCells): number {
   const bytesMax = (Math.min(before.to - before.from, after.to - after.from) - versionBytes) & ~3;

@@ -17,9 +17,10 @@ import { restoreRow } from './row-difference.ts';
 // What each write replaced in a tree, oldest first. The log holds only its newest span and spans link forwards, so a
 // buffer is freed once no old version needs it.
 //
-// History has just stored an updated row, in bytes that never change. For a wide row, the log therefore saves only a reference:
-// a record with the row's key and hash, whose value is the offset of its difference in a block of history. The changed bytes alone
-// would not do, because undoing a write must not have to load the rest of the row from an evicted page.
+// History has just stored an updated row, in bytes that never change. For a wide row, the log therefore saves only a
+// reference: a record with the row's key and hash, whose value is the offset of its difference in a block of history.
+// The changed bytes alone would not do, because undoing a write must not have to load the rest of the row from an
+// evicted page.
 
 const bufferBytesMin = 1_024;
 /** The newest buffer and block are not counted against the budget, so each stays below this share of the tree. */
@@ -157,8 +158,8 @@ export class UndoLog {
   }
 
   /**
-   * Counts a wide row, and returns whether to save a reference. That keeps the whole block alive, so the log refers to a block only
-   * if its own rows filled half of the previous one.
+   * Counts a wide row, and returns whether to save a reference. That keeps the whole block alive, so the log refers to
+   * a block only if its own rows filled half of the previous one.
    */
   private refersTo(tree: PageTree, history: DataView, rowBytes: number): boolean {
     if (history !== this.lastHistory) {
@@ -170,7 +171,8 @@ export class UndoLog {
         this.bytes += history.byteLength;
       }
       this.lastHistory = history;
-      // Carry any bytes beyond half a block over to the next block's count. The last block of a chunk is only partly filled, and might not reach half by itself.
+      // Carry any bytes beyond half a block over to the next block's count. The last block of a chunk is only partly
+      // filled, and might not reach half by itself.
       this.bytesInHistory = Math.max(0, Math.min(spareBytes, halfBytes));
     }
     this.bytesInHistory += rowBytes;

@@ -20,7 +20,9 @@ const queueShare = 1 / 8;
  * work that loaded it.
  */
 const relatedLoadsMax = 4;
-/** The hand moves at least once in this many steps. Otherwise unused pages could keep a repeated scan from ever fitting. */
+/**
+ * The hand moves at least once in this many steps. Otherwise unused pages could keep a repeated scan from ever fitting.
+ */
 const stepsPerHandMove = 32;
 const unused = -1;
 

@@ -10,8 +10,8 @@ import {
 } from '@kimberlite/base';
 import { pack, type Plain, unpack } from '@kimberlite/language/packed';
 
-// A packed value of any size with the segments that it refers to. Nearly all fit into one segment. The payload starts with a
-// byte that is 1 if the value and its links continue in the segment's last branch.
+// A packed value of any size with the segments that it refers to. Nearly all fit into one segment. The payload starts
+// with a byte that is 1 if the value and its links continue in the segment's last branch.
 
 /** The most links in one segment. Together they stay below `segmentBytesMax`. */
 const linksMax = 8_192;

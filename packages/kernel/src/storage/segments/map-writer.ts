@@ -21,9 +21,9 @@ const pageWork = 32;
 const stepRecordsMax = 1_024;
 
 /**
- * Encodes one version of a map. It walks the base, reuses each subtree that has no change and still begins at a boundary, and
- * cuts the records of the other leaves again. Newer versions may be written and pages evicted during any pause, but the base
- * must stay the same.
+ * Encodes one version of a map. It walks the base, reuses each subtree that has no change and still begins at a
+ * boundary, and cuts the records of the other leaves again. Newer versions may be written and pages evicted during any
+ * pause, but the base must stay the same.
  */
 export class MapWriter {
   isIntact = true;
@@ -31,14 +31,23 @@ export class MapWriter {
   private readonly cache: PageCache;
   private readonly check: CheckRecord | undefined;
   private readonly builder: TreeBuilder;
-  /** The first key that may differ from the base, from where the last search began. Undefined: none. Null: no search yet. */
+  /**
+   * The first key that may differ from the base, from where the last search began. Undefined: none. Null: no search
+   * yet.
+   */
   private change: string | undefined | null = null;
-  /** A private copy of the page that was last read for a gap. Later writes do not make it stale, because the overlay is applied to it as it is to the tree. */
+  /**
+   * A private copy of the page that was last read for a gap. Later writes do not make it stale, because the overlay is
+   * applied to it as it is to the tree.
+   */
   private copy: { readonly page: Page; readonly tree: PageTree } | null = null;
   private seenWrites: number;
   private seenMisses: number;
   private work = 0;
-  /** Newer records that may be passed over without a pause: as many as the last pause wrote, so appends cannot outrun the writer. */
+  /**
+   * Newer records that may be passed over without a pause: as many as the last pause wrote, so appends cannot outrun
+   * the writer.
+   */
   private skipsLeft = 0;
 
   constructor(map: ByteMap<unknown>, cache: PageCache, check: CheckRecord | undefined) {

@@ -17,14 +17,20 @@ const changeBlockShare = 3 / 32;
 const changeNodeShare = 1 / 32;
 /** History is read once, soon after it is written, so more cache would mostly hold trimmed changes. */
 const historyBytesMax = 16_777_216;
-/** A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks. */
+/**
+ * A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks.
+ */
 const excessBytesMax = 16_777_216;
 
 /** The most pages that one trim considers, which bounds its pause. An eviction counts as several. */
 const trimWorkMax = 32_768;
 const missWorkMax = 4_096;
 const evictionWork = 32;
-/** The excess over the cache's limit from which eviction is paced. The first checkpoint puts a whole state into the cache, and evicting all of it in one event-loop iteration would stall the node. So each miss or trim then does only `pacedWork`, and a trim as much again for each change of a page's memory. */
+/**
+ * The excess over the cache's limit from which eviction is paced. The first checkpoint puts a whole state into the
+ * cache, and evicting all of it in one event-loop iteration would stall the node. So each miss or trim then does only
+ * `pacedWork`, and a trim as much again for each change of a page's memory.
+ */
 const pacedAboveBytes = 2 * excessBytesMax;
 const pacedWork = 4 * evictionWork;
 

@@ -15,9 +15,9 @@ import { Block } from '../pages/block.ts';
 import { isBelow, type KeyRange, lesser, type MarkedRecord, Page, slotBytes } from '../pages/page.ts';
 import { countBelow, type Entries } from './tree-format.ts';
 
-// A gap's records are patches to the base, and do not overlap. An ordinary record replaces that of its key. An absent record is
-// a deletion: it removes all keys from its own up to its value, or to the end if the value is empty. Adjacent deletions are
-// joined, so the consumed part of a queue is one patch.
+// A gap's records are patches to the base, and do not overlap. An ordinary record replaces that of its key. An absent
+// record is a deletion: it removes all keys from its own up to its value, or to the end if the value is empty. Adjacent
+// deletions are joined, so the consumed part of a queue is one patch.
 
 /** Deletions are written to one block after another, from which gaps copy them. */
 const slabBytes = 16_384;

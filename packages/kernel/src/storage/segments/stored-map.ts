@@ -27,8 +27,8 @@ export const openMap = <V>(root: MapRoot | null, read: ReadRecord<V>, cache: Pag
   root === null ? ByteMap.empty(read) : ByteMap.over(read, { root, cache, writes: 0, generation: 1 });
 
 /**
- * Yields the segments of a version that its base in this cache lacks, and perhaps some that it has. `check` sees each record
- * that is taken from memory.
+ * Yields the segments of a version that its base in this cache lacks, and perhaps some that it has. `check` sees each
+ * record that is taken from memory.
  */
 export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: CheckRecord): SegmentSteps<StoredMap> {
   if (map.isIdle && map.base?.cache === cache) return { root: map.base.root, isIntact: true, adopt: () => {} };
@@ -71,8 +71,8 @@ function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
 }
 
 /**
- * Frees memory after a checkpoint has been adopted, given all maps of the current state: the patches that are stored now, and
- * the pages of every other map. Those maps stay readable.
+ * Frees memory after a checkpoint has been adopted, given all maps of the current state: the patches that are stored
+ * now, and the pages of every other map. Those maps stay readable.
  */
 export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache): Generator<undefined, void, undefined> {
   const others = new Set(cache.trees());

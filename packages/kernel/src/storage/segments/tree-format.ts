@@ -12,7 +12,8 @@ import {
   writeByteString,
 } from '@kimberlite/language/packed';
 
-// The segments of a map: a prolly tree, whose levels are each cut from the left by `endsNode`. Payloads, big-endian, in key order:
+// The segments of a map: a prolly tree, whose levels are each cut from the left by `endsNode`. Payloads, big-endian, in
+// key order:
 //   leaf:   records, as in language/src/packed/record.ts
 //   branch: for each link, length u16 · the child's bound
 // Replicas compare these bytes, so a change to any constant or rule here needs a protocol version.
@@ -57,7 +58,8 @@ function hashKey(data: DataView, at: number, height: number): number {
 export function endsNode(nodeWeight: number, weight: number, data: DataView, at: number, height: number): boolean {
   if (nodeWeight < nodeWeightMin) return false;
   if (nodeWeight >= nodeWeightMax || weight >= nodeWeightMin) return true;
-  // The chance is at most a half. If it were certain, one insert among entries of equal size would move all later boundaries.
+  // The chance is at most a half. If it were certain, one insert among entries of equal size would move all later
+  // boundaries.
   return (hashKey(data, at, height) & (cutWeight - 1)) < Math.min(weight, cutWeight / 2);
 }
 

@@ -31,7 +31,10 @@ interface Running {
   readonly exchange: RouteExchange | undefined;
 }
 
-/** Whether a route's handler seems to be waiting for an event. Waiting for the cluster does not count, or every route would look like a long poll during a failover. */
+/**
+ * Whether a route's handler seems to be waiting for an event. Waiting for the cluster does not count, or every route
+ * would look like a long poll during a failover.
+ */
 const isWaiting = (run: Running | undefined): boolean => run?.exchange?.isQuiet === true && !run.context.isCalling;
 
 async function runAction(action: Action, text: string, run: RunContext): Promise<RunEnd> {
@@ -134,7 +137,8 @@ export class Executor {
       exchange?.cancel();
       const isRejected =
         exchange !== undefined && error instanceof KimberliteError && context.rejections?.has(error) === true;
-      // Pass on only the code of an uncaught rejection. Its details stay out, because the query may be internal or have run with another token.
+      // Pass on only the code of an uncaught rejection. Its details stay out, because the query may be internal or have
+      // run with another token.
       end = isRejected
         ? await endWith(reject(String(error.details['code'])), context)
         : { type: 'failed', ...thrownOf(error) };

@@ -20,8 +20,8 @@ setInterval(() => {
 }, ${sampleMs});`;
 
 /**
- * Kills this process when its node has gone or its memory passes the limit. V8's own limit does not cover buffers, and only another
- * thread can act while a handler is in a loop.
+ * Kills this process when its node has gone or its memory passes the limit. V8's own limit does not cover buffers, and
+ * only another thread can act while a handler is in a loop.
  */
 export function startGuardThread(parent: number, memoryBytes: number): Worker {
   try {

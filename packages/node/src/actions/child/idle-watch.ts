@@ -12,7 +12,9 @@ export function usedBytes(): number {
   return heap + buffers;
 }
 
-/** Finds the runs that wait for an event. From the node, they look the same as runs that are slow to produce a download. */
+/**
+ * Finds the runs that wait for an event. From the node, they look the same as runs that are slow to produce a download.
+ */
 export class IdleWatch {
   private readonly isWaiting: (run: number) => boolean;
   private readonly report: (run: number) => void;

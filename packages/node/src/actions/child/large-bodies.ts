@@ -2,12 +2,19 @@ import { chunkBytesMax } from '../protocol/limits.ts';
 import type { Spool } from './spool.ts';
 import type { SpoolFile } from './spool-file.ts';
 
-// Handlers that wake on one promise all construct their responses before the first is returned, which is too late for the spool.
-// The constructor therefore writes the bodies of such a burst to disk, and gives each response a stream that reads its file.
+// Handlers that wake on one promise all construct their responses before the first is returned, which is too late for
+// the spool. The constructor therefore writes the bodies of such a burst to disk, and gives each response a stream that
+// reads its file.
 
-/** Thresholds for the bytes of new bodies in memory, as fractions of the spool's capacity. Above `full`, further bodies move to disk. Above `fatal`, one that cannot move is dropped. */
+/**
+ * Thresholds for the bytes of new bodies in memory, as fractions of the spool's capacity. Above `full`, further bodies
+ * move to disk. Above `fatal`, one that cannot move is dropped.
+ */
 const level = { full: 1 / 4, fatal: 3 / 4 } as const;
-/** Calls of `Response.json` between two returned responses that are left to the runtime, because measuring one takes time. */
+/**
+ * Calls of `Response.json` between two returned responses that are left to the runtime, because measuring one takes
+ * time.
+ */
 const unmeasuredMax = 2;
 
 type Body = string | ArrayBuffer | ArrayBufferView;
@@ -17,7 +24,10 @@ const unread = new WeakMap<ReadableStream, () => SpoolFile | null | undefined>()
 const abandoned = new FinalizationRegistry<() => void>((close) => close());
 let jsonCalls = 0;
 
-/** Takes over the file of a returned response. Returns null if its body was dropped, and undefined for any ordinary body. */
+/**
+ * Takes over the file of a returned response. Returns null if its body was dropped, and undefined for any ordinary
+ * body.
+ */
 export function takeSpooledBody(stream: ReadableStream | null): SpoolFile | null | undefined {
   jsonCalls = 0;
   return stream === null ? undefined : unread.get(stream)?.();
@@ -36,7 +46,10 @@ function bytesOf(body: Body): Uint8Array {
     : new Uint8Array(body);
 }
 
-/** Returns a stream that reads a spooled body. No function in here may refer to the stream, or an abandoned one would never be collected. */
+/**
+ * Returns a stream that reads a spooled body. No function in here may refer to the stream, or an abandoned one would
+ * never be collected.
+ */
 function streamOf(given: SpoolFile | null, spool: Spool): ReadableStream {
   let file = given;
   const close = (): void => {

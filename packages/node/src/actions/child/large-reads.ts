@@ -2,9 +2,11 @@ import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { assumedResponseBytes, downloadBytesMin } from '../protocol/limits.ts';
 
-// Most downloads are a file or a fetched body that the handler reads into memory. Handlers that have begun together would hold all of those at once, before the spool sees any response. Large reads therefore take turns.
+// Most downloads are a file or a fetched body that the handler reads into memory. Handlers that have begun together
+// would hold all of those at once, before the spool sees any response. Large reads therefore take turns.
 //
-// For example, with a capacity of 40 MiB, handlers that each read a file of 16 MiB do so two at a time. A read below 512 KiB never waits.
+// For example, with a capacity of 40 MiB, handlers that each read a file of 16 MiB do so two at a time. A read below
+// 512 KiB never waits.
 
 /** A read gives up its place after this long, so that a stalled source holds up no other for good. */
 const placeMsMax = { knownSize: 5000, unknownSize: 500 } as const;

@@ -23,8 +23,9 @@ function beforeFirstRead(owner: object, name: string, callback: () => void): voi
 }
 
 /**
- * The first copy of undici that loads sets the global dispatcher, and an application's own copy may not work with the runtime's. So the
- * dispatcher that `load` sets is withheld until something would have loaded the runtime's copy anyway.
+ * The first copy of undici that loads sets the global dispatcher, and an application's own copy may not work with the
+ * runtime's. So the dispatcher that `load` sets is withheld until something would have loaded the runtime's copy
+ * anyway.
  */
 function withholdingDispatcher(load: () => void): void {
   const globals = globalThis as unknown as Record<symbol, unknown>;

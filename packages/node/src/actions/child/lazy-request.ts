@@ -1,9 +1,9 @@
 import type { RouteRequest } from '../protocol/messages.ts';
 import { allowStandIns, type Answer } from './stand-ins.ts';
 
-// The stream and the signal of a `Request` cost more than the rest of a small route, and most handlers use neither. Up to Node 22, a
-// `Request` keeps its state under symbols, so an object that builds the real one when a symbol is read passes for it, even in `fetch`.
-// Later runtimes need `allowRequestStandIns`.
+// The stream and the signal of a `Request` cost more than the rest of a small route, and most handlers use neither. Up
+// to Node 22, a `Request` keeps its state under symbols, so an object that builds the real one when a symbol is read
+// passes for it, even in `fetch`. Later runtimes need `allowRequestStandIns`.
 
 type Body = Uint8Array | ReadableStream<Uint8Array> | null;
 type Head = Pick<RouteRequest, 'method' | 'url' | 'headers'>;
@@ -11,7 +11,10 @@ type Head = Pick<RouteRequest, 'method' | 'url' | 'headers'>;
 const decoder = new TextDecoder();
 const source = Symbol('source');
 
-/** What a handler's `Request` is made from. Keep it during the run: a request's signal fires only while the request is reachable. */
+/**
+ * What a handler's `Request` is made from. Keep it during the run: a request's signal fires only while the request is
+ * reachable.
+ */
 export class RequestSource {
   readonly head: Head;
   private readonly body: Body;

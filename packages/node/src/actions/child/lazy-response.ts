@@ -1,5 +1,6 @@
-// The stream of a `Response` takes a third of a small route's time in this process. Up to Node 22, a `Response` keeps its body in a
-// record under a symbol. A real response with a text can therefore get a record that makes its stream when something reads it.
+// The stream of a `Response` takes a third of a small route's time in this process. Up to Node 22, a `Response` keeps
+// its body in a record under a symbol. A real response with a text can therefore get a record that makes its stream
+// when something reads it.
 
 type State = { body: unknown } | undefined;
 
@@ -41,8 +42,9 @@ export function unreadTextOf(response: Response): string | undefined {
 }
 
 /**
- * Changes the global `Response`, so only the child may call it, before the application can see the class. The change waits for the
- * first use, which loads undici (see prepare-fetch.ts). Later runtimes load that even for the descriptor; see lazy-bodies.ts.
+ * Changes the global `Response`, so only the child may call it, before the application can see the class. The change
+ * waits for the first use, which loads undici (see prepare-fetch.ts). Later runtimes load that even for the descriptor;
+ * see lazy-bodies.ts.
  */
 export function deferResponseStreams(): void {
   if (!process.version.startsWith('v20.')) return;

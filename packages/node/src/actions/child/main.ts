@@ -1,4 +1,5 @@
-// The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit in bytes.
+// The child process that runs a node's actions and routes. Its arguments are the node's process id and its memory limit
+// in bytes.
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -69,7 +70,8 @@ function heartbeat(): void {
  */
 function freed(): void {
   channel.flush();
-  // Once the channel's pipe is full, its messages wait for the event loop. This heartbeat therefore has a pipe of its own.
+  // Once the channel's pipe is full, its messages wait for the event loop. This heartbeat therefore has a pipe of its
+  // own.
   try {
     writeSync(4, '.');
   } catch {

@@ -8,8 +8,9 @@ interface Wasm {
 }
 
 /**
- * Resolves with the result of `load` once `fetch` has its HTTP parser. Before undici 7, `fetch` compiles that in the background, and
- * hangs if a connection closes meanwhile. Nothing reports the end of the compilation, so it is made synchronous.
+ * Resolves with the result of `load` once `fetch` has its HTTP parser. Before undici 7, `fetch` compiles that in the
+ * background, and hangs if a connection closes meanwhile. Nothing reports the end of the compilation, so it is made
+ * synchronous.
  */
 export async function withFetchPrepared<T>(load: () => Promise<T>): Promise<T> {
   const wasm = Reflect.get(globalThis, 'WebAssembly') as Wasm | undefined;

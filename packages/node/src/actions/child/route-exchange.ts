@@ -10,7 +10,10 @@ import { UnsentBytes } from './unsent-bytes.ts';
 
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
 const chunksMax = 256;
-/** A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent before that read. */
+/**
+ * A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent
+ * before that read.
+ */
 const copiedBytesMax = 16_777_216;
 
 /**
@@ -154,7 +157,8 @@ export class RouteExchange {
         this.flushing = undefined;
         this.flush();
       });
-      // Always read once past the first chunk. For a body in memory that finds its end, so the response can have a length.
+      // Always read once past the first chunk. For a body in memory that finds its end, so the response can have a
+      // length.
       const looksAhead = this.head !== undefined && this.reader !== undefined && this.chunksRead === 1;
       this.isBorrowed &&= this.unsent.length > 0 || this.isInFlight;
       if (this.isBorrowed || (this.unsent.length > chunkBytesMax && !looksAhead) || this.unsent.chunkCount > chunksMax)
@@ -192,7 +196,10 @@ export class RouteExchange {
     this.cancel();
   }
 
-  /** Whether chunks can be kept without a copy. That holds for a byte stream, which never reuses their buffers, and which is recognised by accepting a BYOB reader. */
+  /**
+   * Whether chunks can be kept without a copy. That holds for a byte stream, which never reuses their buffers, and
+   * which is recognised by accepting a BYOB reader.
+   */
   private ownsChunks(): boolean {
     const { untested } = this;
     if (untested === null) return this.isByteStream;
@@ -239,7 +246,8 @@ export class RouteExchange {
       if (head.encoding !== undefined && unsentBytes > 0 && !mayBeEncoded(head.encoding, payload, isRead))
         head.encoding = head.length = undefined;
       const isOmitted = (given.method === 'HEAD' && unsentBytes === 0) || head.status === 304;
-      // If the whole body leaves before the last part, the run still has calls in flight. Omit the length then, so that the caller sees the response end only after those calls.
+      // If the whole body leaves before the last part, the run still has calls in flight. Omit the length then, so that
+      // the caller sees the response end only after those calls.
       if (isRead && !isOmitted) head.length = isLast || unsent.length > 0 ? unsentBytes : undefined;
       else if (!isOmitted && !given.trustsLength) head.length = undefined;
     }

@@ -27,8 +27,8 @@ function valueOf(reply: Reply): CallReply | string {
 }
 
 /**
- * `kimberlite/better-auth` finds the run under this key of `signToken`, which survives any copying of a context. Releases hold their own
- * copy of that package, so `editionHas` and `derivedSecret` must stay.
+ * `kimberlite/better-auth` finds the run under this key of `signToken`, which survives any copying of a context.
+ * Releases hold their own copy of that package, so `editionHas` and `derivedSecret` must stay.
  */
 const runMark = Symbol.for('kimberlite.run');
 

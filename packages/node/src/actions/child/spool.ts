@@ -33,8 +33,9 @@ interface Body {
 }
 
 /**
- * Moves unread responses to disk when they crowd the memory of the process. It writes synchronously, because that is the only way to
- * hold back handlers that have already begun: each would otherwise add its response before the first had left.
+ * Moves unread responses to disk when they crowd the memory of the process. It writes synchronously, because that is
+ * the only way to hold back handlers that have already begun: each would otherwise add its response before the first
+ * had left.
  */
 export class Spool {
   /** The memory for unread responses, in bytes. */

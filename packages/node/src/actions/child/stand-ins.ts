@@ -1,5 +1,6 @@
-// From Node 24 on, `Request` and `Response` keep their state in private fields, which only their costly constructors can set. A
-// stand-in has the class's prototype without those fields, and each member of the prototype passes a stand-in's calls on.
+// From Node 24 on, `Request` and `Response` keep their state in private fields, which only their costly constructors
+// can set. A stand-in has the class's prototype without those fields, and each member of the prototype passes a
+// stand-in's calls on.
 
 type Member = (this: unknown, ...args: unknown[]) => unknown;
 

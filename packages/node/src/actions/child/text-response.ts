@@ -2,7 +2,8 @@ import { chunkBytesMax } from '../protocol/limits.ts';
 import { replaceTextConstructors, withoutBody } from './lazy-response.ts';
 import { allowStandIns, type StandIns } from './stand-ins.ts';
 
-// Where a `Response` has private state, one with a short text is a stand-in. Most are sent without a real one ever being built.
+// Where a `Response` has private state, one with a short text is a stand-in. Most are sent without a real one ever
+// being built.
 
 /** The members that do not depend on the body. */
 const headMembers = ['type', 'url', 'redirected', 'status', 'ok', 'statusText', 'headers'];
@@ -29,7 +30,10 @@ export class TextResponse {
     return this.built !== undefined;
   }
 
-  /** Returns a real response with the status and headers but no body. It is built once, from the `init` of the first call. */
+  /**
+   * Returns a real response with the status and headers but no body. It is built once, from the `init` of the first
+   * call.
+   */
   head(init?: ResponseInit): Response {
     if (this.builtHead !== undefined) return this.builtHead;
     const { headers } = (this.builtHead = new this.Native(null, init));
@@ -77,7 +81,8 @@ export function allowResponseStandIns(): void {
     const source = new TextResponse(Native, text, type);
     // The real constructor throws for such a status.
     if (init !== undefined && withoutBody.includes(source.head(init).status)) return source.real();
-    // Build a real response for a long text. That moves the text off the heap, which has a lower limit than the process.
+    // Build a real response for a long text. That moves the text off the heap, which has a lower limit than the
+    // process.
     return text.length > chunkBytesMax ? source.real() : create(source);
   });
 }

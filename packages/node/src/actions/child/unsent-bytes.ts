@@ -7,7 +7,10 @@ export class UnsentBytes {
   length = 0;
   private readonly spool: Spool | undefined;
   private readonly moved: () => void;
-  /** The bytes that have moved to disk, which come before `chunks`. The file holds more than one part, so taking the last part cannot fail. */
+  /**
+   * The bytes that have moved to disk, which come before `chunks`. The file holds more than one part, so taking the
+   * last part cannot fail.
+   */
   private file: SpoolFile | null = null;
   private chunks: Uint8Array[] = [];
 

@@ -3,14 +3,18 @@ import { deserialize, serialize } from 'node:v8';
 import { WriteBuffer } from '../../platform/write-buffer.ts';
 import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tuples.ts';
 
-// A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. The second length is -1
-// without a payload. A result arrives as text and any other payload as bytes, however it was given. A message that JSON cannot hold
-// has no JSON part, and is serialized by V8, which is several times slower. The drill's repeat-preload.ts uses this class too.
+// A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. The second
+// length is -1 without a payload. A result arrives as text and any other payload as bytes, however it was given. A
+// message that JSON cannot hold has no JSON part, and is serialized by V8, which is several times slower. The drill's
+// repeat-preload.ts uses this class too.
 
 const prefixBytes = 8;
 /** The largest write buffer that is kept for reuse. */
 const keptBytesMax = 1_048_576;
-/** A payload is a view of what was read with it, unless it would then keep more than this multiple of its size in memory. */
+/**
+ * A payload is a view of what was read with it, unless it would then keep more than this multiple of its size in
+ * memory.
+ */
 const viewMultipleMax = 16;
 
 type Frame = readonly [json: string, payload: Payload];
@@ -119,7 +123,8 @@ export class Channel<Sent extends Message, Received extends Message> {
       try {
         message = decode(bytes, at, end);
       } catch {
-        // Close the pipe instead of throwing. A handler can write garbage to any descriptor of its process, and that must not end the node.
+        // Close the pipe instead of throwing. A handler can write garbage to any descriptor of its process, and that
+        // must not end the node.
         return void this.pipe.destroy();
       }
       this.receive(message as Received);

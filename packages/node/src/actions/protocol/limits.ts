@@ -1,6 +1,9 @@
 const mebibyte = 1_048_576;
 
-/** The default limit on the actions and routes that run at once on a node. One caller gets half, which is enough for a thousand. */
+/**
+ * The default limit on the actions and routes that run at once on a node. One caller gets half, which is enough for a
+ * thousand.
+ */
 export const actionsMaxDefault = 2048;
 /** The resident memory of the child process. */
 export const actionMemoryBytesDefault = 512 * mebibyte;
@@ -9,13 +12,23 @@ export const actionMemoryBytesDefault = 512 * mebibyte;
 export const heldBytesMax = 128 * mebibyte;
 /** What a run counts towards `heldBytesMax` beside its input, which bounds the number of waiting runs. */
 export const runBytes = 8192;
-/** How long a run may wait for its start. It is below a client's default timeout, so the client learns that nothing ran. */
+/**
+ * How long a run may wait for its start. It is below a client's default timeout, so the client learns that nothing ran.
+ */
 export const waitMsMax = 20_000;
-/** How often a silent run's token is checked. Any other run's is checked before each call and each part of its response. */
+/**
+ * How often a silent run's token is checked. Any other run's is checked before each call and each part of its response.
+ */
 export const tokenCheckMs = 500;
-/** How long after its token's expiry a run may begin. A caller could otherwise send a body slowly until its revocation is pruned. */
+/**
+ * How long after its token's expiry a run may begin. A caller could otherwise send a body slowly until its revocation
+ * is pruned.
+ */
 export const lateStartMsMax = 3_600_000;
-/** How long after its last mutation a run may still answer a caller who is signed out. That mutation may have been the sign-out. */
+/**
+ * How long after its last mutation a run may still answer a caller who is signed out. That mutation may have been the
+ * sign-out.
+ */
 export const signOutGraceMs = 5_000;
 
 /** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
@@ -33,11 +46,15 @@ export const retiredMax = 2;
 
 /** Calls that one run has in flight. Further ones wait in the child, so that a loop cannot flood the node. */
 export const callsPerRunMax = 128;
-/** The part of the child's memory for unread responses and large uploads. Their copies and garbage take as much again. */
+/**
+ * The part of the child's memory for unread responses and large uploads. Their copies and garbage take as much again.
+ */
 export const routeMemoryShare = 1 / 4;
 /** The multiple of the child's memory that unread responses may take on disk. */
 export const spoolMultiple = 4;
-/** Unread responses leave this much of the disk free, and take at most this part of its free space. The log comes first. */
+/**
+ * Unread responses leave this much of the disk free, and take at most this part of its free space. The log comes first.
+ */
 export const spoolDisk = { freeBytesMin: 1024 * mebibyte, share: 1 / 4 } as const;
 /** The size that any response of a route is assumed to be able to reach. */
 export const assumedResponseBytes = 4 * mebibyte;

@@ -1,8 +1,8 @@
 import type { FromChild, Load, RouteRequest, SentFromExecutor, SentToExecutor } from './messages.ts';
 import type { Printed } from './printed.ts';
 
-// The messages that every run of a route needs cross the channel as tuples, because JSON spends most of its time on the names of
-// members. JSON turns an undefined item into null.
+// The messages that every run of a route needs cross the channel as tuples, because JSON spends most of its time on the
+// names of members. JSON turns an undefined item into null.
 
 export type Payload = Uint8Array | string | undefined;
 export type Message = (Load | SentToExecutor | SentFromExecutor | FromChild | Printed) & { readonly payload?: Payload };

@@ -2,7 +2,9 @@ import * as os from 'node:os';
 import { memoryLimitBytes } from '../../platform/memory-limit.ts';
 import { version } from '../../platform/version.ts';
 
-/** Describes this process's software and machine. It leaves out the environment and arguments, which may hold secrets. */
+/**
+ * Describes this process's software and machine. It leaves out the environment and arguments, which may hold secrets.
+ */
 export function describeSystem(): Readonly<Record<string, unknown>> {
   return {
     kimberlite: version,

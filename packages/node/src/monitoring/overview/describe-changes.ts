@@ -15,7 +15,8 @@ const list = (replicas: readonly number[]): string => replicas.join(', ');
 
 function* views({ row: before }: Observation, { row }: Observation): Iterable<Change> {
   if (row.view === before.view && row.status === before.status) return;
-  // Report a new primary only after normal operation or a view change. A replica that has recovered joins a view that is not new.
+  // Report a new primary only after normal operation or a view change. A replica that has recovered joins a view that
+  // is not new.
   if (row.status === 'normal' && (before.status === 'normal' || before.status === 'view-change')) {
     yield { kind: 'view', level: 'info', message: `Replica ${row.primary} is primary in ${formatView(row.view)}` };
     return;

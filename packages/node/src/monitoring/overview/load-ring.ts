@@ -50,7 +50,10 @@ export interface Reading {
 /** Allows for the difference between this node's clock and the log's. */
 const skewMs = 2_000;
 
-/** Whether the position has jumped, so that its difference is no count of commands. When a tenant arrives from another cluster, the position moves to the current time in microseconds. */
+/**
+ * Whether the position has jumped, so that its difference is no count of commands. When a tenant arrives from another
+ * cluster, the position moves to the current time in microseconds.
+ */
 function hasSkipped(before: Reading, now: Reading, timeMs: number): boolean {
   const elapsedMs = now.monotonicMs - before.monotonicMs;
   const isAtClock = Math.abs(now.row.position / 1000 - timeMs) < elapsedMs + skewMs;

@@ -7,7 +7,10 @@ import { type HttpListener, SimpleResponse } from './simple-response.ts';
 
 /** A connection is no longer read once it has this many unanswered requests. */
 export const unansweredMax = 32;
-/** Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines cheap. */
+/**
+ * Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines
+ * cheap.
+ */
 const sliceBytes = { min: 512, max: 16_384 } as const;
 const noBytes = Buffer.alloc(0);
 const done = { done: true, value: undefined } as const;
@@ -31,13 +34,19 @@ export interface HttpIntakeOptions {
    * has been read yet.
    */
   readonly callerOf: (socket: Socket) => unknown;
-  /** Gets each request once the body that came with it is parsed. With it, simple requests bypass the server and its listeners. */
+  /**
+   * Gets each request once the body that came with it is parsed. With it, simple requests bypass the server and its
+   * listeners.
+   */
   readonly request?: HttpListener;
   /** Called after each read from a socket. */
   readonly read?: (() => void) | undefined;
 }
 
-/** Runs work after all sockets have been read. In a row, requests find their code in the processor's caches, which each read would disturb. */
+/**
+ * Runs work after all sockets have been read. In a row, requests find their code in the processor's caches, which each
+ * read would disturb.
+ */
 class Batch {
   private readonly works: (() => void)[] = [];
 
@@ -106,17 +115,23 @@ class Connection implements Iterator<Step, void> {
   private extension: NodeJS.Timeout | undefined;
   private isAfterBlankLine = false;
   /**
-   * The bytes until the start of the next request. It stays negative once only Node's parser knows that, so that a part of a body can
-   * never pass for a simple request.
+   * The bytes until the start of the next request. It stays negative once only Node's parser knows that, so that a part
+   * of a body can never pass for a simple request.
    */
   private owedBytes = 0;
-  /** Whether Node's server has answered a request on this connection. Simple requests may bypass it only after that, when it has replaced the deadline for headers with the one for idleness. */
+  /**
+   * Whether Node's server has answered a request on this connection. Simple requests may bypass it only after that,
+   * when it has replaced the deadline for headers with the one for idleness.
+   */
   private hasAnswered = false;
   /** The response to the simple request in progress. No further request is parsed until it has been sent. */
   private simple: SimpleResponse | null = null;
   /** A simple request that is waiting for its turn in the scheduler. */
   private unserved: SimpleRequest | null = null;
-  /** A dummy response that is assigned to the socket during a simple request. Without it, the server would close the connection as idle. */
+  /**
+   * A dummy response that is assigned to the socket during a simple request. Without it, the server would close the
+   * connection as idle.
+   */
   private placeholder: ServerResponse | undefined;
 
   constructor(server: Server, socket: Socket, batch: Batch, options: HttpIntakeOptions) {
@@ -124,7 +139,8 @@ class Connection implements Iterator<Step, void> {
     this.server = server;
     this.socket = socket;
     this.options = options;
-    // The request's body is later scheduled under another account. `isRelayed` keeps the two from counting as competing callers.
+    // The request's body is later scheduled under another account. `isRelayed` keeps the two from counting as competing
+    // callers.
     this.account = { tenant: 'http', caller: options.callerOf(socket), isRelayed: true };
     // The server has just added its listener. Adding another makes it stop reading the socket natively.
     this.parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void;
@@ -157,8 +173,8 @@ class Connection implements Iterator<Step, void> {
     if (offered !== null) this.parseSlice(offered);
     else {
       socket.resume().read();
-      // A turn can run inside the socket's own `push`, after which Node may stop the descriptor. An empty chunk ends the read
-      // that the stream believes to be pending, so that the next one starts the descriptor again.
+      // A turn can run inside the socket's own `push`, after which Node may stop the descriptor. An empty chunk ends
+      // the read that the stream believes to be pending, so that the next one starts the descriptor again.
       socket.push(noBytes);
     }
     return done;
@@ -181,7 +197,10 @@ class Connection implements Iterator<Step, void> {
     this.socket.off('data', this.receive).off('end', this.queueSimple);
   }
 
-  /** Handles an error from Node's server. Its timeout for headers is extended if no request has begun yet, or if the bytes are only waiting for their turn here. */
+  /**
+   * Handles an error from Node's server. Its timeout for headers is extended if no request has begun yet, or if the
+   * bytes are only waiting for their turn here.
+   */
   failed(status: number): void {
     if (status !== 408 || (this.hasParsed && this.state !== 'queued')) return this.refuse(status);
     if (this.extension === undefined) this.socket.once('close', () => clearTimeout(this.extension));
@@ -203,7 +222,10 @@ class Connection implements Iterator<Step, void> {
     this.socket.resume();
   }
 
-  /** Returns false if Node must parse the chunk. Finding that out needs no turn, because it costs about as much as the read did. */
+  /**
+   * Returns false if Node must parse the chunk. Finding that out needs no turn, because it costs about as much as the
+   * read did.
+   */
   private takeSimple(chunk: Buffer): boolean {
     if (this.owedBytes !== 0) return false;
     const { socket, options } = this;
@@ -257,7 +279,8 @@ class Connection implements Iterator<Step, void> {
     const most = chunk.length > sliceBytes.max ? chunk.subarray(0, sliceBytes.max) : chunk;
     const hasSpace = this.unanswered.length < unansweredMax;
     const after = afterBlankLine(most, hasSpace ? sliceBytes.min : 0);
-    // End the slice at a request's blank line only if another follows, so that a single request is parsed in one turn with its body.
+    // End the slice at a request's blank line only if another follows, so that a single request is parsed in one turn
+    // with its body.
     const end = after === null || (hasSpace && afterBlankLine(most, after) === null) ? most.length : after;
     this.isAfterBlankLine = end === after;
     this.hasParsed = true;

@@ -26,7 +26,10 @@ const contentionMs = 2_000;
 /** Whose time an input uses. */
 export interface InputAccount extends Account {
   readonly holder?: Caller | undefined;
-  /** Set for what the HTTP API passes on. That caller has been counted at its own connection, and does not compete with itself. */
+  /**
+   * Set for what the HTTP API passes on. That caller has been counted at its own connection, and does not compete with
+   * itself.
+   */
   readonly isRelayed?: boolean;
 }
 
@@ -63,7 +66,8 @@ interface Job {
 /** One caller's inputs, in order. It exists while it has any, or rests. */
 type Inputs = Lane<{ first: Job | null; last: Job | null }, InputAccount>;
 
-// Keep generators out of closures. V8 gives each new generator function its own prototype, which slows every call of `next`.
+// Keep generators out of closures. V8 gives each new generator function its own prototype, which slows every call of
+// `next`.
 function* settle<T>(steps: Steps<T>, resolve: (value: T) => void, reject: (error: unknown) => void): Steps {
   try {
     resolve(yield* steps);
@@ -91,7 +95,9 @@ export class InputScheduler {
     this.options = options;
   }
 
-  /** Starts at once if no earlier input waits and this iteration has time left. `bytes` is the size of the first step. */
+  /**
+   * Starts at once if no earlier input waits and this iteration has time left. `bytes` is the size of the first step.
+   */
   add(account: InputAccount, steps: Iterator<Step, unknown>, bytes = 0): void {
     const job: Job = { steps, bytes, next: null };
     // Newcomers lead, because a round of the callers with a backlog can take many long event-loop iterations.

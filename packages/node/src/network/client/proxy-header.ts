@@ -1,7 +1,7 @@
 import { isIP, SocketAddress } from 'node:net';
 
-// Parses the header of the PROXY protocol, with which a TCP balancer names its caller before it passes on the caller's bytes.
-// Version 1 is a line of text, and version 2 is binary. haproxy's proxy-protocol.txt specifies both.
+// Parses the header of the PROXY protocol, with which a TCP balancer names its caller before it passes on the caller's
+// bytes. Version 1 is a line of text, and version 2 is binary. haproxy's proxy-protocol.txt specifies both.
 
 export type ProxyHeader =
   /** The connection begins with something else. */
@@ -9,7 +9,9 @@ export type ProxyHeader =
   /** Parse again once the connection has sent `bytes` in all. */
   | { readonly kind: 'partial'; readonly bytes: number }
   | { readonly kind: 'invalid'; readonly why: string }
-  /** `address` is null for the proxy's own connection, such as a health check, and for a caller without an IP address. */
+  /**
+   * `address` is null for the proxy's own connection, such as a health check, and for a caller without an IP address.
+   */
   | { readonly kind: 'complete'; readonly bytes: number; readonly address: string | null };
 
 const textSignature = Buffer.from('PROXY ');

@@ -25,7 +25,8 @@ export interface ProxyProtocolOptions {
 
 /**
  * Takes one PROXY header off each connection of a trusted proxy. The header is optional, because a listed proxy may set
- * `X-Forwarded-For` instead, and a listed subnet may hold clients too. A second header would be the caller's own, and fails as HTTP.
+ * `X-Forwarded-For` instead, and a listed subnet may hold clients too. A second header would be the caller's own, and
+ * fails as HTTP.
  */
 export class ProxyProtocol {
   private readonly logger: Logger;
@@ -42,7 +43,8 @@ export class ProxyProtocol {
       };
       if (isFromProxy(socket)) return this.readHeader(socket, serve);
       serve();
-      // Warn if an untrusted sender begins with a PROXY header. HTTP or TLS refuses it, but would not show the operator why.
+      // Warn if an untrusted sender begins with a PROXY header. HTTP or TLS refuses it, but would not show the operator
+      // why.
       socket.prependOnceListener('data', (first: Buffer) => {
         if (parseProxyHeader(first).kind === 'complete')
           this.warn(socket, 'the sender is not trusted; if it is your balancer, list it in trustedProxies');

@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
-// Node's parser and its two streams cost a request as much as a small query does. Most requests need neither: they arrive in one
-// read, and are plain HTTP/1.1. This file recognizes those, and refuses nothing. Whatever is unusual or could be read in two ways is
-// left to Node, which thus decides alone what is valid.
+// Node's parser and its two streams cost a request as much as a small query does. Most requests need neither: they
+// arrive in one read, and are plain HTTP/1.1. This file recognizes those, and refuses nothing. Whatever is unusual or
+// could be read in two ways is left to Node, which thus decides alone what is valid.
 
 export type HttpRequest = IncomingMessage | SimpleRequest;
 
@@ -12,7 +12,10 @@ const headMax = { bytes: 8192, headers: 64 } as const;
 
 export const blankLine: Buffer = Buffer.from('\r\n\r\n');
 
-/** Visible ASCII, and one space after each colon. It takes linear time, because each repetition ends at a character that it excludes. */
+/**
+ * Visible ASCII, and one space after each colon. It takes linear time, because each repetition ends at a character that
+ * it excludes.
+ */
 const simpleHead = /^(?:GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS) \/[!-~]* HTTP\/1\.1\r\n(?:[\w-]+: [ -~]*\r\n)+$/;
 
 /** Rules out the headers to which Node gives a meaning or a form of their own. */

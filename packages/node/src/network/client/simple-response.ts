@@ -6,8 +6,8 @@ import type { HttpRequest, SimpleRequest } from './simple-request.ts';
 type HeaderValue = string | number | readonly string[];
 
 /**
- * What the client port uses of a `ServerResponse`. Header names are in lower case, and `writeHead` comes before the body. The only
- * headers about framing that a caller may set are `content-length` and `connection: close`.
+ * What the client port uses of a `ServerResponse`. Header names are in lower case, and `writeHead` comes before the
+ * body. The only headers about framing that a caller may set are `content-length` and `connection: close`.
  */
 export interface HttpResponse {
   /** Null until the event `socket`, while earlier responses of its connection are being sent. */
@@ -54,7 +54,10 @@ function send(socket: Socket, before: string, bytes: Uint8Array, after: string, 
   joined.write(socket, buffer, size, written);
 }
 
-/** The response to a `SimpleRequest`. It sends the bytes that a `ServerResponse` would, and has its connection to itself. */
+/**
+ * The response to a `SimpleRequest`. It sends the bytes that a `ServerResponse` would, and has its connection to
+ * itself.
+ */
 export class SimpleResponse implements HttpResponse {
   readonly socket: Socket;
   headersSent = false;

@@ -27,8 +27,8 @@ export const relaySource = (relayKey: string, cluster?: string): Source => ({
 });
 
 /**
- * Takes a Host header that `OriginCheck` has allowed, which may be any name under `.localhost`. A long one is ignored, because a status
- * row repeats it for each member and must fit its share of a frame.
+ * Takes a Host header that `OriginCheck` has allowed, which may be any name under `.localhost`. A long one is ignored,
+ * because a status row repeats it for each member and must fit its share of a frame.
  */
 export function publicEndpointOf(host: string | undefined): string | undefined {
   const { origin } = new URL(`wss://${host}`);
@@ -40,7 +40,10 @@ export function formatSource({ address, relayKey, cluster, publicEndpoint }: Sou
   return publicEndpoint === undefined ? address : address + publicMark + publicEndpoint;
 }
 
-/** Identifies a caller by its connection if its address is unknown. Such callers would otherwise all share the limits of their proxy's address. */
+/**
+ * Identifies a caller by its connection if its address is unknown. Such callers would otherwise all share the limits of
+ * their proxy's address.
+ */
 const connectionOf = ({ socket }: HttpRequest): string => `${socket.remoteAddress}#${socket.remotePort}`;
 
 /** The request's proof must have been checked. A node of protocol version 3 sends no source. */

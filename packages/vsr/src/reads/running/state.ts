@@ -3,9 +3,13 @@ import { type Account, FairQueue, queryMemory, Share } from '@kimberlite/base/in
 import type { RunningQuery } from '../../protocol/state-machine.ts';
 import type { DueAnswer } from '../state.ts';
 
-/** One caller's queries that take turns in a queue. Later ones wait, which bounds the memory that a burst of them needs. */
+/**
+ * One caller's queries that take turns in a queue. Later ones wait, which bounds the memory that a burst of them needs.
+ */
 const activePerCallerMax = 8;
-/** After this many slices, enough for the largest page of rows, a query moves to its tenant's queue of large queries. */
+/**
+ * After this many slices, enough for the largest page of rows, a query moves to its tenant's queue of large queries.
+ */
 const shortSlicesMax = 64;
 
 export interface RunningAnswer<S> {
@@ -32,8 +36,8 @@ function restart<S>(answer: RunningAnswer<S>): void {
 }
 
 /**
- * Queries that need more than one slice. Each tenant has a queue for short queries and one for large ones. Queues get equal
- * shares of the slices, however long they are, and so do the callers in a queue.
+ * Queries that need more than one slice. Each tenant has a queue for short queries and one for large ones. Queues get
+ * equal shares of the slices, however long they are, and so do the callers in a queue.
  */
 export class RunningAnswers<S> {
   /** Each lane begins with its active queries, in round-robin order. */
@@ -101,7 +105,8 @@ export class RunningAnswers<S> {
   /** The query whose slice is next, among those that `isReady` accepts. */
   next(isReady: (answer: RunningAnswer<S>) => boolean = () => true): RunningAnswer<S> | undefined {
     const { largest, bytes } = this.memory();
-    // Small queries normally advance despite the memory limit. They add up over many callers, so at twice the limit only those that hold nothing do.
+    // Small queries normally advance despite the memory limit. They add up over many callers, so at twice the limit
+    // only those that hold nothing do.
     const smallBytes = bytes > 2 * queryMemory.sharedBytes ? 1 : queryMemory.smallBytes;
     const mayAdvance = (answer: RunningAnswer<S>): boolean =>
       (bytes <= queryMemory.sharedBytes || answer === largest || answer.run.memoryBytes < smallBytes) &&
