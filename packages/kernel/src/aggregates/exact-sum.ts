@@ -102,8 +102,8 @@ export class ExactSum {
   }
 
   /**
-   * The sum in canonical form: the nearest double and the rest, if that is a double too. Otherwise its units as text,
-   * and their exponent.
+   * The sum in canonical form, as two cells. If two doubles can hold it exactly, they are the nearest double and the
+   * remainder. Otherwise the cells are `SumParts`: the units as text, and the exponent.
    */
   cells(): readonly [number | string, number] {
     const near = this.high + this.low;

@@ -52,7 +52,7 @@ export interface CommittedCommand<C = LoggedCommand> {
   readonly isChained?: boolean;
   /** The command's sender, if the log describes one, which it can from protocol version 4. */
   readonly owner?: OutcomeOwner | undefined;
-  /** Its caller's share of the idempotency window. That needs protocol version 6. */
+  /** Names the caller's share of the idempotency window (see key-shares.ts). Needs protocol version 6. */
   readonly share?: string | undefined;
   /** The op's limit for the rows of an UpdateWhere, a DeleteWhere or due work. That needs protocol version 5. */
   readonly rowsMax?: number | undefined;
@@ -219,7 +219,10 @@ export class Batch {
   protected draft: Draft;
   protected previous: Outcome | undefined;
 
-  /** `previous` is the outcome of the command before the first. `onTextWork` lets a node foresee a long op. */
+  /**
+   * `previous` is the outcome of the command just before this batch. `onTextWork` receives each row's work in text
+   * indexes, so that a node can tell when an op will take long.
+   */
   constructor(state: KernelState, previous?: Outcome, onTextWork?: (work: number) => void) {
     this.draft = new Draft(state);
     this.draft.context.onTextWork = onTextWork;

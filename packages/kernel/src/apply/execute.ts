@@ -41,13 +41,16 @@ function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined 
 }
 
 function applyCheckpoint(draft: Draft): undefined {
-  // Tenants that were deleted under protocol version 1 have not been erased yet.
+  // Erase the names of tenants that were deleted under protocol version 1, whose deletion left them behind.
   eraseTenantNames(draft);
   draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
   draft.context.result = { scheduled: true };
 }
 
-/** The state does not record which checkpoints a quorum has, so the replicas decide which files are superseded. */
+/**
+ * Asks each replica to delete its superseded checkpoints and log. The replica chooses the files, because the state does
+ * not record which checkpoints a quorum has.
+ */
 function applyCompact(draft: Draft): undefined {
   draft.emit({ type: 'DeleteFile', name: 'checkpoint/superseded' });
   draft.emit({ type: 'DeleteFile', name: 'log/superseded' });

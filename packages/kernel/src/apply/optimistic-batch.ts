@@ -26,10 +26,10 @@ const cautious = { base: 256, perCommand: 32 } as const;
 
 /**
  * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the
- * cluster's budget can reject it. The batch then starts again as an ordinary one, so the results are always equal. Read
- * its effects last.
+ * cluster's budget can reject the run. If that happens, the batch restarts with savepoints, so its results always equal
+ * those of a `Batch`. Read its effects only after the last command.
  *
- * Transactions that write single rows do the same while none has been rejected lately.
+ * Transactions that write single rows also skip their savepoints, unless one has been rejected recently.
  */
 export class OptimisticBatch extends Batch {
   private readonly firstState: KernelState;
@@ -84,7 +84,7 @@ export class OptimisticBatch extends Batch {
     const isCheap = isTransaction
       ? command.reads === undefined && command.commands.every(isRowWrite)
       : isRowWrite(command);
-    // Each command also takes a step of any background work.
+    // While a background build is running, no command is cheap to repeat, because each also advances the build.
     if (!isCheap || draft.work.size > 0) this.cheapEdit = null;
     // A restart is no longer cheap after half of `repeatedBytesMax`, since the other half is left for this transaction.
     // Nor is it after a rejected command, which may have done much work without changing a byte.

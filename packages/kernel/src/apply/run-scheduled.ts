@@ -71,7 +71,7 @@ function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): Ker
   const error = applyTransaction(draft, transaction, mayGrow);
   tracing.tracer?.timerRan(error);
   if (error !== undefined) draft.context.result = undefined;
-  // Timers that wait for space must leave the rate quota to the deletes that free it.
+  // A `DiskFull` rejection does not count against the rate quota, which is needed for the deletes that free space.
   if (error === undefined || (draft.rules.hasFairShares && error.code !== 'DiskFull')) countCommand(draft, transaction);
   draft.context.result = undefined;
   spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
@@ -150,8 +150,8 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
 }
 
 /**
- * Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs
- * little.
+ * Postpones a timer for lack of disk space. It keeps its due time, and other timers run meanwhile. The delay doubles
+ * with each try, so that a long backlog costs little.
  */
 export function waitForSpace(
   draft: Draft,
@@ -289,8 +289,8 @@ function recordCall(
 }
 
 /**
- * Reschedules a timer whose run met a conflict. It keeps its place after the first. After further ones it is postponed,
- * so that it cannot block the other timers for good.
+ * Reschedules a timer whose run met a conflict. After one conflict, the timer keeps its place among the due timers.
+ * After repeated conflicts it is postponed, so that it cannot block the other timers forever.
  */
 function noteConflict(draft: Draft, key: string, { lastError }: TimerRow, { tenantId, dueAt }: DueCall): void {
   const { timestamp } = draft;

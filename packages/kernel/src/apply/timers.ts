@@ -30,7 +30,9 @@ import { type Firing, type RunOf, runScheduled, waitForSpace } from './run-sched
 
 /** The one timer that the primary arms: for the first row to expire, which may be a row of `$timers`. */
 const name = 'expiry';
-/** How long a tenant rests after work that the disks cannot store. Each try costs the primary several dry runs. */
+/**
+ * How long a tenant's due work is postponed if it does not fit on disk. Each try costs the primary several dry runs.
+ */
 const withoutSpaceUs = 10_000_000;
 
 /** The table with this key, if its first row is due. */
@@ -138,9 +140,9 @@ export function fireInTurns(draft: Draft, firing: Firing): void {
 }
 
 /**
- * Takes the place of a turn that the disks cannot store, even at its shortest. The likely cause is the tenant's first
- * due timer, which then waits behind the others. Without one, the cause is an expiry that cascades. A row's expiry must
- * not move, so the whole tenant waits.
+ * Postpones the first due tenant's work, when even its shortest turn does not fit on disk. If the tenant has a due
+ * timer, that is the likely cause, so it moves behind the other timers. If not, the cause is an expiry that cascades. A
+ * row's expiry must not change, so all of the tenant's due work is paused.
  */
 function postponeFirst(draft: Draft): void {
   const [tenantId] = dueTenants(draft, draft.timestamp, 1);

@@ -90,7 +90,10 @@ export function applyAlone(draft: Draft, command: TransactionPart<PackedFields>)
   return needsSavepoint ? draft.atomically(apply, command) : apply(draft, command);
 }
 
-/** `mayGrow` does not affect a mutation's run, which the primary has judged already. */
+/**
+ * Applies a transaction, or returns its rejection. `mayGrow` is whether it may add data. It is ignored for a mutation's
+ * logged run, which the primary has already checked.
+ */
 export function applyTransaction(
   draft: Draft,
   command: Transaction<PackedFields>,
@@ -132,7 +135,7 @@ function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedM
       return changes.rejection === undefined ? endRun(draft, command, result) : restoreRejection(changes.rejection);
     }
     const { context } = draft;
-    // Without a savepoint, the result must be sure to fit. A UTF-16 unit takes at most three bytes.
+    // Skip the savepoint only if the result is sure to fit in the reply. A UTF-16 unit takes at most three bytes.
     if (context.storeOrThrow && returnedProblem(draft, 3 * result.length + resultOverheadBytes) === undefined) {
       context.timerMoved = false;
       context.storeOrThrow(changes);

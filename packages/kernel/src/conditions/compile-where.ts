@@ -107,7 +107,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
     const cell = cellOf(target, value);
     if (cell === undefined) return err(wrongValueType(table, column, value));
     const operand = operandOf(column, cell);
-    // Null matches nothing in a column that is never null, but its empty operand would be the range of all keys.
+    // Leave out null for a non-nullable column. It matches nothing, but its empty operand would select all keys.
     if (operand !== '' || column.type === 'json') values.set(operand, comparableOf(column.type, cell));
   }
   return ok(oneOf(place, values, target.version));
@@ -210,7 +210,10 @@ function compileColumn(
 
 const isEmpty = (where: Where): boolean => Object.keys(where).length === 0;
 
-/** `{}` holds for every row and does not count as a condition, so a list may have a million of them. One is enough. */
+/**
+ * Keeps only the first `{}` in a list. It matches every row and does not count towards the limit on conditions, so a
+ * list could have a million of them.
+ */
 function withoutRepeatedEmpty(items: readonly Where[]): readonly Where[] {
   const first = items.findIndex(isEmpty);
   return items.filter((item, i) => i === first || !isEmpty(item));

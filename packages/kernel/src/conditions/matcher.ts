@@ -160,7 +160,7 @@ export class Matcher {
   }
 }
 
-/** The engine's own search repays the decoding of a longer text. */
+/** The longest text that is searched in packed form. For longer text, decoding it and searching natively is faster. */
 const textBytesMax = 96;
 
 const lower = (byte: number): number => (byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte);

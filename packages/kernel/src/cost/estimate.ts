@@ -46,7 +46,7 @@ const fewWordsBytesMax = 1_024;
  */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
   const predicate = compileWhere(table, where);
-  // A condition on related rows does not compile here.
+  // Conditions on related rows fail to compile here, so assume a scan for them. Any other failure reads no rows.
   if (!predicate.ok) return relatedTablesOf(state, table, { where }).length > 0 ? 'scan' : 0;
   const effort = new Effort(true);
   const routes = routesFor(accessesOf(state, table), { predicate: predicate.value, order: [] }).filter(
@@ -139,7 +139,7 @@ class WorkSum {
 
   private examinedRows(table: TableState, { where = {}, limit, search, offset = 0, computed }: Search): number {
     if (search !== undefined) return rowsExaminedMax;
-    // Counting takes time, and a higher sum would change nothing.
+    // Skip the counting once the sum exceeds the limit, because a higher sum would change no decision.
     if (this.work > bulkWorkMax) return 0;
     const stored = computed === undefined ? where : ownConditions(where, (name) => !Object.hasOwn(computed, name));
     const candidates = countCandidates(this.state, table, stored);
@@ -332,7 +332,7 @@ const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'
     bytes: (_, command, sent) => (addsData(command) ? Math.ceil(sent) : 0),
   },
   MoveTenant: {
-    // The small parts at the end of a move are no bulk work, so that they do not prolong its fence.
+    // Only large parts count as bulk work. Delaying the small last parts of a move would prolong its write fence.
     work(sum, command) {
       sum.isBulk ||= partRows(command) > smallTableRowsMax;
       sum.work += timerWork.part + partRows(command) * (bulkWork.row + bulkWork.derived);

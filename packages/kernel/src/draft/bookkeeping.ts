@@ -28,7 +28,7 @@ export class WorkCounters {
 }
 
 interface RunWriter extends MutationWriter {
-  /** Also takes what the row changes in its table's indexes, and returns a copy of the row that stays valid. */
+  /** Records a written row with its index changes (`moves`, `words`). Returns a copy of the row that stays valid. */
   put(table: string, key: string, row: RowView, old: RowView | null, moves?: unknown, words?: unknown): RowView;
 }
 
@@ -59,7 +59,7 @@ export class CommandContext {
    * change beyond `repeatedBytesMax`. `OptimisticBatch` sets it, and then restarts.
    */
   inPlaceOfRollback: Error | undefined = undefined;
-  /** The prefetched rows in the order of their commands, and the first that no command has passed. */
+  /** The prefetched rows in command order. `upcomingAt` is the index after the last row that a command took. */
   upcomingRows: readonly UpcomingRow[] | null = null;
   upcomingAt = 0;
   /** The timer whose mutation is running. */

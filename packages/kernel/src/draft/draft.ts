@@ -41,7 +41,7 @@ const attributed =
     return problem && within(part, problem);
   };
 
-/** The key of the latest table with each name. Building it costs more than the lookup. */
+/** Caches the key of the latest table with each name, because building a key costs more than looking it up here. */
 const tableKeys = new Map<string, Pick<TableState, 'tenantId' | 'key'>>();
 
 interface Savepoint {
@@ -188,7 +188,7 @@ export class Draft {
 
   /** Adds an effect of the command being applied. */
   emit(effect: Effect): void {
-    // V8 does not inline a `push` that has met both new and filled arrays.
+    // Assign by index, because V8 does not inline a `push` that has seen both empty and filled arrays.
     this.effects[this.effects.length] = effect;
   }
 
@@ -351,8 +351,8 @@ export class Draft {
   }
 
   /**
-   * Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to
-   * change.
+   * Lets the current savepoint change a record in place if the draft already owned it, and returns whether it may. A
+   * copy is saved for rollback. The record keeps its identity, so the maps that hold it need no update.
    */
   takesOver<R extends { edit: Edit | null }>(record: R, copy: (record: R, edit: Edit) => R): boolean {
     const { savepoint } = this;
@@ -432,7 +432,7 @@ export class Draft {
   /** The rejection if `bytes` more would exceed the budget or the tenant's quota. Tenant 0 checks only the budget. */
   growthProblem(tenantId: number, bytes: number): KernelError | undefined {
     if (bytes <= 0 || (this.savepoint?.reusesFreed === true && bytes <= this.savepoint.freedBytes)) return undefined;
-    // Version 1 never reclaims history, so its excess takes the space of rows.
+    // Under protocol version 1, excess history counts as used, because that version never reclaims it for rows.
     const inUse = this.usedBytes + (this.accounting === 1 ? reclaimableBytes(this) : 0);
     const limitBytes = effectiveBudgetBytes(this);
     if (inUse + bytes > limitBytes) {

@@ -84,8 +84,9 @@ export function changeWindow(draft: Draft, tenantId: number, change: (window: Id
 const unnamedShare = '0'.repeat(shareLength);
 
 /**
- * The share for a new outcome, given the one that the log names. Callers without one, as in a cluster without tokens,
- * pay for no share while they are alone in the window. The outcomes without a share are thus always a window's oldest.
+ * The share that a new outcome counts towards. If the log names none, as in a cluster without tokens, the outcome gets
+ * no share while the window has no shares, and `unnamedShare` after that. Outcomes without a share are therefore always
+ * a window's oldest.
  */
 export function shareIn(draft: Draft, tenantId: number, logged: string | undefined): string | undefined {
   if (tenantId === 0 || !draft.rules.hasKeyShares) return undefined;

@@ -72,7 +72,7 @@ export class FieldPacker {
   /** The latest valid names. */
   private last: ColumnList | null = null;
 
-  /** The result of `accepts` must depend only on the names. */
+  /** `accepts` validates the fields. Its result is cached, so it must depend only on their names. */
   constructor(member: FieldsMember, rules: ArgumentRules, accepts: (fields: PackedFields) => boolean) {
     this.rules = rules;
     this.accepts = accepts;
@@ -96,7 +96,7 @@ export class FieldPacker {
       if (value === undefined && this.omitsUndefined && name !== '__proto__') continue;
       if ((value === null && !this.takesNull) || !packValue(slab, value)) return null;
       if (step !== null || count === expected.length || expected[count] !== name) {
-        // Decoding would drop `__proto__`, and so hide it from `accepts`.
+        // Leave `__proto__` to the full validation, because decoding would drop it before `accepts` could see it.
         if (count === columnsMax || name === '__proto__') return null;
         step = (step ?? this.stepAfter(expected, count)).to(name);
       }

@@ -53,7 +53,7 @@ const sharedEntriesBytes = 131_072;
 let sharedEntries: PackedWriter | undefined;
 
 function entriesBuffer(): PackedWriter {
-  // A buffer that has begun to grow is not used again, because a termination may have interrupted that.
+  // Replace a buffer that is nearly full or has changed size. Terminating a handler may have interrupted its growth.
   if (sharedEntries?.data.byteLength !== sharedEntriesBytes || sharedEntries.length > (3 / 4) * sharedEntriesBytes)
     sharedEntries = new PackedWriter(sharedEntriesBytes);
   return sharedEntries;
@@ -118,11 +118,11 @@ export class Fork {
   }
 
   /**
-   * Takes the writes of the op that it has just entered from the fork that ran it. Returns false if the op must be
+   * Takes over the current op's writes from `earlier`, the fork that ran the op. Returns false if the op must be
    * applied instead.
    *
-   * The op's guard must hold here. The rows and their digests are then those that the other fork ended with, and belong
-   * together. So if the log does anything else with the op, the guards of later runs fail.
+   * The guard of the op's first run must hold on this fork, so that the rows and digests end up as on `earlier`. If the
+   * log then applies the op differently, the guards of later runs fail.
    * @internal
    */
   continueFrom(earlier: Fork): boolean {
@@ -164,15 +164,18 @@ export class Fork {
     this.unguarded.add(tenantId);
   }
 
-  /** A build advances with the commands of all tenants, and its progress decides which writes are valid. */
+  /**
+   * Makes the log check each read of every tenant with a background build. The build's progress decides which writes
+   * are valid, and depends on the commands of all tenants, which a fork may lack.
+   */
   private noteBuilds(): void {
     for (const at = this.draft.work.ascend(); at.key !== undefined; at.next())
       this.checkReadsOf(intOfKey(at.value.key));
   }
 
   /**
-   * Runs `work`, and compares each row that it reads with its hash. The records that it writes go to `slab`. The
-   * sandbox must be inside, so that this always ends.
+   * Runs `work`, and compares each row that it reads with its hash. The records that it writes go to `slab`. Enter the
+   * sandbox inside `work`, so that terminating a handler cannot skip the cleanup here.
    */
   checkingRows<T>(work: () => T): T {
     rowChecks.isOn = this.draft.rules.logsMutationChanges;
@@ -254,7 +257,7 @@ export class Fork {
     last.position = draft.position;
   }
 
-  /** Call it if the latest call is logged without its run, so that the next one does not rely on that. */
+  /** Call it if the latest call is logged without its run, so that the next run does not name it as its predecessor. */
   forgetRun(): void {
     this.last.tenantId = 0;
   }
@@ -275,7 +278,8 @@ export class Fork {
         return recorded !== undefined && recorded.transaction.failure === undefined;
       };
       beginCommand(draft);
-      // The timer then applies the recorded transaction, exactly as it will in the log.
+      // Record the run and roll it back. The timer then applies the recorded transaction, exactly as it will in the
+      // log.
       this.attempt(recording, succeeds, false, false);
       draft.counters.spent = spent;
       draft.counters.changedRowBytes = changedRowBytes;
@@ -333,7 +337,8 @@ export class Fork {
     const rejection = error && storedForm(error);
     if (error !== undefined && (rejection === undefined || !mayBeLogged(error))) return null;
     const { commandWork: work, commandSurcharge: surcharge } = spentNow(this.draft);
-    // A termination can interrupt the growth of the buffer, but not change what it holds.
+    // The entries need no copy. Terminating a later handler can interrupt the buffer's growth, but not change its
+    // content.
     return { parts, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };
   }
 }

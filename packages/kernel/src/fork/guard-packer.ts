@@ -6,7 +6,7 @@ import { checkWhere } from '@kimberlite/language/validation';
 import { isRecord } from '@kimberlite/language/values';
 import { type ArgumentRules, packValue } from './field-packer.ts';
 
-/** What the conversion makes of all guards with the same columns and operators. */
+/** The converted `where` that all guards with the same columns and operators share, without their operands. */
 interface GuardForm {
   readonly shape: WhereShape;
   /** For each operand of the shape, its index among the handler's operands. SQL's null rules add nulls. */
@@ -20,9 +20,9 @@ const conditionsMax = 16;
 let packers = 0;
 
 /**
- * Parses the `where` of a handler's increments. The usual one only compares columns with scalars other than null. Its
- * conversion and validity then do not depend on the operands, and are found once, with each operand's index in its
- * place.
+ * Parses the `where` of a handler's increments. Most only compare columns with non-null scalars, so their conversion
+ * and validity do not depend on the operands. Each such form is converted and validated once, with the operands'
+ * indexes as placeholders.
  */
 export class GuardPacker {
   /**

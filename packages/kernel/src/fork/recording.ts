@@ -53,7 +53,7 @@ function commandOf(form: Part, tenantId: number, fields: PackedFields, changes: 
  */
 export class Recording implements Reader {
   readonly tenantId: number;
-  /** With a `run`, only the results that its guard does not determine. */
+  /** The reads that the log must check. If `run` is set, they are only those that the run's guard does not cover. */
   readonly reads: Read[] = [];
   /**
    * The type of each of `parts`, and its table if it has one.
@@ -61,8 +61,8 @@ export class Recording implements Reader {
    */
   readonly writes: Part[] = [];
   /**
-   * Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come
-   * first.
+   * The run to log, or undefined if the log is to check each read. It stays `staleRun` until the fork completes it,
+   * because the handler may be terminated first.
    */
   run: LoggedMutation | undefined;
   /** The rejection of a write. */
@@ -98,8 +98,8 @@ export class Recording implements Reader {
   }
 
   /**
-   * Builds the commands, which most runs never need. A rejected write is included, so that the log decides whether it
-   * is.
+   * Builds the commands, which most runs never need. A write that the fork rejected is included, so that applying the
+   * log makes the final decision on it.
    */
   get parts(): Part[] {
     return this.writes.map((write, i) => {
@@ -170,7 +170,8 @@ export class Recording implements Reader {
 
   /** @internal */
   select(table: TableState, fields: PackedFields, shown: RowReader): Row | null | undefined {
-    // Without a guard, the read of a row would also conflict with changes to its other columns.
+    // Without a guard, fall back to a query. A recorded read of the whole row would also conflict with changes to
+    // unselected columns.
     const key = this.run && checkedKey(table, fields, this.draft.version);
     if (typeof key !== 'string') return undefined;
     rowChecks.bytesLeft = checkedBytesMax.read;
@@ -201,7 +202,10 @@ export class Recording implements Reader {
     return ok(found.value.answer);
   }
 
-  /** Applies a validated write. What it returns is a read too, so an Upsert's `inserted` alone is withheld. */
+  /**
+   * Applies a validated write. A result that the handler sees counts as a read and can cause a conflict, so an Upsert's
+   * result is withheld if it has only `inserted`.
+   */
   write(part: TransactionPart): Result<CommandResult | undefined, KernelError> {
     return this.writeParsed(parseCommand(part));
   }
@@ -245,7 +249,8 @@ export class Recording implements Reader {
     draft.context.result = undefined;
     if (problem !== undefined) return err(problem);
     if (result === undefined || ('inserted' in result && !('row' in result))) return noResult;
-    // The limits of an op can end a search early, which matters if the run is logged as commands.
+    // Record a result with `more` even under a guard. If the run is logged as commands, the op's limits could end the
+    // search at a different row.
     if (this.run === undefined || 'more' in result) this.reads.push({ after, digest: writeDigest(result) });
     return ok(result);
   }

@@ -41,7 +41,7 @@ export class TableCalls {
       new FieldPacker(member, rules, (fields) => this.isValid({ type, table, key, [member]: fields }));
     this.packers = {
       key: packer('key', 'Delete'),
-      // An Insert takes the same rows, and also an empty one, which is left to the full validation.
+      // Rows are validated as for an Upsert. An Insert also accepts an empty row, which takes the full validation.
       row: packer('row', 'Upsert'),
       set: packer('set', 'Update', anyKey),
       add: packer('add', 'Increment', anyKey),
@@ -96,7 +96,7 @@ export class TableCalls {
   private member(name: string, value: unknown, type: unknown): unknown {
     const member = commandMembers.get(name);
     if (member?.kind === 'fields') return this.packers[name as FieldsMember].pack(value);
-    // The SDK has further rules for an expiry time.
+    // `expiresAt` always takes the full validation, because the SDK has further rules for it.
     if (member?.kind === 'value') return name !== 'expiresAt' && member.accepts(value, type) ? value : null;
     if (member?.kind === 'where') return this.guards.pack(value);
     if (member?.kind !== 'constant') return null;

@@ -74,7 +74,7 @@ export interface FullChunk {
   channels: readonly number[] | null;
 }
 
-/** The chunk that takes new changes. Only that of a draft's own log changes. */
+/** The chunk that takes new changes. It may be modified only if the draft owns its log. */
 export interface ChangeChunk {
   earlier: EarlierBlock | null;
   block: Block;
@@ -325,7 +325,7 @@ export class ChangeView implements WriteToLog {
     this.tenantId = tenantId;
     this.table = table;
     const hasBefore = data.getInt32(beforeAt) > 0;
-    // Without a client, a row is removed by its expiry or by a timer's Delete.
+    // A removal by session 0 is either an expiry or a timer's Delete, so the row's expiry time must tell them apart.
     const hasExpired =
       hasBefore &&
       !hasAfter &&

@@ -120,7 +120,8 @@ export function closeChunk(log: ChangeLog): void {
   assert(length > 0, 'a full chunk has changes');
   fitChunk(chunk);
   log.full = withChunk(log.full, sealChunk(chunk, log.link.copy()));
-  // The next chunk will probably be as large. Its unused part is not counted, so a short log starts smaller.
+  // Size the next chunk like this one, but at most an eighth of the log, because the budget does not count unused
+  // capacity.
   const expectedBytes = chunk.earlier === null ? length + (length >> 5) : logBlockBytes;
   log.open = emptyChunk(Math.min(expectedBytes, logBlockBytes, Math.floor(log.version2Bytes / 8)));
 }

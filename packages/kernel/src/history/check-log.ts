@@ -34,7 +34,7 @@ export function* checkChangeLog(log: ChangeLog): Checking {
   return isSameHash(link, log.link) && version1Bytes === 0 && version2Bytes === 0;
 }
 
-/** Passes a chunk that is not entirely in memory. */
+/** Checks a chunk if all of it is in memory. Any other node counts as intact. */
 function* checkResident(tenantId: number, before: Lanes, node: ChunkNode): Checking {
   if (!isChunk(node)) return true;
   const blocks = node.blocks.map(({ content }) => content.peek());

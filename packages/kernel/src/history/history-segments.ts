@@ -54,8 +54,8 @@ export function readNode(value: Plain, unread: Unread, loaders: HistoryLoaders):
   const [head, tables, counts, positions, channels]: readonly unknown[] = Array.isArray(value) ? value : [];
   if (!areNaturals(head)) return undefined;
   const [height = 0, firstTimestamp = 0, position = 0, a = 0, b = 0, c = 0, d = 0, ...ofChunk] = head;
-  // Beside timestamps, V8 holds small integers as floats. Without `trunc`, they would turn the state's counts into
-  // floats too, and V8 would compile the kernel again.
+  // `trunc` makes V8 store the position as an integer; in a list with timestamps it is a float. A float would spread to
+  // the state's counts, and make V8 recompile the kernel.
   const lastPosition = Math.trunc(position);
   const link = new Digest(a | 0, b | 0, c | 0, d | 0);
   if (height > 0) {

@@ -113,8 +113,8 @@ export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, gro
 }
 
 /**
- * Removes a row's entries, and returns the work. No row is too large for that, so it holds those of one index at a
- * time.
+ * Removes a row's entries from all text indexes, and returns the work. A removal has no size limit, so it bounds its
+ * memory by handling one index at a time.
  */
 export function removeWords(draft: Draft, table: TableState, key: string, old: StoredRow): number {
   let work = 0;

@@ -103,8 +103,8 @@ export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): b
 }
 
 /**
- * The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never
- * end.
+ * Merges a copied revocation into the list, keeping the later time and the later expiry. An unchanged entry is not
+ * rewritten, or two moves in opposite directions would copy it back and forth forever.
  */
 export function mergeRevocation(draft: Draft, [kind, value, givenAt, givenExpiry]: Cells): void {
   const name = [kind, value] as const;

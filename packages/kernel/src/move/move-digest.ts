@@ -48,7 +48,7 @@ export function moveDigest(state: Holder, tenantId: number, revokedThrough = sta
   input.plain([tenantId, revokedThrough]);
   input.plain(tenant === undefined ? null : [carriedTenant(state, tenant), tenant.rows, tenant.usedBytes]);
   input.plain(log === undefined ? null : [changeLogPlain(log), log.link.hex()]);
-  // A target before protocol version 6 receives the outcomes without their shares.
+  // Hash the outcomes without their shares, because a target before protocol version 6 does not receive those.
   const window = state.idempotency.get(tenantKey(tenantId));
   input.lanes(window === undefined ? zeroDigest : digestWithoutShares(window));
   input.hash(digest, zeroDigest);

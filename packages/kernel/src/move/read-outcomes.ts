@@ -24,8 +24,8 @@ function writeEviction(out: PartWriter, below: number, count: number): void {
 }
 
 /**
- * Evicts the copy's outcomes below a position, of which it has at most as many as exceed `size`. Returns whether all
- * fitted.
+ * Adds items that evict the copy's outcomes before position `below`, enough to shrink the copy to `size` outcomes.
+ * Returns whether all the items fitted in the part.
  */
 function shrinkCopy(out: PartWriter, size: number, below: number): boolean {
   while (out.cursor.outcomes > size) {

@@ -102,7 +102,8 @@ export function readPart(
   if (from !== null && (cursor.since !== since || cursor.sequence > last)) return err(foreignCursor(tenantId));
   [cursor.since, cursor.position] = [since, state.position];
   const window = state.idempotency.get(tenantKey(tenantId));
-  // The entries that the journal has lost may have named evicted outcomes.
+  // If the journal no longer reaches back to the cursor, copy all outcomes again: its lost entries may have recorded
+  // evictions.
   if (cursor.sequence < firstSequence(journal) && (window?.shares.keys ?? 0) > 0) cursor.outcomePosition = 0;
   const out = new PartWriter(cursor, bytesMax);
   const tables = new TablesReader(state, tenantId, out);

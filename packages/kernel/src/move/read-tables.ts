@@ -118,7 +118,8 @@ export class TablesReader {
     if (table === undefined) out.begin('drop').plain(name);
     else {
       const body = out.begin('definition');
-      // The counter comes with the rows, so that the definition stays the same from one fragment to the next.
+      // Send `lastId` as 0, so that inserts do not change the definition between its fragments. The real value is sent
+      // with the rows.
       body.plain(tablePlain({ ...table, lastId: table.lastId === null ? null : 0 }));
       for (const dependents of dependentsPlain(this.state, table)) body.plain(dependents);
     }

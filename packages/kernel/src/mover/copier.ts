@@ -18,9 +18,15 @@ import { settle } from './settle.ts';
  * fenced, is then just as short.
  */
 const caughtUpPartsMax = 4;
-/** A longer round shows that the fence has ended, or that the copy has started again. */
+/**
+ * The most parts in one round while writes are fenced. Needing more shows that the fence has ended, or that the copy
+ * has restarted.
+ */
 const fencedPartsMax = 16;
-/** Writes and revocations that were prepared before the fence can outdate a round. */
+/**
+ * The most rounds per fence. One may not be enough, because writes and revocations that were prepared before the fence
+ * can still commit.
+ */
 const fencedRoundsMax = 3;
 /** How often the journal is trimmed, unless its entries fill whole parts. */
 const confirmEveryParts = 4;

@@ -56,7 +56,7 @@ export function* moveTenant(plan: MovePlan): Mover {
     if (target?.cursor !== cursor) rejections = 0;
     cursor = target?.cursor;
     backoffMs = retryMs * (rejections + 1);
-    // A restore or fork of the source has its record, but another history.
+    // Compare the cluster too. A restore or fork of the source has the same move id, but a different history.
     const isOurs = target?.move === move && target.cluster === plan.source.cluster;
     const copier = isOurs && target.phase === 'arriving' ? new Copier(target) : null;
     let result = copier === null ? yield* prepareTarget(plan, source, target) : yield* copier.catchUp();
@@ -76,7 +76,8 @@ function* join(plan: MovePlan): Moving<string | MoveOutcome> {
     const source = yield* recordAt('source');
     if (source !== null && isOutgoing(source))
       return source.cluster === target.cluster ? source.move : otherMove(source);
-    // The tenant is going back, and the mover that brought it may have stopped before its last step.
+    // The tenant is returning to the cluster that it came from. Finish that earlier move first, because its mover may
+    // have stopped before the last step.
     if (source?.phase === 'arrived' && source.cluster === target.cluster)
       yield* decide('target', source, { step: 'finish' });
     // Each id is sent once. Otherwise a delayed `begin` could revive a cancelled move, whose copy is gone.

@@ -26,7 +26,8 @@ export function* settle(released: MoveStatus, sourceCluster: string | null): Mov
   if (activated.type === 'applied') {
     const finished = yield* decide('source', released, { step: 'finish' });
     if (finished.type === 'applied') return { type: 'moved' };
-    // Another mover may have finished it, and the tenant may be on its way back.
+    // The rejection counts only if this move is still `released`. Another mover may have finished it, and the tenant
+    // may even be moving back.
     const source = yield* recordAt('source');
     return source?.move === move && source.phase === 'released'
       ? rejectedBy('source', finished.error)
@@ -71,7 +72,10 @@ export function* discardCopy(plan: MovePlan, move?: string): Mover {
   return refusal === null ? { type: 'aborted' } : { type: 'aborted', isCopyLeft: true };
 }
 
-/** Returns the target's refusal, such as for a full disk. A conflict is none: the copy is activated or gone. */
+/**
+ * Discards the target's copy. Returns the target's refusal, such as for a full disk, or null. A `MoveConflict` gives
+ * null, because the copy is then already activated or gone.
+ */
 function* discard(name: MoveName): Moving<MoveOutcome | null> {
   const answer = yield* decide('target', name, { step: 'discard' });
   return answer.type === 'rejected' && answer.error.code !== 'MoveConflict' ? rejectedBy('target', answer.error) : null;

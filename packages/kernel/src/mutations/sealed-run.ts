@@ -42,7 +42,7 @@ export class SealedChange implements KeyPlace {
 /** Part of a row's hash, cut to the integers that V8 stores without an allocation. */
 export const oldCheck = (old: RowView | null): number => (old === null ? -1 : checkOf(old) >>> 2);
 
-/** The changes of a run that note their row's place. Each may keep a page in memory that the cache has evicted. */
+/** The most changes per run that remember their row's page and slot. Each may keep an evicted page in memory. */
 const placesMax = 256;
 
 /** Writes a run's entries, and keeps a `SealedChange` for each. */

@@ -6,7 +6,7 @@ import type { IndexState, KernelState } from '../state/state.ts';
 import type { ByteMap } from '../storage/pages/byte-map.ts';
 import { noSteps, type Step } from './rehearsal.ts';
 
-/** Rows that one step passes, and a miss repeats. */
+/** The most rows that one step reads, which bounds the work that is repeated after a cache miss. */
 const passedMax = 8;
 /** Prefetch this much more of each sorted run, because one can supply more than its share of a slice's entries. */
 const mergeMargin = 1.25;

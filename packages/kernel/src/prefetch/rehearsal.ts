@@ -143,7 +143,8 @@ export class Rehearsal {
       for (let i = 0; i < entries.length; i += wordsMax)
         steps.push(wordsStep(indexKey, entries.slice(i, i + wordsMax)));
     };
-    // Under a savepoint, a row is written even if an earlier command has yet to insert its parent.
+    // Use a savepoint, which defers reference checks. The row's parent may come from an earlier command that has not
+    // run yet.
     draft.atomically(() => void write(draft), null);
     this.textWork += steps.length * wordsMax * bulkWork.derived;
     return steps;

@@ -89,7 +89,7 @@ export function outlineQuery(schema: Schema, { query, route, examined }: QueryTr
     ...(table && outlineClauses(schema, table, query)),
     ...(uses.length > 0 && { uses }),
     ...(route && describeRoute(route)),
-    // A search counts its rows when it ends.
+    // Omit a count of 0, because a search that is still running has not counted its rows yet.
     ...(examined > 0 && { examined }),
   };
 }

@@ -160,8 +160,8 @@ function* aggregate(
 }
 
 /**
- * Resolves a grouping once for each form of query. It is not for queries with expressions, because a form cannot tell
- * their constants from its sizes and names.
+ * Resolves a grouping once for each form of query. Do not use it for queries with expressions: in the cache key, their
+ * constants could be mistaken for list sizes and names.
  */
 const resolveGroups = oncePerForm(['groupBy', 'aggregates'], (table, asked) => {
   const grouping = groupingOf(table, asked);

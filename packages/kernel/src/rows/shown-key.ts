@@ -8,7 +8,7 @@ function keyRow({ keyPlaces, columns }: TableColumns, cellOf: (column: Column, p
   for (const place of keyPlaces) {
     const column = columns[place] as Column;
     const cell = cellOf(column, place);
-    // The rejection outlives the request, whose memory a bytes value may share.
+    // Copy bytes, because they may share the request's memory and the rejection outlives the request.
     shown[column.name] = cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(column.type, cell);
   }
   return shown;

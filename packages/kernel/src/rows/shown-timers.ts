@@ -20,7 +20,8 @@ const listedColumns = [
 ];
 
 /**
- * For exports. Earlier releases take any `transaction` for pending work, so that of a failed timer has its own column.
+ * The columns that exports read. A failed timer's work is in `failedTransaction`, because earlier releases treat any
+ * `transaction` as pending.
  */
 const allColumns = [
   ...listedColumns,

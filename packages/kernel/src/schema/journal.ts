@@ -17,7 +17,7 @@ import { parseCursor } from './part-cursor.ts';
 const trimmedEntriesMax = 4_096;
 /** Names in `$redefined`, including those of dropped tables. Each part reads them all. */
 export const redefinedTablesMax = 4_096;
-/** A copy may still have tables that the source has dropped. */
+/** The most tables in a tenant's copy, which may still include tables that the source has dropped. */
 export const copiedTablesMax = tablesPerTenantMax + redefinedTablesMax;
 
 export const lastSequence = ({ rows }: TableState): number => intOfKey(rows.descend().key ?? intKey(0));
@@ -62,8 +62,8 @@ export function noteChangedRow(
 export const evictedOutcomes = '$evicted';
 
 /**
- * Call it for an outcome that may leave older ones behind. A copy can find all other evictions from the window's
- * oldest.
+ * Records in a move's journal that an outcome was evicted. Call it if older outcomes may remain. Evictions in order of
+ * age need no record, because they follow from the window's oldest outcome.
  */
 export function noteEvictedOutcome(draft: Draft, tenantId: number, outcome: OutcomeView): void {
   if (keepsJournal(draft, tenantId))

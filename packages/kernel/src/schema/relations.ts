@@ -73,8 +73,8 @@ export interface Child {
 }
 
 /**
- * The first row that refers to the parent with these key parts, or the first from an earlier child on. A fork only
- * hides deleted entries, so a search passes over all of them within its bounds.
+ * The first row that refers to the parent with these key parts, starting at `from` if given. The search has tight
+ * bounds, because on a fork it must step over every deleted entry within them.
  */
 export function firstChild(
   { indexes }: Pick<KernelState, 'indexes'>,

@@ -36,8 +36,9 @@ export function replacedAfter(table: TableState, next: Schema, position: number)
 }
 
 /**
- * The `replaced` of `$tables`: positions by id. A column that was dropped before protocol version 4 has left only its
- * type, and any column after it may have taken its name.
+ * The `replaced` column of `$tables`: for each setting id, the position at which it was replaced. A column that was
+ * dropped before protocol version 4 left only its type. Any later column may have reused its name, so each is listed as
+ * having had that type.
  */
 export function showReplaced({ replaced, columns, created }: TableState): Readonly<Record<string, number>> {
   const shown = new Map(replaced);

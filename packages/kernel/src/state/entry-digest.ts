@@ -53,8 +53,8 @@ export const tablePlain = (table: TableState, columns = columnsPlain(table.colum
 });
 
 /**
- * A table's constraints are an entry of their own, right after the table's, because that changes with each generated
- * id.
+ * The key of a table's constraints, which sorts right after the table's entry. They are stored separately because the
+ * table's entry changes with each generated id.
  */
 export const constraintsKey = ({ key }: TableState): string => `${key}c`;
 

@@ -115,7 +115,7 @@ export class OutcomeView implements RememberedOutcome {
   get outcome(): StoredOutcome {
     const reader = new PackedReader(this.memory.bytes);
     reader.at = this.contentAt;
-    // Only outcomes and results are stored here.
+    // The casts are safe, because the content is always a packed outcome or result.
     if (!this.isCompactSuccess) return reader.plain() as unknown as StoredOutcome;
     const success = {
       ok: true,

@@ -195,8 +195,8 @@ function entriesOfHash(entries: Revocations['entries'], subjectHash: string): Re
 const firstHashedKey = revocationKey('subjectHash', '');
 
 /**
- * The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its
- * subject does.
+ * The `subjectHash` entries that apply to a token. A token for all tenants is subject to its subject's entries for
+ * every tenant.
  */
 function hashedEntries(entries: Revocations['entries'], subject: string, scope: Scope): (Revocation | undefined)[] {
   // Most clusters have no `subjectHash` entries, and need not hash the subject of each call.

@@ -37,9 +37,12 @@ function alternativesOf(predicate: Predicate): readonly Equalities[] {
   }
 }
 
-/** Never produces more alternatives than the two have together, so the index stays in proportion to the condition. */
+/**
+ * The alternatives for `a` and `b` both holding. There are never more than in both lists together, so that the index
+ * stays proportional to the condition.
+ */
 function combine(a: readonly Equalities[], b: readonly Equalities[]): readonly Equalities[] {
-  // Of two lists, the longer is usually one of ids, and the shorter one of flags or states.
+  // Keep only the longer list. It is usually the more selective one, with ids rather than flags or states.
   if (a.length > 1 && b.length > 1) return a.length > b.length ? a : b;
   return a.flatMap((left) => b.map((right) => new Map([...left, ...right].slice(0, keyColumnsMax))));
 }

@@ -133,10 +133,14 @@ export class ChangeReading {
   private readonly types: ExpectedTypes | undefined;
   private readonly channel: Channel;
   /**
-   * Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them.
+   * Caches a matcher for each list of columns, or null if `where` is invalid for it. The map is weak, because each
+   * AlterTable makes a new list, which may take a megabyte.
    */
   private matchers: Matchers | undefined;
-  /** The same for changes that are older than the table's columns, which have this hash. */
+  /**
+   * Like `matchers`, for changes from before the table got its current columns. `hash` identifies those current
+   * columns.
+   */
   private older: { readonly hash: ColumnsHash; readonly matchers: Matchers } | undefined;
 
   constructor({ tenantId, table, where, topic, inbox, types }: ChangeFilter) {

@@ -22,7 +22,7 @@ interface Entities {
   readonly alteration: Alteration;
   readonly projection: ProjectionState;
   readonly window: IdempotencyWindow;
-  /** Only for a window that has shares, so that the others are stored as under protocol version 5. */
+  /** Present only if the window has shares, so that a window without them is stored as under protocol version 5. */
   readonly shares: KeyShares;
   readonly log: ChangeLog;
   readonly revocation: Revocation;
@@ -51,7 +51,9 @@ export type Entry<K extends EntryKind = EntryKind> = {
 
 const tenantKeyBytes = 8;
 
-/** The key of an entry's tenant. Revocations and moves need none, and follow all tenants. */
+/**
+ * The key of an entry's tenant. Revocations and moves have no owner, so they get a key that sorts after all tenants.
+ */
 export const ownerOf = (kind: EntryKind, key: string): string =>
   kind === 'revocation' || kind === 'move' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
@@ -86,7 +88,8 @@ export function* sectionsOf(state: KernelState): Generator<readonly Entry[]> {
         owned.push({ kind: 'alteration', key, entity: entity.alteration });
     }
     take(owned, 'projection', projections, owner);
-    // The flat encoding has no empty window, so a replica that loaded it lacks one.
+    // Skip an empty window, so that all replicas store the same catalog: one that loaded the flat encoding has no empty
+    // windows.
     if (windows.key === owner && windows.value.outcomes.size === 0) windows.next();
     const shares = windows.key === owner ? windows.value.shares : undefined;
     take(owned, 'window', windows, owner);

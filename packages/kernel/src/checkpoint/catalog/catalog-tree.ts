@@ -25,7 +25,7 @@ const types = {
 
 /** Bytes of entries in one segment. */
 export const pieceBytes = 32_768;
-/** The last entry of a sequence may be a table with its constraints. */
+/** The longest sequence: one piece, plus a last entry of up to two records (a table and its constraints). */
 const sequenceBytesMax = pieceBytes + 2 * recordBytesMax;
 /**
  * How many names a directory holds. On average one name in `odds` ends it, so the boundaries depend on the content and

@@ -25,7 +25,7 @@ interface CatalogSection {
 
 export interface StoredKernelState {
   readonly root: Checksum;
-  /** What was found damaged in memory. The root then does not open. */
+  /** Describes any damage that was found in memory. If it is set, the stored root cannot be opened. */
   readonly damage?: string;
   /** Lets the descendants of the stored state read from its segments. The source must have them all. */
   adopt(current: () => KernelState): Generator<undefined, void, undefined>;
@@ -74,7 +74,8 @@ export class StateStore {
       const adopted = this.adoptedSection(entries);
       for (const entry of entries) {
         if (++passed % sliceEntries === 0) yield null;
-        // A write that was rolled back leaves the entity as it was, but only storing its map frees the memory.
+        // Skip an unchanged entry only if its maps are stored too. A rolled-back write leaves the entity unchanged, but
+        // holds memory in its map until the map is stored.
         if (adopted !== undefined && mapsOf(entry).every((map) => map.isStored)) continue;
         const data = yield* storeData(entry, this.cache, progress.data, isCompared);
         if (data === null) return yield* storeDamaged(hasher, entry);

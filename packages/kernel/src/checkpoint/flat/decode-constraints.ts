@@ -97,7 +97,7 @@ export function readConstraints(bare: TableState, value: Plain): TableState | un
   return bytesEqual(pack(constraintsPlain(read) ?? null), pack(value)) ? read : undefined;
 }
 
-/** Gives an alteration that has begun the copies of its indexes, unless it has them. */
+/** Creates the empty index copies of an alteration whose scan has begun, unless they exist already. */
 export function beginReadCopies(into: PartialState, table: TableState): void {
   const { alteration } = table;
   if (alteration !== null && alteration.filled !== '' && alteration.indexes.size === 0) beginCopies(into, table);

@@ -70,7 +70,10 @@ export function checkCells({ columns, defaults, inKey }: TableState, reader: Pac
   return !reader.failed && reader.at === end;
 }
 
-/** A copy that is still arriving can have duplicates in a unique index. */
+/**
+ * Adds a decoded row to an index. Uniqueness is not enforced for a tenant that is still arriving from another cluster,
+ * because its unfinished copy can have duplicates.
+ */
 function addEntryOf(
   into: PartialState,
   table: TableState,

@@ -8,7 +8,7 @@ import { signInExpiryColumn } from './sign-in-tables.ts';
 interface Seen {
   readonly tenantId: number;
   readonly name: string;
-  /** The position of the last state that had it. */
+  /** The position of the last noted state in which the item existed. */
   readonly position: number;
 }
 
@@ -56,7 +56,7 @@ export class LaterHistory {
       tables.push(at.value);
       if (lastId) this.lastIds.set(incarnationOf(at.value), { tenantId, name, position, lastId });
     }
-    // Rows come last, because only they can be unreadable.
+    // Read rows last: only they can throw `SegmentUnavailable`, and everything above is then already recorded.
     for (const row of signOutsOf(state, prefix))
       this.signOuts.set(tenantKey(row.tenantId) + signOutKey(row.cells[0], row.cells[1]), row);
     for (const table of tables) {

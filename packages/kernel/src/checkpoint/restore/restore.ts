@@ -10,7 +10,8 @@ import type { KernelState } from '../../state/state.ts';
 // command.
 
 /**
- * Where the clock cannot be the position, it adds 10,000 positions a second. That allows 300 such restores in a chain.
+ * If a restore cannot use the clock as its position, it adds one position per this many microseconds of the clock. That
+ * leaves enough positions for 300 such restores in a chain.
  */
 const fallbackUsPerPosition = 100;
 

@@ -72,7 +72,8 @@ export class WithLaterHistory {
     const lost = [...later.tenants.values()].filter(
       (each) => isLater(each) && draft.tenant(each.tenantId) === undefined,
     );
-    // A tenant that was deleted again may have been erased, so the names of its tables are not kept.
+    // Keep table names and ids only for tenants that still exist at the end. A deleted tenant may have been erased, and
+    // its names must not come back.
     const lastIdsOf = new Map(
       lost
         .filter(({ position }) => position === later.end?.position)

@@ -23,7 +23,10 @@ import { readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
 type Failure = KernelError | undefined;
 
-/** Reports a misspelt table to the caller, who would not see it when the timer fires. */
+/**
+ * Rejects a Schedule that names a missing table. If the check waited until the timer fires, the caller would not see
+ * the error.
+ */
 function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<PackedFields>): Failure {
   for (const [list, parts] of [
     ['if', conditions],
@@ -93,7 +96,7 @@ export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Fa
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const found = draft.table(tenantId, timersTable);
   const old = readTimer(found, timerKey(timer));
-  // A timer in its only run is no longer pending, so its mutation can schedule it again.
+  // `ifNotExists` does not keep a one-off timer that is running now, so that its mutation can schedule it again.
   const mayKeep = command.ifNotExists === true && (timer !== runningTimer?.name || runningTimer.repeats);
   const keptDueAt = mayKeep ? old?.dueAt : null;
   if (typeof keptDueAt === 'number') {

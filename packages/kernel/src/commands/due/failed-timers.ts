@@ -53,7 +53,8 @@ export function countFailure(
   if (tenant === undefined || !draft.rules.keepsFailedTimers) return;
   const change = (status: TimerFailure['status']): number =>
     Number(after?.status === status) - Number(before?.status === status);
-  // A mutation's logged changes hold only rows, so the log must repeat its commands.
+  // Make the running mutation, if any, be logged as commands. Logged changes hold only rows, and would lose these
+  // counts.
   draft.context.mutationWriter?.abandon();
   changeTenant(draft, tenantId, {
     failedTimers: tenant.failedTimers + change('failed'),
@@ -98,7 +99,7 @@ function reset(draft: Draft, tenantId: number, timer: TimerRow, dueAt: number): 
 
 export function applyRetryTimer(draft: Draft, { tenantId, timer: name }: RetryTimer): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
-  // A timer that retried itself would commit twice for one due time.
+  // A running timer cannot retry itself, because it would commit twice for one due time.
   const isRunning = name === draft.context.runningTimer?.name;
   const timer = isRunning ? undefined : readTimer(draft.table(tenantId, timersTable), timerKey(name));
   const dueAt = failureOf(timer)?.dueAt ?? (findRetry(draft, tenantId, timer) && timer?.dueAt);

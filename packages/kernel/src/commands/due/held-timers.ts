@@ -16,7 +16,7 @@ import { emptyEntries } from '../../storage/pages/entry-map.ts';
 const idleUsMax = 30_000_000;
 /** The interval between searches for idle holds, so that a request does not pay for their number. */
 const sweepUs = 1_000_000;
-/** Holds for the tokens of one tenant, or of all. One more ends the oldest. */
+/** The most holds per scope, which is one tenant or all tenants. Starting another ends the scope's oldest hold. */
 const holdsPerScopeMax = 8;
 /** When a new hold starts, all holds together may exceed the size of the state by this many bytes. */
 const extraBytesMaxDefault = 64 * 2 ** 20;

@@ -6,7 +6,7 @@ import { tenantNotFound } from '../../rejections/reject-schema.ts';
 export function applyHoldWork(draft: Draft, { tenantId, held }: HoldWork): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   changeTenant(draft, tenantId, { heldAt: held ? draft.timestamp : null });
-  // The dispatcher does not look at a held tenant again until it is woken.
+  // Wake the action dispatcher, which does not check a held tenant again by itself.
   draft.emit({ type: 'BroadcastMessage', topic: `actions/${tenantId}`, position: draft.position });
   return undefined;
 }

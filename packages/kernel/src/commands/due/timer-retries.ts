@@ -41,7 +41,9 @@ function readRetry(table: TableState, key: string): Retry | undefined {
   return row && { key, ...(showRow(retryColumns, row) as RetryRow) };
 }
 
-/** The entry of a timer that waits for another try. Only such a timer has run since it became due. */
+/**
+ * The timer's entry in its retry queue, if it has one. A timer that has not run since it became due needs no lookup.
+ */
 export function findRetry(draft: Draft, tenantId: number, timer: TimerRow | undefined): Retry | undefined {
   if (timer?.dueAt == null || timer.lastRunAt == null || timer.lastRunAt < timer.dueAt) return undefined;
   const table = draft.table(tenantId, retriesTable);
@@ -128,7 +130,10 @@ export interface RetryingTimers {
 /** The function of the first row in each version of a table of retries, so that polling reads nothing from the disk. */
 const firstFunctions = new WeakMap<object, string | undefined>();
 
-/** Null if no timer waits for another try. Looks only at the tenants that have due work soon, as each of those has. */
+/**
+ * Counts the timers that wait for a retry, or returns null if there are none. A tenant with such a timer always has
+ * work due within `dueWithinUs`, so other tenants are skipped.
+ */
 export function retryingTimers(state: KernelState): RetryingTimers | null {
   let count = 0;
   let example: RetryingTimers['example'] | undefined;

@@ -135,6 +135,6 @@ export function applyBulkCommand(draft: Draft, command: BulkCommand<PackedFields
   if (problem !== undefined) return problem;
   spend(draft, bulkWork.command);
   if (command.type !== 'InsertMany') return changeMatches(draft, found, command);
-  // Every row is then written to this same object.
+  // Get the draft's own copy of the table first, so that the object stays current while the rows are written.
   return insertMany(draft, draft.ownTable(found), command);
 }

@@ -167,7 +167,10 @@ const keyCells = new RowCells();
 const newCells = new RowCells();
 export const assignments = new CheckedAssignments();
 
-/** Checked before any other rejection names the key, because rejections may be remembered. */
+/**
+ * Rejects a key that is too long. Call it before any check whose rejection quotes the key, because rejections may be
+ * stored for retries.
+ */
 function keyProblem(table: TableState, key: string): Failure {
   return key.length > keyBytesMax ? rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
 }

@@ -73,7 +73,8 @@ export class Cascade {
       for (const reference of allReferences(child)) {
         if (reference.table !== parent.table.name) continue;
         this.work += bulkWork.reference;
-        // A reference that is being added may yet fail, so it must not delete anything.
+        // Treat a reference that is still being added as `restrict`. Adding it may yet fail, so it must not delete
+        // anything.
         if (reference.onDelete === 'restrict' || !child.references.includes(reference)) {
           this.restrict(parent, childKey, reference);
           continue;

@@ -76,7 +76,8 @@ function valuesProblem(table: TableState, key: string, row: RowView, old: RowVie
   let violation = valueViolation(table, row, tested);
   if (violation === undefined) {
     violation = alteredViolation(table, key, row, tested);
-    // A write is not blamed for what was wrong before it. The scan has yet to reach that row, and will report it.
+    // Accept the write if the old row already violated the new schema. The alteration's scan has yet to reach the row,
+    // and will report it.
     if (violation && old !== null && alteredViolation(table, key, old, tested)) return undefined;
   }
   return violation && constraintViolation(table, shownKeyOf(table, row), violation);

@@ -86,7 +86,8 @@ export function moveEntries(draft: Draft, key: string, old: RowView | null, move
   for (const { indexKey, from, parts } of moves) {
     const index = draft.indexOf(indexKey);
     const to = parts === null ? null : parts + key;
-    // A written row leaves its run, even if its entry stays the same.
+    // During an index build, a write moves the row's entry from its sorted run to the index, even if the entry is
+    // unchanged.
     const run = old === null || from === null ? noRun : runOf(index, key, old.version);
     if (from === to && (run === noRun || draft.work.size === 0)) continue;
     const own = draft.ownIndex(index);

@@ -19,7 +19,7 @@ type Leaf =
   | (Omit<Test, 'value'> & { value: Comparable })
   | (Omit<OneOf, 'values' | 'isSorted'> & { values: Comparable[]; isSorted: boolean });
 
-/** A prepared guard keeps its latest operands, so it takes only short ones. */
+/** The size limit for a prepared guard's operands. It is low because the guard keeps its latest operands in memory. */
 const operandBytesMax = 4_096;
 
 /**
@@ -91,8 +91,8 @@ function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: P
   const isMet = matcher.matches(row);
   if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
   else if (where.shape.arities !== null) {
-    // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is
-    // kept.
+    // Cache the guard only if it accepts this call's operands unconverted. Converting an operand can change the
+    // compiled operator, which would be wrong for later calls.
     const guard = new PreparedGuard(table, predicate.value, draft.version);
     if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);
   }

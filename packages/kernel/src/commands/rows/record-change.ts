@@ -81,7 +81,7 @@ export function recordChange(draft: Draft, table: TableState, change: RowChange,
   if (table.name === signOutsTable && change.after !== null)
     draft.revocations = withSignOut(draft.revocations, (change.after.cells as SignOutCells)[1]);
   const phase = draft.tenant(table.tenantId)?.move?.phase;
-  // A copy receives the source's history.
+  // Record no history for a tenant that is arriving in a move, because its history is copied from the source.
   if (phase === 'arriving') return undefined;
   if (phase === 'leaving') noteChangedRow(draft, table, change.key, textWork);
   if (!isInternalTable(table.name)) return storeChange(draft, table, change, null);
@@ -100,7 +100,7 @@ export function storeChange(
   effect: Effect | null,
 ): Difference {
   draft.counters.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
-  // Nothing reads the history of a fork.
+  // On a fork, only count the change, because nothing reads a fork's history.
   if (draft.edit.branch === forkBranch)
     return void draft.countChange(change.after?.countedBytes(draft.accounting) ?? 0);
   const log = ownLog(draft, tenantId);
@@ -167,7 +167,8 @@ function applyRetention(draft: Draft, log: ChangeLog): void {
     const { lastTimestamp } = chunk;
     const bytes = historyBytes(log, accounting);
     if (isElastic && mayStillBeRead(draft, log, timestamp - lastTimestamp)) return false;
-    // The rest waits for the next chunk, so that the record of what was trimmed stays exact.
+    // Stop after `examinedChunksMax` chunks, beyond which the record of trimmed channels would be inexact. Trimming
+    // continues when the next chunk starts.
     if (isElastic && needsExamining(chunk) && examined++ >= examinedChunksMax) return false;
     return bytes > bytesMax || (bytes > shareBytes && draft.changeBytes > changeBytesMax) || lastTimestamp < oldestUs;
   });

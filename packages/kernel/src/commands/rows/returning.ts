@@ -81,7 +81,10 @@ export function returnedRows(table: TableState, returning: Returning['returning'
     : columnNotFound(table, unknown, [...columnNames(table), ...rowFields]);
 }
 
-/** Counts the rows of a remembered outcome, or returns why they do not fit this time. Alone, they always fit. */
+/**
+ * Reserves space in the reply for the rows of a replayed outcome, or returns why they do not fit. They always fit in an
+ * otherwise empty reply.
+ */
 export function returnAgain(draft: Draft, remembered: OutcomeView): KernelError | undefined {
   if (!remembered.isCompactSuccess) return undefined;
   // Only returned rows make an outcome this large, so it need not be decoded.

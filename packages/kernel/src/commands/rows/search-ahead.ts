@@ -17,8 +17,8 @@ import { newValues } from './assigned-columns.ts';
 // same either way.
 
 /**
- * Searches of one command whose table keeps changing. The last one only loads the rows, and the command searches by
- * itself.
+ * The most times to search ahead for one command while its table keeps changing. The last attempt only loads the rows
+ * into the cache, and the command then repeats the search itself.
  */
 const attemptsMax = 3;
 
@@ -43,7 +43,7 @@ const askedBy = (table: TableState, choice: Choice, version: number): unknown =>
   queryFor(table, choice),
 ];
 
-/** Compares validated values. The order of members counts, because that of conditions affects the work. */
+/** Compares validated values deeply. Member order matters, because the order of conditions affects a search's work. */
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);
   if (a instanceof Uint8Array && b instanceof Uint8Array)

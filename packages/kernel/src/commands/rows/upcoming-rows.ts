@@ -46,7 +46,7 @@ export function prefetchRows(draft: Draft, commands: readonly Parsed[], from: nu
 /** The key of these fields if their row was prefetched. The table's next search for it starts at that place. */
 export function takeUpcomingKey({ context }: Draft, table: TableState, fields: PackedFields): string | undefined {
   const rows = context.upcomingRows;
-  // A rejected or repeated command leaves its rows untaken.
+  // Search forward, to skip the rows of earlier commands that were rejected or replayed and so never took theirs.
   for (let i = context.upcomingAt; rows !== null && i < rows.length; i++) {
     const row = rows[i] as UpcomingRow;
     if (row.fields !== fields) continue;

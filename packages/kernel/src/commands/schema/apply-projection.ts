@@ -60,7 +60,8 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
     ...newlyDerived,
   } as const;
   const pinned = where && draft.rules.hasRichQueries ? withPinnedPaths(table, where) : where;
-  // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
+  // Validate the rewritten condition now. Pinning its paths may have taken it past a limit, and a checkpoint that holds
+  // it could then not be read.
   if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
   const parts = { name, where: asReadBack(pinned), folding: foldingToStore(where, draft.version), groupBy, aggregates };
   const made = makeProjection(table, parts, derived, draft.version);

@@ -148,7 +148,7 @@ export function applySetRetention(draft: Draft, command: SetRetention): Failure 
   return undefined;
 }
 
-/** Constraints are added as to an existing table, which has no rows to check. */
+/** Creates the table, and then adds its references and checks as an AlterTable would. There are no rows to scan. */
 export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   const { tenantId, table, references = {}, checks = {} } = command;
   if (Object.keys({ ...references, ...checks }).length === 0) return createBareTable(draft, command);

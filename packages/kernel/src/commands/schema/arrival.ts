@@ -30,7 +30,7 @@ export function markArrival(draft: Draft, tenantId: number, released: number): v
   const { position: arrived } = draft;
   assert(arrived > released, 'the positions of a moved tenant keep rising');
   const { gaps = [], cursorCluster = null } = draft.tenant(tenantId)?.lineage ?? {};
-  // Gaps must ascend, whichever position the command names.
+  // Drop the gaps that end after `released`, so that the list ascends whatever position the command names.
   const earlier = gaps.filter(([, next]) => next <= released);
   changeTenant(draft, tenantId, {
     lineage: { gaps: boundedGaps([...earlier, [released, arrived]]), cursorCluster, arrived },

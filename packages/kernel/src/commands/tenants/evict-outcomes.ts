@@ -20,12 +20,15 @@ import type { OutcomeView } from '../../state/outcome-record.ts';
 // key stays until it expires.
 
 /**
- * A share within this part of the window is not singled out, and the window's oldest key goes instead. Otherwise, among
- * a million callers with one key each, a caller's second write would at once evict the key of its first.
+ * If the largest share is at most this fraction of the window, the window's oldest key is evicted instead. Otherwise,
+ * among a million callers with one key each, a caller's second write would at once evict its first key.
  */
 const smallShare = 1 / 16;
 
-/** The oldest outcome of the largest share, unless that is small, or smaller than the outcomes without a share. */
+/**
+ * The oldest outcome of the largest share. Undefined if that share is within `smallShare` of the window, or holds less
+ * than the outcomes that have no share.
+ */
 function oldestOfLargest(window: IdempotencyWindow, measure: Measure, writer?: string): OutcomeView | undefined {
   const { shares, outcomes } = window;
   let share = shares.keys === 0 ? undefined : largestShare(shares, measure);

@@ -54,7 +54,7 @@ export function createTableAfterIssued(draft: Draft, command: CreateTable): Fail
   const table = draft.table(command.tenantId, command.table);
   if (issued === undefined || row === undefined || table?.lastId == null) return undefined;
   noteId(draft, draft.ownTable(table), Number(row.cells[1]));
-  // Even an empty table would keep the tenant from moving to an older cluster.
+  // Drop `$issuedIds` with its last row. Even when empty, it would keep the tenant from moving to an older cluster.
   if (issued.rows.size === 1 && draft.tenant(command.tenantId)?.move === null) removeTable(draft, issued);
   else removeRow(draft, issued, key, row);
   return undefined;

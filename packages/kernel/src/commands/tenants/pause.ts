@@ -27,8 +27,8 @@ export const areTimersPaused = (draft: Draft, tenantId: number): boolean =>
   (draft.tenant(tenantId)?.pause?.timersUntil ?? 0) > draft.timestamp;
 
 /**
- * The time at which a tenant's timers may run again after a turn that took `work`. Only a costly timer takes a turn far
- * beyond the op's limit.
+ * The time at which a tenant's timers may run again after a turn that took `work`, or 0 for no extra pause. They pause
+ * only after more than twice the op's limit, which only a costly timer can cause.
  */
 function timersRestEnd(draft: Draft, work: number): number {
   if (work <= 2 * timersWorkMax) return 0;
@@ -37,8 +37,8 @@ function timersRestEnd(draft: Draft, work: number): number {
 }
 
 /**
- * Ends a turn that took `work`. After a full one the tenant rests, and its timers rest longer if one of them was
- * costly.
+ * Ends a turn that took `work`. After a full turn, the tenant's due work pauses. Its timers pause for longer if one of
+ * them was costly.
  */
 export function endTurn(draft: Draft, tenantId: number, work: number, hasMore: boolean): void {
   const pause = draft.tenant(tenantId)?.pause ?? null;

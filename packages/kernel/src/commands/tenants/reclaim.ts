@@ -75,7 +75,7 @@ function reclaimIds(draft: Draft, bytes: number): void {
     for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
       const spare = spareBytes(window);
       if (spare === 0) return;
-      // A few outcomes with large results can take more of the budget than all other keys.
+      // Evict by size if large results make up most of the reclaimable bytes, and otherwise by number of keys.
       evictOutcome(draft, window, 2 * window.excessBytes > spare ? 'excessBytes' : 'keys');
     }
   });

@@ -57,7 +57,7 @@ export function applySignOut(draft: Draft, command: SignOut): KernelError | unde
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   if (draft.rules.signsOutWhenFull && draft.hasFreed) useFreedSpace(draft, tenantId);
   const { ttlMs = subject === undefined ? sessionTokenMsMax : Infinity } = command;
-  // Tokens expire by the wall clock, and log time can be ahead of it.
+  // Keep the sign-out for a grace period, because tokens expire by the wall clock and log time can be ahead of it.
   const expiresAt = Math.max(at, draft.timestamp) + ttlMs * 1000 + revocationGraceUs;
   if (subject !== undefined) return putSignOut(draft, { tenantId, cells: ['subject', subject, at], expiresAt });
   let problem = sessions.length > 1 ? workProblem(draft) : undefined;

@@ -34,7 +34,7 @@ export function logarithm(natural: number): number {
 
 const shareScale = 0x100000;
 
-/** A logarithm, so that one more use of a frequent word counts for little. */
+/** The weight of a word with this share of a row. It is logarithmic, so one more use of a frequent word adds little. */
 export const weightOf = (share: number): number => logarithm(Math.floor(share * shareScale));
 
 /** The least share with this weight. */

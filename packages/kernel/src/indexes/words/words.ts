@@ -10,8 +10,8 @@ import { kindRanges, plainRanges } from './word-tables.ts';
 const kinds = { separator: 0, letter: 1, unspaced: 2, mark: 3, ignored: 4, phrase: 5 } as const;
 
 /**
- * U+FDFA stands for four words, and its form is over twice as long as any other. The two in the middle cannot join
- * other letters, so the character itself takes their place until strings are created.
+ * The ligature U+FDFA expands to four words, over twice as long as any other expansion. Its two middle words cannot
+ * join neighbouring letters, so the ligature serves as their placeholder until strings are created.
  */
 const phrase = 0xfdfa;
 
@@ -149,9 +149,12 @@ export function wordsOf(text: string, use: 'index' | 'search'): readonly string[
 
 /** Three numbers for each word that `countWords` has met: its start and end in `codes`, and its count. */
 const met: number[] = [];
-/** By hash, the end in `met` of the latest such word. A collision only costs time. */
+/**
+ * A hash table of words: each slot has the offset in `met` after the latest word with that hash. A collision only costs
+ * time.
+ */
 const slots = new Int32Array(16_384);
-/** Changes with each text, so that no text can be written to collide. It affects no result. */
+/** The hash multiplier. It changes with each text, so that collisions cannot be crafted. It affects no result. */
 let multiplier = 0x9e3779b1 | 0;
 
 function meet(from: number, to: number): void {

@@ -31,7 +31,7 @@ const keyLengthMax = 2 * keyBytesMax;
  * fixed columns.
  */
 function rangesOf(prefix: string, column: Narrowing | undefined): readonly KeyRange[] {
-  // No key has so long a prefix. It may have a million characters, which every range would copy.
+  // A prefix longer than any key matches nothing. Return early, or each range could copy a million characters.
   if (prefix.length > keyLengthMax) return [];
   if (column?.among !== undefined) {
     return column.among.map((part) => ({ low: prefix + part, high: afterPrefix(prefix + part) }));

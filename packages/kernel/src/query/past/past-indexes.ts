@@ -59,8 +59,9 @@ function mentions(part: unknown, isName: (text: string) => boolean): boolean {
 }
 
 /**
- * The indexes that a query could use. No route uses one without its first column. `relating` is the whole query, if it
- * follows relations. In the log, only such a query has indexes, because it would otherwise scan a table for each row.
+ * The indexes whose past entries are worth rebuilding: those whose first column the query may use. `relating` is the
+ * whole query, if it follows relations. In the log, only such a query gets indexes, without which it would scan a table
+ * for each row.
  */
 export function usefulIndexes(
   { columns, references }: TableState,
@@ -110,7 +111,7 @@ export class PastIndexes {
       const to = before && indexPartsKey(table, index.places, before);
       effort.work += lookupWork;
       if (from === to) continue;
-      // A row from before the index was created may be too long for it.
+      // Stop using the index if a key is too long for it, which can happen for a row from before the index existed.
       if (Math.max(from?.length ?? 0, to?.length ?? 0) > keyBytesMax) {
         this.indexes = this.indexes.filter((other) => other !== index);
         continue;
@@ -123,7 +124,7 @@ export class PastIndexes {
       effort.memoryBytes += added;
       effort.work += 2 * lookupWork;
     }
-    // An index must not make a query fail that the primary key alone can answer.
+    // Stop using the indexes when memory runs short. They must not fail a query that the primary key alone can answer.
     if (this.bytes > 0 && effort.memoryBytes > queryMemoryBytesMax / 2) {
       effort.memoryBytes -= this.bytes;
       this.bytes = 0;

@@ -29,7 +29,7 @@ function converted(
   writer.range(row.memory.data, row.from, row.cellsAt);
   if (convertCells(writer, layoutOf(then), columns, row) !== undefined) return undefined;
   writer.endLength(from);
-  // Replicas count the same work and memory, so it must not depend on the buffer's capacity.
+  // Count the bytes written, not the buffer's capacity, because all replicas must count the same memory.
   effort.memoryBytes += convertedRowBytes + writer.length;
   effort.work += 4 * lookupWork;
   return new RowView(writer, from, row.keyLength);

@@ -31,7 +31,7 @@ function daysInto(day: number, unit: 'month' | 'year'): number {
 
 function minuteOf(timeUs: number | bigint): number {
   if (typeof timeUs === 'bigint') return Number(timeUs / 60_000_000n) - (timeUs % 60_000_000n < 0n ? 1 : 0);
-  // The quotient of a large time can be rounded up to the next minute, but the remainder is exact.
+  // Subtract the remainder, which is exact, before dividing. Dividing a large time could round up to the next minute.
   const restUs = timeUs % minuteUs;
   return (timeUs - restUs) / minuteUs - (restUs < 0 ? 1 : 0);
 }

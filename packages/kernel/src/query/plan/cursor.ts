@@ -83,7 +83,7 @@ function shapeOf({ query, state, table: { columns, keyPlaces }, order, cursorSta
   if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
   if (query.search?.match === 'any') scratch.plain('any');
   if (cluster !== null) scratch.plain(cluster);
-  // Sort values mean nothing once their column has another form.
+  // Hash how often each sort column's key encoding has changed, so that such a change invalidates older cursors.
   const formAt = (place: number): number => columns[place]?.rekeyed ?? 0;
   if (keyPlaces.some(formAt) || order.some(({ place }) => formAt(place)))
     scratch.plain([...order.map(({ place }) => place), ...keyPlaces].map(formAt));

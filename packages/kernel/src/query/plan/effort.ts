@@ -100,9 +100,9 @@ export class Effort {
   }
 
   /**
-   * Returns true if the computation must yield because of cache misses. The next slice is then the rest of this one, so
-   * all counts stay independent of the cache. A pause also checks the memory, so there is none while that could fail
-   * the query.
+   * Returns true if the computation must yield because of cache misses. The next slice then continues this one, so that
+   * no count depends on the cache. It never yields while over the memory limit: each pause checks that limit, so the
+   * cache would decide whether the query fails.
    */
   interrupt(): boolean {
     if (segmentReads.count < this.readsEnd || this.isOverMemory) return false;
@@ -131,7 +131,8 @@ export class Effort {
 
   /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
   prepare(rows: object): boolean {
-    // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
+    // A query in the log reads the current state, so it has nothing to undo. The cost of undoing differs between
+    // replicas, and must not count for it.
     if (this.isInLog) return true;
     const map = rows instanceof GroupRows ? rows.groups : rows instanceof ShownTimers ? rows.stored : rows;
     if (!(map instanceof RecordMap)) return true;

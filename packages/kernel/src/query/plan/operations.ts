@@ -101,7 +101,7 @@ function arithmetic(operator: Arithmetic, terms: readonly Term[], type: TermType
     });
 }
 
-/** Surrogates stand for the highest code points. */
+/** Ranks a UTF-16 unit in code point order: surrogates sort after all other units. */
 const rankOf = (unit: number): number => (unit >= 0xd800 && unit < 0xe000 ? unit + 0x1_0000 : unit);
 
 /** Compares text by code points, which is the order of keys. Encoding it as keys would take many times longer. */

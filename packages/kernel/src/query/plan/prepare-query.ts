@@ -234,12 +234,13 @@ export function prepare(
   const decode = (asked: Query, text: string): Place | undefined =>
     decodeCursor({ query: asked, table, order, state, cursorStart }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
-  // Paging through a snapshot starts in the present, and continues at the position of its first page.
+  // Also accept a cursor that was issued without `at`. A client that pages through a snapshot reads the first page in
+  // the present, and later pages at that page's position.
   if (query.cursor !== undefined && after === undefined && rulesIn(state.version).hasRichQueries) {
     const { at: _at, ...present } = query;
     after = decode(present, query.cursor);
   }
-  // The SDK's transactions prefix a cursor with the position that issued it, which makes it valid at any other.
+  // The SDK's transactions prefix a cursor with the position that issued it. Such a cursor is valid at any position.
   const issued =
     query.cursor !== undefined &&
     rulesIn(state.version).acceptsCursorPositions &&

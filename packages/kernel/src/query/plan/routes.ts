@@ -189,7 +189,8 @@ function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
   if (predicate.kind === 'test' && predicate.operator === 'eq')
     return listOf(place, column, [foldedText(predicate.value, folded)]);
   if (predicate.kind !== 'decoded' || !predicate.ignoreCase) return anyRow;
-  // A restored cluster starts under an older protocol version than its indexes may have.
+  // Fold the operands again, because the index may use a fuller folding than the query: a restored cluster can start
+  // under an older protocol version than the one that built the index.
   const texts = (predicate.operands as readonly (string | null)[]).map(
     (text) => text && foldCase(text, folded.folding),
   );

@@ -44,7 +44,8 @@ export class RelatedCounter {
     cells.bytesRead = 0;
     const count = children.count(cells, prefix);
     const rows = effort.relatedRows - relatedRows;
-    // A page's rows are counted outside any scan, so the limit on expressions covers counts too.
+    // Charge the related rows to the limit on expressions. The counts for a page's rows run outside any scan, whose
+    // limit would cover them.
     effort.computedRows += Math.max(rows, (cells.bytesRead * rowsExaminedMax) / charactersExaminedMax);
     this.examined += rows;
     if (effort.isWaiting) return 0;

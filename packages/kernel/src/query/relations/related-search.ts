@@ -75,7 +75,7 @@ function* listed(test: RelatedTest, held: Held): Steps<Predicate | null> {
     if (test.ifMissing && from.columns[place]?.nullable) list.set(nullPart, null);
     return oneOf(place, list);
   });
-  // The lists of several columns also admit combinations that no matching row has.
+  // With several columns, keep the original test too: their lists also admit combinations that no matching row has.
   return parts.length === 1 ? (parts[0] as Predicate) : { kind: 'and', parts: [...parts, test] };
 }
 
@@ -105,7 +105,8 @@ function* race<S extends Sink>(source: Source, wanted: Search<S>, tests: readonl
   let workLeft = effort.isInLog ? listingWorkMax : Number.POSITIVE_INFINITY;
   try {
     for (let turn = firstTurnWork; listings.size > 0 && workLeft > 0; turn = Math.min(2 * turn, sliceWork)) {
-      // A search that has reached the limits of the log can still succeed with a list.
+      // If the probing search fails on a limit for queries in the log, keep listing keys: a retry with a list may
+      // succeed.
       found ??= yield* effort.spend(own, turn);
       if (found !== undefined && (found.ok || effort.isOverMemory)) return found;
       const share = Math.ceil(turn / listings.size);

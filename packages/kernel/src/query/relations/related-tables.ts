@@ -41,7 +41,7 @@ export class RelatedTables {
       const past = at && (yield* historicalTable(state, whole, at, latestUs ?? 0, effort, asked));
       if (past?.ok === false) return past;
       const { table, accesses } = past?.value ?? { table: present, accesses: accessesOf(state, present) };
-      // From here on, each slice keeps the rows cheap to read.
+      // Register the rows with `effort`, so that each later slice first catches up with newer writes to them.
       if (!effort.prepare(table.rows)) yield;
       related.sources.set(present.name, { table, accesses, effort });
     }

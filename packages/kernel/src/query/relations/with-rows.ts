@@ -87,7 +87,7 @@ class Level {
     const prefix = isMany ? childPrefix(table, reference, keyPartsOf(from, row)) : parentKeyOf(from, reference, row);
     if (prefix !== null && links?.has(prefix) === false) links.set(prefix, this.valuesOf(row));
     if (prefix === null || this.planned !== undefined) return prefix;
-    // No key holds JSON, so each value stands for an equality.
+    // The values can serve as a `where` of equalities. Keys hold no JSON, so none can be mistaken for operators.
     const predicate = compileWhere(table, this.valuesOf(row));
     assert(predicate.ok, "a reference's columns have the types of the parent's key");
     return predicate.value;
@@ -109,7 +109,7 @@ class Level {
       if (!scan.isDone) yield* advanceScan(scan, effort);
       // Check the memory limit before sorting, which may release memory and hide the excess.
       if (effort.isOverMemory) return err(queryTooLarge(source.table, queryMemoryBytesMax));
-      // An empty list takes a search too.
+      // Count at least one row, because finding no related rows takes a search too.
       effort.examined += Math.max(scan.examined, 1);
       effort.bytesRead += scan.bytesRead;
     } else {
@@ -220,7 +220,7 @@ export class WithRows {
     const { effort } = this;
     const row = table.rows.get(key);
     assert(row !== undefined, 'a selected row is in its table');
-    // The row is valid only until the next pause.
+    // Read all links now, because the row is valid only until the next pause.
     const links = levels.map((level) => level.linkOf(row));
     effort.work += lookupWork + 4 * levels.length;
     for (let i = 0; i < levels.length; i++) {

@@ -81,7 +81,7 @@ export function withFixedPlan(state: QueryState, source: Source, query: Query): 
     form.push(place);
   }
   for (const { places, folded } of accesses) {
-    // The ranges of an index that ignores case can depend on its entries.
+    // Use the full planner if an index that ignores case may apply, because its ranges can depend on its entries.
     if (folded?.partialEntries || folded?.places.some((place) => parts[place] !== undefined)) return null;
     form.push(null);
     for (const place of places) form.push(place);

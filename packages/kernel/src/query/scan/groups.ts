@@ -55,9 +55,10 @@ class DecimalSums {
     const common = scale > oldScale ? scale : oldScale;
     const a = oldUnits * (powersOfTen[common - oldScale] as number);
     const b = units * (powersOfTen[common - scale] as number);
-    // A result that was rounded is beyond the safe integers.
+    // This test also catches a rounded product, because rounding happens only beyond the safe integers.
     const isExact = Math.abs(a) + Math.abs(b) <= Number.MAX_SAFE_INTEGER;
-    // The old units move out, so that one long fraction does not slow down all later terms.
+    // On overflow, move the old sum into the bigint and restart from this term, so that one long fraction does not slow
+    // down all later terms.
     if (!isExact) this.remainderOf(slot).addUnits(BigInt(oldUnits), oldScale);
     numbers[slot + 1] = isExact ? a + b : units;
     numbers[slot + 2] = isExact ? common : scale;

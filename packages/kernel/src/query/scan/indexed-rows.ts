@@ -54,7 +54,7 @@ export class IndexedRows {
       this.startBatch(tree, cursor, Math.min(wanted, batchRowsMax));
     }
     const key = this.keys[this.taken] as string;
-    // A page that a read has evicted since then still has its records.
+    // The page stays readable even if another read has evicted it since the batch started.
     const page = this.pages[this.taken++] as Page;
     if (page.isGap) return this.find(key);
     const slot = page.search(key);

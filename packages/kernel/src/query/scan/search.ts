@@ -16,7 +16,7 @@ import { entriesPerWork, Scan, type Sink } from './scan.ts';
 
 /** A route with at most this many rows is taken without further comparison. */
 const fewRows = 256;
-/** The factor by which the budget grows per stage, and by which it exceeds the share of the ordered route. */
+/** The budget for counting keys grows by this factor per stage. The ordered route gets the budget divided by it. */
 const growth = 4;
 
 /** Supplies the cells of the columns that paths have added to a table. `Joins` implements and describes it. */
@@ -218,12 +218,12 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
     if (table.name === effort.query?.table) effort.route = chosen.route;
     isComplete = yield* chosen.follow();
     if (!isComplete && !effort.isOverMemory) {
-      // An index must not make a query fail that the primary key alone can answer.
+      // Fall back to the primary key, because an index must not fail a query that the primary key alone can answer.
       chosen = primary;
       isComplete = yield* primary.follow();
     }
   } finally {
-    // A search that is abandoned for a faster one counts too.
+    // Count the examined rows even if the caller abandons this search for a faster one.
     countExamined(candidates, effort);
   }
   if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));

@@ -59,7 +59,10 @@ export class Selection implements Sink, RowList {
   private readonly order: readonly Order[];
   private readonly effort: Effort;
   private readonly orderedColumns: number;
-  /** Set by a matching row only. Other rows need not be in order, because the filter may fix a column of the order. */
+  /**
+   * Whether the scan has reached a row that sorts after the full heap. Only a matching row sets it: if the filter fixes
+   * a sort column, other rows need not arrive in order.
+   */
   private hasPassedHeap = false;
   private after: After | undefined;
   /** The memory of the entries that `finish` has taken from the heap. */

@@ -44,7 +44,7 @@ export function groupingOf(
     if (from === undefined || column === undefined) return err(columnNotFound(table, by.column, columnNames(table)));
     if (column.type !== 'timestamp') return err(notATimestamp(table, by.column, column.type));
     periods.push({ from, to: columns.length, group: by });
-    // No column has such a name, so an aggregate still finds the timestamp itself.
+    // Give the period a name that no column can have, so that an aggregate can still refer to the original timestamp.
     places?.set(`${groupName(by)} (${by.unit})`, columns.length);
     columns.push({ name: '', type: 'timestamp', nullable: column.nullable });
   }

@@ -7,7 +7,10 @@ import { heldRowBytes, type Match } from '../scan/postings.ts';
 import { type Offer, Scan } from '../scan/scan.ts';
 import { advanceScan, plan, type Source } from '../scan/search.ts';
 
-/** The work in the text index before each turn, and that of the turn. The index is usually the better way. */
+/**
+ * The work per turn of the search in the text index, and of the search in the rows. The index gets more, because it is
+ * usually faster.
+ */
 const turnWork = { index: 1_024, rows: 512 } as const;
 /** A route with more rows is given up, which bounds the wasted work and the memory. */
 const rowsMax = 2_048;

@@ -60,7 +60,10 @@ export type Node<V> = Leaf<V> | Branch<V>;
 
 const two32 = 0x1_0000_0000;
 
-/** The ints of a composite key that can affect its head, and the int that gives the middle one of their fractions. */
+/**
+ * At most `headIntsMax` ints of a composite key affect its head. Each later int adds a fraction, which is in the middle
+ * of its range when the int equals `fractionScale`.
+ */
 const headIntsMax = 4;
 const fractionScale = 4_096;
 
@@ -85,7 +88,8 @@ function headFrom(key: string, at: number): number {
   if (high !== 0 || next >= key.length || next === 8 * headIntsMax) return head;
   // Text and negative ints get the lower half of the fractions.
   if (key.charCodeAt(next) < 0x80) return head + wordAt(key, next) / two32;
-  // The rest is not negative. Each operation keeps or reverses order despite rounding, and the fraction is at most 1.
+  // Map the non-negative rest of the key to a fraction from 0.5 to 1. Each operation is monotonic even with rounding,
+  // so key order is never reversed.
   return head + (1 - fractionScale / 2 / (headFrom(key, next) + fractionScale));
 }
 

@@ -235,7 +235,8 @@ export class ByteMap<V> extends RecordMap<V> {
   put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean, difference?: RecordAt): ByteMap<V> {
     const map = this.writable(edit);
     if (map.forked !== null) {
-      // The search also loads the page, for which the commit would otherwise have to wait.
+      // If pages may be missing, search even when `isNew` is known. That loads the page, so the commit need not wait
+      // for it.
       if (isNew === undefined || map.hasGaps ? map.forked.overlay.find(key) === null : isNew) map.size += 1;
       map.forked.put(key, source, from);
       return map;

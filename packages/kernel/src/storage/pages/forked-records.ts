@@ -70,7 +70,7 @@ class ForkedSource implements RecordSource {
     if (this.sorted !== null && this.unsorted.length === 0) return this.sorted;
     let sorted = this.sorted ?? OrderedMap.empty();
     const keys = this.sorted === null ? this.log.map(({ key }) => key) : this.unsorted;
-    // A stack overflow here must not leave a half-written tree in use.
+    // Clear `sorted` during the update, so that a stack overflow cannot leave a half-written tree in use.
     this.sorted = null;
     for (const key of keys) {
       const write = this.writes.get(key);

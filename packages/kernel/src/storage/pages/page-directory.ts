@@ -142,7 +142,7 @@ export abstract class PageDirectory {
     this.patchBytes = patchBytes;
     this.gapCount = gapCount;
     this.report();
-    // A reader may still refer to a page's records, but never to a gap's.
+    // During a read, release only gaps: the reader may still refer to a page's records, but never to a gap's.
     for (const page of old) if (page.owner === edit && (page.isGap || !isInRead)) page.release();
   }
 

@@ -273,7 +273,8 @@ export class PageTree extends PageDirectory implements RecordSource {
     }
     const at = page.offset(middle);
     const shared = sharedLength(keyAt(data, page.offset(middle - 1)), keyAt(data, at));
-    // In a gap, the previous patch may be a deletion that reaches up to this key.
+    // Split a gap at the whole key, not a prefix of it, because the previous patch may be a deletion that reaches up to
+    // it.
     const separator = isGap ? keyAt(data, at) : byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
     const halves = [
       page.part(this.edit, { low, high: separator }, 0, middle, leftBytes),
@@ -337,7 +338,7 @@ export class PageCursor implements RecordCursor {
         return;
       }
       page = this.step > 0 ? this.tree.pageAt(bound) : this.tree.pageBelow(bound);
-      // If the previous page has been evicted, this one may include some of its keys.
+      // Search for the bound, because this page may include some keys of the previous page if that was evicted.
       index = page.countBelow(bound) - (this.step > 0 ? 0 : 1);
     }
     this.at = page.offset(index);

@@ -21,7 +21,7 @@ import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
 
 /** A page splits above this many bytes, unless it holds one record. */
 export const pageBytesMax = 16_384;
-/** Enough for `expectedBytes` to provide for a full page. */
+/** Caps the count of bytes inserted in rising key order. At this value, `expectedBytes` reserves a full page. */
 const risenBytesMax = 16 * pageBytesMax;
 
 export const slotBytes = 8;
@@ -306,8 +306,8 @@ export class Page implements KeyRange {
     let high = this.count;
     const near = Math.min(this.lastSlot, high - 1);
     if (near >= 0 && data.getInt32(firstSlot - near * slotBytes, true) === head) {
-      // Heads seldom differ in a page where a run of rising keys ends, but such keys arrive and leave next to each
-      // other.
+      // Try the last search's slot first. At the end of a run of rising keys, heads seldom differ, but successive
+      // searches are for neighbouring keys.
       const order = compareKey(data, this.offset(near), key, skip);
       if (order === 0) return near;
       if (order < 0) low = near + 1;
@@ -351,7 +351,7 @@ export class Page implements KeyRange {
     if (index < this.count) block.bytes.copyWithin(lastSlot - slotBytes, lastSlot, slot + slotBytes);
     copyRange(data, at, source, from, sizeBytes);
     data.setInt32(slot, headOfRecord(source, from, this.skip), true);
-    // The record divides the keys between its neighbours, and deleted ones may lie on either side.
+    // Inherit the previous record's `clearedFlag`, because the deleted keys may lie on either side of the new record.
     const cleared = index > 0 ? this.word(index - 1) & clearedFlag : this.startCleared > 0 ? clearedFlag : 0;
     data.setInt32(slot + 4, at | writtenFlag | cleared | (this.generation << generationShift), true);
     this.liveBytes += sizeBytes + slotBytes;

@@ -86,7 +86,8 @@ export class Eviction {
   admit(tree: PageDirectory, { low, memoryBytes }: Page): void {
     const account = this.accounts.get(tree);
     if (account === undefined) return;
-    // Entries outlive pages that are deleted or dropped, so the queue needs a bound of its own.
+    // Shorten the queue if it far exceeds the cached pages. Entries of deleted or dropped pages would otherwise pile
+    // up.
     if (this.queuedBytes > 2 * this.pageBytes) for (let i = 0; i < 2; i++) this.dequeue();
     const queued = { account, low, loadedAt: pageLoads.count, sizeBytes: memoryBytes, next: null };
     if (this.newest === null) this.oldest = queued;

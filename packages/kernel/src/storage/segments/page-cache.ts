@@ -15,10 +15,11 @@ const branchShare = 1 / 4;
 /** The parts that history may take. Its nodes are apart from its blocks, so that a long read does not evict them. */
 const changeBlockShare = 3 / 32;
 const changeNodeShare = 1 / 32;
-/** History is read once, soon after it is written, so more cache would mostly hold trimmed changes. */
+/** The most cache for history. It is read once, soon after it is written, so more would mostly hold trimmed changes. */
 const historyBytesMax = 16_777_216;
 /**
- * A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks.
+ * A miss evicts only once the cache exceeds its limit by this much, or is twice its limit. Eviction is otherwise left
+ * to `trim`, because only `trim` can reuse the blocks.
  */
 const excessBytesMax = 16_777_216;
 

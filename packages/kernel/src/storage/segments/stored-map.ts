@@ -84,7 +84,8 @@ export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache):
     const tree = map.newestTree;
     others.delete(tree);
     map.shrinkUndoLog();
-    // A tree that was copied during a pause is no longer the current state's.
+    // Do not resume a tree that was retired during this pass: a write has copied it, and the current state has the
+    // copy.
     if (tree.retired?.retainPass !== retainPass) tree.resume();
     if (tree.changedPages.size === 0) continue;
     for (const stepWork of sweep(tree)) {
