@@ -22,7 +22,7 @@ export interface StartAction extends OfTenant {
   readonly backoffMs?: number;
   /** The earliest time of the first attempt, in microseconds since 1970. */
   readonly at?: number;
-  /** The same, in milliseconds from the op's timestamp. @default 0 */
+  /** Like `at`, but in milliseconds from the op's timestamp. @default 0 */
   readonly afterMs?: number;
   /** What the action sees as its caller. @default an anonymous admin */
   readonly caller?: ActionCaller;

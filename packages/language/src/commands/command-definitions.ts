@@ -127,7 +127,7 @@ export const commandDefinitions = {
     addsData: true,
   },
   DropTable: { ...tableAdmin, members: { 1: ofTable, 2: ['ifExists'] }, addsData: false },
-  // Index names belong to the tenant, and a drop does not say which table it affects.
+  // Index commands need access to the whole tenant, because index names are tenant-wide and DropIndex names no table.
   CreateIndex: {
     ...tenantAdmin,
     members: {
@@ -252,7 +252,7 @@ export const commandDefinitions = {
     access: 'custom',
     addsData: true,
   },
-  // A started action has no role of its own to check, and its command names its caller.
+  // StartAction needs a tenant admin, because the command can name any caller and the action's run checks no role.
   StartAction: {
     ...ofAction,
     members: {

@@ -371,7 +371,10 @@ export interface Schedule<F = Row> extends Creating {
    * Identifies the work that sets the timer. The ids of the timer's actions follow from it. Needs protocol version 6.
    */
   readonly origin?: string;
-  /** When an imported timer was first set. Without `origin`, those ids follow from it. Needs protocol version 6. */
+  /**
+   * When an imported timer was first set. Without `origin`, its actions' ids derive from this time. Needs protocol
+   * version 6.
+   */
   readonly scheduledAt?: number;
   /** Stores the timer with a failed run, as an import does. Needs protocol version 6. */
   readonly failed?: FailedRun;

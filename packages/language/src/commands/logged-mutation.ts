@@ -37,7 +37,7 @@ export interface LoggedCall extends Omit<Transaction, 'if' | 'commands' | 'reads
   readonly run: LoggedMutation;
 }
 
-/** `Transaction` does not declare the member, because it is a client's command too. */
+/** A transaction's logged run, if any. The type `Transaction` omits `run`, because clients use that type too. */
 export const runOf = (transaction: object): LoggedMutation | undefined => (transaction as Partial<LoggedCall>).run;
 
 export const guardedBy = <T extends object>(run: LoggedMutation, transaction: T): T => ({ run, ...transaction });

@@ -4,7 +4,7 @@ export const actionInputBytesMax = 230_000;
 export const actionTextLengthMax = 1_024;
 export const actionAttemptsDefault = 10;
 export const actionAttemptsMax = 1_000_000;
-/** The wait after a first failure, and the hour at which it stops doubling. */
+/** The default wait after a first failure. It doubles with each further failure, up to an hour. */
 export const actionBackoffMsDefault = 1_000;
 export const actionBackoffMsMax = 3_600_000;
 /** The wait after a node has returned an attempt without running it. */

@@ -88,8 +88,8 @@ export const transactionReadsMax = 4_096;
  */
 export const runChangeBytesMax = 524_288;
 /**
- * Bytes of rows that one read or write of a mutation compares with their hashes. Repeating a longer search costs less
- * than that.
+ * The most bytes of rows that one read or write of a mutation compares with their hashes. Beyond that, repeating the
+ * search in the log is cheaper than hashing its rows.
  */
 export const checkedBytesMax = { read: 524_288, write: 8_388_608 } as const;
 /** Rows in an answer when the query names no limit. */
@@ -157,7 +157,10 @@ export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
  */
 export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
-/** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */
+/**
+ * The most replaced settings that a table remembers, at about 23 bytes each. It is enough for an application to roll
+ * back a few releases.
+ */
 export const replacedSettingsMax = 1_024;
 /**
  * From protocol version 3, limits the work of searches beyond the rows that they examine. After `opMax`, an op starts

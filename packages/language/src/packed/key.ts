@@ -133,7 +133,9 @@ export function afterPrefix(prefix: string): string | undefined {
 /** Key of a tenant in state. */
 export const tenantKey = (tenantId: number): string => intKey(tenantId);
 
-/** Most calls name the same table as the one before, and a new string is slow to compare. */
+/**
+ * Caches the last `namedKey`. Most calls name the same table as the one before, and a new string is slow to compare.
+ */
 let lastNamed = { tenantId: -1, name: '', key: '' };
 
 /** The state key of a table, index or projection. Names are ASCII, so they need no encoding. */

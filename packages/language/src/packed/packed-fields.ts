@@ -3,7 +3,7 @@ import { cellEnd, int64At, type PackedWriter, SelfPacking, tags } from './packed
 import { type Packed, readCell } from './row-view.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
 
-/** Inside `placesIn`, this closure would make every call allocate its scope. */
+/** Kept outside `placesIn`, where the closure would make every call allocate a scope. */
 const placesOf = (names: readonly string[], places: ReadonlyMap<string, number>): number[] =>
   names.map((name) => places.get(name) ?? -1);
 

@@ -90,7 +90,7 @@ export function readCell(packed: Packed, at: number, lengthMin?: number): Cell {
   const { data } = packed;
   if (data.getUint8(at) !== tags.safeInt) return readOtherCell(packed, at, lengthMin);
   const low = data.getInt32(at + 5);
-  // V8 would box the result of a floating-point sum, and every object that holds it would keep that field boxed.
+  // Return a 32-bit value directly. `int64At` sums floats, so V8 would box its result and every field that holds it.
   return data.getInt32(at + 1) === low >> 31 ? low : int64At(data, at + 1);
 }
 

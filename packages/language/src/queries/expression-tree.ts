@@ -82,7 +82,7 @@ export function computedTypes(
     const operation = operationOf(expression);
     if (operation === undefined) return 'count' in expression ? 'int' : ofConstant(expression['value']);
     const { operator, operands, setting } = operation;
-    // A text constant may stand for any type here.
+    // A comparison is always bool. Skip its operands' types, because a text constant may stand for any type there.
     if (signatures[operator] === signatures.eq) return 'bool';
     const types = operands.map((operand) => typeOf(operand, depth + 1));
     return types.every((type) => type !== undefined) ? signatures[operator].result(types, setting) : undefined;

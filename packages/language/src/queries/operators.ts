@@ -46,7 +46,8 @@ export const operators: Readonly<Record<Operator, OperatorRules>> = {
   gte: { since: 1, kind: 'order', accepts: equal | above },
   in: { since: 1, kind: 'equality', accepts: equal, isList: true },
   prefix: { since: 1, kind: 'substring', finds: (value, operand) => value.startsWith(operand), isKeyPrefix: true },
-  // It reads the whole value, and a search for a longer text can take quadratic time.
+  // `contains` weighs more because it reads the whole value. Its operand is limited because a long one can take
+  // quadratic time.
   contains: {
     since: 2,
     kind: 'substring',

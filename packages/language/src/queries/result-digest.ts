@@ -21,7 +21,7 @@ export function digestOf(value: Plain): number {
 
 /** The digest of a query's result, from its rows as the cluster returns them. */
 export function answerDigest({ rows, cursor }: Pick<QueryAnswer, 'rows' | 'cursor'>): number {
-  // Each level of `with` puts a list and a row around values that may be nested as deeply as any.
+  // The negative starting depth allows extra nesting: each level of `with` wraps the values in a list and a row.
   scratch.reset().plain([rows as Plain, cursor !== undefined], -2 * withDepthMax);
   return scratchDigest();
 }

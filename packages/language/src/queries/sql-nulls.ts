@@ -36,7 +36,7 @@ function rewriteColumn(name: string, given: unknown, unknownIs: boolean): readon
 
 function rewriteLevel(where: Members, unknownIs: boolean): Members {
   const { and = [] } = where;
-  // Validation reports what is malformed.
+  // Leave a malformed `where` unchanged, so that validation reports it.
   if (Object.hasOwn(where, '__proto__') || !Array.isArray(and) || ('and' in where && and.length === 0)) return where;
   const result: Members = {};
   const extras: Members[] = [];

@@ -85,7 +85,7 @@ export function blankWrite(type: unknown, tenantId: unknown, table: unknown): It
   };
 }
 
-/** A store with a computed name takes a hash lookup, so the members of most writes have their own. */
+/** Sets a member of an item. Common names are spelled out, because assigning by a computed name takes a hash lookup. */
 export function setMember(item: Item, name: string, value: unknown): void {
   if (name === 'key') item['key'] = value;
   else if (name === 'row') item['row'] = value;

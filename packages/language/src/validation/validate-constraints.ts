@@ -33,7 +33,7 @@ export function checkNamed<T>(
 export const isOnDelete = (value: unknown): value is OnDelete =>
   value === 'restrict' || value === 'cascade' || value === 'setNull';
 
-/** A dot separates the steps of a path. */
+/** Checks a relation's name. It must not contain a dot, which separates the steps of a path. */
 function checkRelationName(value: unknown, path: string): Checked<string> {
   const name = checkName(value, path);
   return name.ok && name.value.includes('.') ? invalid(path, ['rule', 'must not contain a dot']) : name;

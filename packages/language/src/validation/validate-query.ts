@@ -47,7 +47,7 @@ export function checkSelect(value: unknown, version: number, path = 'select'): R
   return ok(select);
 }
 
-/** Without a version, it takes no path that is longer than a name. */
+/** Checks an `orderBy` list. With the default `version`, a path may be no longer than a column name. */
 export function checkOrderBy(value: unknown, version = 1, list = 'orderBy'): Result<readonly OrderBy[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > keyColumnsMax) {
     return invalid(list, ['orderBy', keyColumnsMax]);
@@ -159,7 +159,8 @@ function checkRelated(
   }
   const related: Mutable<RelatedQuery> = {};
   if (value['where'] !== undefined) {
-    // The levels above count towards its depth, because a command is hashed as a whole.
+    // The enclosing `with` levels count towards the condition's depth, because hashing limits the whole command's
+    // depth.
     const where = checkWhere(value['where'], scope.version, scope.nulls, `${path}.where`, 2 * level);
     if (!where.ok) return where;
     related.where = where.value;

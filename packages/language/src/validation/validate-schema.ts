@@ -92,7 +92,7 @@ export function checkColumns(
   version = protocolVersion,
 ): Result<readonly Column[], KernelError> {
   const given: [unknown, unknown, string][] = [];
-  // In the object form the key is the name, so an inner `name` could only contradict it.
+  // Accept `name` only in the list form. In the object form, the key is the name.
   const known = [...(Array.isArray(value) ? ['name'] : []), ...rulesIn(version).columnMembers];
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
