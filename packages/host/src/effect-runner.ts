@@ -71,7 +71,10 @@ export class EffectRunner<State> {
     effects.length = 0;
   }
 
-  /** Sends messages from within a slow step or effect, after those that wait for that effect. */
+  /**
+   * Sends messages in the middle of a slow step or effect. Messages among the pending effects are sent first, to keep
+   * the order.
+   */
   sendNow(messages: readonly Effect[]): void {
     for (const message of [...takeMessages(this.effects, this.started), ...messages]) this.execute(message);
     this.options.host.ports.network.flush?.();

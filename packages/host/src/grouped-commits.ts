@@ -19,13 +19,13 @@ type HeartbeatMessage = Extract<Message, { readonly type: 'heartbeat' }>;
 /** A group of small ops has up to `pipelineMax` of them, and ends at any heartbeat. */
 const small = { opBytesMax: 4096, spanUsMax: 15_000 } as const;
 /**
- * A group with a larger op outlasts heartbeats. `bytesMax` leaves out bulk writes, which would block the backup for too
- * long.
+ * The limits of a group that has an op above `small.opBytesMax`. A heartbeat need not end such a group. `bytesMax`
+ * excludes bulk writes, which would block the backup for too long.
  */
 const large = { opsMax: 4, bytesMax: 131_072, spanUsMax: 100_000 } as const;
 /**
- * Only a heartbeat whose commits are applied shows that a backup is caught up, and that counts for a second. Large ops
- * are not grouped once the last such heartbeat is this old.
+ * A backup stops grouping large ops when it was last known to be caught up this long ago. It counts as caught up for
+ * only a second after a heartbeat whose commits it has applied, and grouping must not let that lapse.
  */
 const caughtUpAgeUsMax = 300_000;
 
@@ -44,7 +44,8 @@ export class GroupedCommits {
   }
 
   /**
-   * Once the writes pause, a heartbeat ends the group. It keeps its number, from which the backup knows that it lags.
+   * Marks a heartbeat's commit as deferred while a large group continues. Once writes pause, the heartbeat passes
+   * unchanged and ends the group. The commit number is always kept, so that the backup knows that it lags.
    */
   private reviseHeartbeat<State>(r: Replica<State>, message: HeartbeatMessage, nowUs: number): Message {
     const newest = r.wal.bodies.get(r.head)?.header;
@@ -54,7 +55,10 @@ export class GroupedCommits {
   }
 }
 
-/** A prepare whose commit can wait looks as it would if the primary had sent it before the acks arrived. */
+/**
+ * If the prepare's commit can wait, replaces its commit number with the backup's own. The prepare then looks as if the
+ * primary had sent it before the latest acks arrived.
+ */
 function revisePrepare<State>(r: Replica<State>, message: PrepareMessage, nowUs: number): Message {
   const { type, from, view, round, prepare } = message;
   const { header } = prepare;
@@ -86,7 +90,8 @@ function continuesLargeGroup<State>(
   if (caughtUpUs === null || nowUs - caughtUpUs > caughtUpAgeUsMax) return false;
   const backups = r.group.voters.filter((voter) => voter !== from);
   const rank = backups.indexOf(r.self);
-  // No quorum waits for a standby, and every quorum waits for an only backup.
+  // Group large ops only on one of several voting backups. No quorum waits for a standby, and every quorum waits for a
+  // sole backup, so neither gains from taking turns.
   if (rank < 0 || backups.length < 2) return false;
   const ownTurn = Math.floor((rank * large.opsMax) / backups.length);
   let bytes = 0;

@@ -170,7 +170,8 @@ export class Host<State> {
   }
 
   /**
-   * Reports that much data is arriving from a peer. Returns the timeout that should wait for it, if any.
+   * Reports that much data is arriving from a peer. Returns the timer to postpone while the data arrives, or null.
+   *
    * @internal
    */
   peerSending(from: ReplicaId): HostTimer | null {
@@ -259,7 +260,8 @@ export class Host<State> {
 
   /** Starts what is due by the clock. Returns the log time and the earliest deadline that is not yet applied. */
   checkDue(): { readonly nowUs: number; readonly dueUs: number | null } {
-    // After a jump of the clock, a sole voter would otherwise seem to have been stuck since its last heartbeat.
+    // Fire the heartbeat first. After a jump of the clock, a sole voter would otherwise seem to have been stuck since
+    // its last heartbeat.
     this.timerFired('heartbeat');
     this.timerFired('due');
     const { replica } = this;

@@ -64,8 +64,8 @@ export class HostActions<State> {
   }
 
   /**
-   * For a clock that skips time. Returns the earlier of `otherUs` and the next paced attempt's time, and begins one
-   * that is due.
+   * Begins a rate-limited attempt if one is due. Call it after the clock has skipped ahead. Returns the time of the
+   * next such attempt, or `otherUs` if that is earlier.
    */
   checkDue(nowUs: number, otherUs: number | null): number | null {
     const dueUs = this.dispatcher?.dueUs ?? Infinity;

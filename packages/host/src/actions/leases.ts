@@ -15,8 +15,8 @@ const inputPerOpMax = 1_048_576;
 /** Characters of input in one tenant's running actions, which are rewritten with each extension of their leases. */
 const inputPerTenantMax = 16_777_216;
 /**
- * A tenant, or one of its actions, gets a slot only while it has fewer than this many for each free one. Alone, it thus
- * takes four fifths or two thirds of the slots, and attempts that hang leave some for others.
+ * A tenant, or one of its actions, may hold at most this many slots for each slot that is free. A lone tenant thus
+ * takes four fifths of the slots and a lone action two thirds, so attempts that hang cannot take them all.
  */
 const slotsPerFree = { tenant: 4, action: 2 } as const;
 

@@ -23,7 +23,7 @@ export class Throttle {
   private readonly leases: Leases;
   /** When the latest attempt counts as having begun. The interval to the next one is measured from here. */
   private lastUs = Number.NEGATIVE_INFINITY;
-  /** Since when tenants have waited. Idle time earns no burst. */
+  /** When `tenants` last became non-empty. No attempt is due before this time, so an idle period allows no burst. */
   private sinceUs = 0;
 
   constructor(name: string, port: ActionPort, leases: Leases) {
@@ -32,13 +32,13 @@ export class Throttle {
     this.leases = leases;
   }
 
-  /** When the limits allow the next attempt. Infinite if another must end first. */
+  /** When the limits allow the next attempt. Infinite while `concurrency` attempts are running. */
   get allowedUs(): number {
     const { concurrency = Infinity, perSecond = Infinity } = this.port.limits?.(this.name) ?? {};
     return this.leases.countOf(this.name) >= concurrency ? Infinity : this.lastUs + Math.ceil(1_000_000 / perSecond);
   }
 
-  /** When the next attempt may begin. Infinite too if none waits. */
+  /** When the next attempt may begin. Infinite if no tenant is waiting, or if `allowedUs` is infinite. */
   get dueUs(): number {
     return this.tenants.size === 0 ? Infinity : Math.max(this.sinceUs, this.allowedUs);
   }

@@ -32,7 +32,7 @@ export class LogGrowth {
       if (size === undefined) break;
       bytes += size;
     }
-    // After a boot, a state sync or a rebuild, the ops do not continue the samples.
+    // Start the samples afresh if the ops do not lead back to the last one, as after a boot, a state sync or a rebuild.
     if (op !== last?.op) this.samples = [{ op: applied, bytes: this.bytes, atUs }];
     else this.samples.push({ op: applied, bytes: last.bytes + bytes, atUs });
     if (this.samples.length > samplesMax)

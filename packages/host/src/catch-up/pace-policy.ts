@@ -10,8 +10,8 @@ import { assert, backoffMs } from '@kimberlite/base';
 /** The share of its full rate that the primary keeps in any case. */
 const keptShare = 1 / 2;
 /**
- * The length of a round. Calls that keep arriving at the full rate wait for up to half of it, which is half of their
- * default timeout.
+ * How long one round limits the writes. If calls keep arriving at the full rate, they wait for up to half a round,
+ * which is half of their default timeout.
  */
 const roundUs = 30_000_000;
 /** Rates are measured over at least this time, and at most `windowUs`. Checkpoints make them uneven. */

@@ -43,7 +43,7 @@ export interface Credentials {
 export const revokedMessage = 'the token was revoked; get a new one';
 
 const revoked: CallDenial = { code: 'Unauthenticated', message: revokedMessage };
-/** For a token that its tenant has revoked. */
+/** The denial for a token that its tenant has signed out. It is a copy, so that `===` tells it from `revoked`. */
 export const signedOut: CallDenial = { ...revoked };
 const unchecked: CallDenial = {
   code: 'Overloaded',
@@ -93,8 +93,8 @@ export class AccessGuard<State> {
 
   /** Call it before the connection's first frame. */
   authenticated(connection: ConnectionId, credentials: Credentials): void {
-    // Earlier releases ignore an unverified token without a grant, and its client must keep its session through an
-    // upgrade.
+    // Give no identity to an unverified token whose grant the node has derived. Earlier releases ignore such a token,
+    // and its client must keep the same session through an upgrade.
     if (credentials.isVerified || credentials.isMapped !== true)
       this.identities.set(connection, identityOf(credentials));
     this.setCaller(connection, credentials);
@@ -180,7 +180,10 @@ export class AccessGuard<State> {
     return { message };
   }
 
-  /** Remembers whose calls a request holds, because a server may show each user the error of its call. */
+  /**
+   * Remembers the caller of each call in a request, so that each outcome can be filtered by that caller's rights. An
+   * application's server may pass a call's error on to its user.
+   */
   expectReply(connection: ConnectionId, { number, floor, caller, callers }: ClientRequest): void {
     // A connection with only the role `call` sees no more than any of its callers would, so its replies need no
     // filtering per caller.

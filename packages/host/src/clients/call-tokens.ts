@@ -18,7 +18,10 @@ export interface TokenCheck {
   readonly verdicts: Map<string, TokenVerdict>;
 }
 
-/** The following queries whose tokens are checked along with a message's, so that they do not wait one by one. */
+/**
+ * When a message's tokens are checked, so are the tokens of up to this many queries after it. Otherwise the queries
+ * would wait for their checks one by one.
+ */
 export const queriesAheadMax = 64;
 
 export function tokenCheckOf(calls: readonly (FunctionCall | null)[], ahead: readonly ClientMessage[]): TokenCheck {
@@ -42,8 +45,9 @@ const commonMessages = {
 } as const;
 
 /**
- * The callers by the index of their calls, or else the calls that are denied with the first denial's code. The client
- * sends the others again, so a request takes at most one round for each code.
+ * Returns the callers by the index of their calls. If any call is denied, it returns the first denial instead, with the
+ * indexes of all calls denied with the same code. The client resends the remaining calls, so a request is refused at
+ * most once for each code.
  */
 export function gatherVerdicts(
   verdicts: readonly (TokenVerdict | null)[],

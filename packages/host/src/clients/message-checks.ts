@@ -132,7 +132,8 @@ export class MessageChecks<State> {
   private verdictOn(message: ClientMessage, call: FunctionCall, verdict: TokenVerdict): TokenVerdict {
     const replica = this.options.replica();
     if (replica === undefined) return unchecked;
-    // An older version might log the token. A new cluster upgrades within moments, so the error is retryable.
+    // Refuse a write with its own token until `callers` is in force, because an older protocol version might put the
+    // token into the log. A new cluster upgrades within moments, so the error is retryable.
     if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
       return err({ code: 'Overloaded', message: tokenNeedsUpgrade });
     if (!verdict.ok) return verdict;
@@ -196,7 +197,8 @@ export class MessageChecks<State> {
   }
 
   /**
-   * Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again.
+   * Call it with the outcomes of each request. If the request halted early, it refunds the calls that did not run,
+   * because they count towards the caller's rate again when they are resent.
    */
   replied(connection: ConnectionId, body: Uint8Array): void {
     const caller = this.options.access.callerOf(connection);
@@ -241,7 +243,8 @@ export class MessageChecks<State> {
       return command === undefined ? invalid(message) : { command, ...invalid(message) };
     }
     const caller = access.callerOf(connection);
-    // This also binds callers without a token, who could otherwise plant code for the day that deploys are allowed.
+    // Refuse to store a release unless deploys are allowed, even for a caller without a token. Otherwise that caller
+    // could plant code that would run once deploys are turned on.
     if (host.allowsDeploys !== true && host.stateMachine.access?.storesRelease?.(request) === true)
       return denied({ message: deploysDeniedMessage });
     const calls = caller === undefined ? 1 : (host.stateMachine.bodyOf?.(request).commands.length ?? 1);
@@ -250,8 +253,8 @@ export class MessageChecks<State> {
   }
 
   /**
-   * Why a new watch is refused, or null. Every watch counts towards the caller's rate, but only a live query in a set
-   * is refused for exceeding it, because released clients would not send the others again.
+   * Why a new watch is refused, or null. Every watch counts towards the caller's rate, but only a visitor's watch or a
+   * live query in a set is refused for exceeding it, because released clients would not resend other watches.
    */
   private watchRefusal({ body, set }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
     if (body.length > requestBodyBytesMax) {

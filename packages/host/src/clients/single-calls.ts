@@ -18,7 +18,10 @@ export interface SingleCall {
   readonly replied: (messages: readonly ServerMessage[]) => void;
 }
 
-/** Refuses, before the caller is charged, what the replica would refuse or leave unanswered. */
+/**
+ * Why this replica would refuse the call or leave it unanswered, or null. Checking first keeps such a call from
+ * counting towards its caller's limits.
+ */
 export function whyNotHere<State>(
   replica: Replica<State> | undefined,
   { message, view }: SingleCall,
@@ -26,7 +29,8 @@ export function whyNotHere<State>(
   if (replica?.shutdown.stopping === true) return { reason: 'stopping', retryAfterMs: 0 };
   if (message.type === 'query' && message.query.level.type !== 'linearizable') return null;
   if (message.type === 'query' && replica?.view === view && isBackupRead(replica, message.query)) return null;
-  // The refusal names the view, so a node whose own replica has stalled learns the primary.
+  // Refuse if this replica is not the serving primary, or if the sender's view is outdated. The refusal names the view,
+  // so the sending node learns the primary even if its own replica has stalled.
   if (replica?.intake.serving !== true || view < settledView(replica).view)
     return { reason: 'not-primary', retryAfterMs: 0 };
   const mayLackSession = message.type === 'request' && replica.applied < message.request.session;

@@ -77,7 +77,7 @@ export class Watches<State> {
   /** The topics that wait for a lost segment. */
   private readonly stalled = new Set<string>();
   private review: Working<void> | null = null;
-  /** The position at which a review would find nothing to do, or null. */
+  /** The position of the last review. No review is needed while the state stays there. Null forces a review. */
   private reviewedPosition: number | null = null;
   /** The version of the query functions at the last check. */
   private codeVersion = 0;
@@ -281,8 +281,8 @@ export class Watches<State> {
   }
 
   private continueSlot(name: string, state: State): number {
-    // No watch reads a state from after its topic has left, so none learns a position that the new cluster would
-    // refuse.
+    // End the watches of a tenant that has moved before they read this state. Otherwise a watch could learn a position
+    // that the tenant's new cluster would refuse.
     const moved = this.options.feed.movedTo?.(state, name);
     const members = moved === undefined ? undefined : this.members.get(name);
     if (moved !== undefined && members !== undefined) return this.endMoved(members, moved);

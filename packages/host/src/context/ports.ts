@@ -59,7 +59,10 @@ export interface Timers {
   readonly cancel: (timer: HostTimer) => void;
   /** Runs a callback after the current input, so that the work of one event-loop iteration can be batched. */
   readonly defer: (callback: () => void) => void;
-  /** Reports that a call has begun to wait for the disk or the peers. Background work delays it least now. */
+  /**
+   * Reports that a call has begun to wait for the disk or the peers. This is the best moment for background work,
+   * because the call is waiting anyway.
+   */
   readonly noteCallWaits?: () => void;
 }
 

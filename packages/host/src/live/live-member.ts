@@ -7,13 +7,13 @@ import type { Watch } from '../watches/watch.ts';
 export interface LiveMember<State> {
   readonly watch: Watch<State>;
   readonly call: LiveCall<State>;
-  /** It is new, outdated or due for a retry, so the next round runs it whatever the change log says. */
+  /** Whether the next round must run the call even if no row has changed: it is new, outdated or due for a retry. */
   mustRun: boolean;
-  /** Consecutive runs that need a retry. */
+  /** How many runs in a row have failed and need a retry. */
   failures: number;
-  /** When it runs again after such a run, even without a change. */
+  /** When a failed call runs again, even if no row has changed. */
   retryAtMs: number;
-  /** When its status `resting` ends. */
+  /** When the call's watch leaves the status `resting`, in which it ignores changes after a costly failure. */
   restUntilMs: number;
 }
 

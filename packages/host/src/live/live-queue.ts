@@ -18,7 +18,10 @@ const savedMsMax = 1_000;
 const workPerMs = 1_000;
 /** The cost of checking whether a set or a caller can take a step. A unit of work is about a microsecond. */
 const checkWork = 0.2;
-/** Work to start a round and to list one of its members, and the most for rounds that start together. */
+/**
+ * In units of work: the cost of starting a round, the cost of listing one member, and the limit for all the rounds that
+ * start together.
+ */
 const startWork = 0.5;
 const memberWork = 0.02;
 const togetherWorkMax = 4_096;
@@ -213,7 +216,7 @@ export class LiveQueue<State> {
     this.ports.shares()?.charge(account.tenant, account.caller, chargedMs, nowMs);
   }
 
-  /** The calls that other sets are about to run on the state of this one's round. */
+  /** The calls that other sets are about to run on the same state as the round of `own`. */
   private upcoming(own: LiveSet<State>, countMax: number, nowMs: number, position: number): LiveCall<State>[] {
     const sets = this.queue.ready(countMax).flatMap((lane) => (this.mayRun(lane.account, nowMs) ? lane.work : []));
     const calls: LiveCall<State>[] = [];

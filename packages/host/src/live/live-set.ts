@@ -48,7 +48,9 @@ export class LiveSet<State> {
   private readonly bases = new LiveBases<State>();
   /** No round starts before this position, so results never go back in time. */
   private floor = 0;
-  /** The position of the last round that the client was sent, and the one that it waits for. */
+  /**
+   * `sent` is the position of the last round sent to the client. `wanted` is the position that the client waits for.
+   */
   private sent = 0;
   private wanted = 0;
   /** Whether results were sent since the end of the last round. */
@@ -156,7 +158,7 @@ export class LiveSet<State> {
       return tookMs;
     } catch (error) {
       if (!(error instanceof SegmentUnavailable)) throw error;
-      // The next round reads the newest state, because this one's segment may be gone for good.
+      // Abandon the round, because its lost segment may be gone for good. The next round reads the newest state.
       this.abandonRound();
       this.stalledUntilMs = nowMs + stalledMs;
       return sliceMsMin;

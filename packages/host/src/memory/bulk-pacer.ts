@@ -18,8 +18,8 @@ import { isPaged, mebibyte } from './meter.ts';
 const allocatedPerBudgetByte = 1.25;
 const allocatedBaseBytes = 56 * mebibyte;
 /**
- * A collection starts once allocations have grown by this share of the budget. That also holds below the limit, because
- * large buffers do not fit the gaps between pages: as garbage they enlarge the process.
+ * A collection starts once allocations have grown by this share of the budget, even if they are still below their
+ * limit. Large buffers do not fit the gaps between pages, so as garbage they enlarge the process.
  */
 const collectAfterShare = 1 / 16;
 const collectAfterBytesMin = 16 * mebibyte;
@@ -76,7 +76,10 @@ export class BulkPacer<State> {
     return (replica.machine.weigh?.(replica.state, request).work ?? 0) >= pacedWorkMin;
   }
 
-  /** Starts a collection if garbage may be the reason. */
+  /**
+   * Whether bulk writes must wait: allocations are over their limit, and a checkpoint or a collection is about to free
+   * some. It also starts a collection if allocations have grown enough.
+   */
   private needsPause(replica: Replica<State>): boolean {
     const { model, allocatedBytes, collector } = this.options;
     const usedBytes = allocatedBytes();

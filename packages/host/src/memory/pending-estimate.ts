@@ -26,7 +26,7 @@ export class PendingEstimate<State> {
     return this.known.bytes;
   }
 
-  /** The last estimate stands while a sampled row's segment is lost. */
+  /** Makes a new estimate, or returns the previous one if the segment of a sampled row is unavailable. */
   private estimateOrKeep(state: State): number {
     try {
       return this.estimate(state);

@@ -32,7 +32,10 @@ const followUpUs = 5_000_000;
 const shrunk = { cleanupBytes: mebibyte / 4, bytes: 16 * mebibyte, share: 1 / 16 } as const;
 /** With enough space, regular checkpoints get this long to replace those that hold the deleted data. */
 const regularUs = 10_000_000;
-/** How long a write waits after the last sign of more space, before it is shortened and before it is refused. */
+/**
+ * How long after the last sign of more space the `SpaceOutlook` takes each value. A waiting write is shortened at
+ * `settled`, and refused at `exhausted`.
+ */
 const outlookUs = { settled: 250_000, exhausted: 2_500_000 } as const;
 /** Packs may take this multiple of the needed bytes after reclaiming. */
 const packedPerNeededByte = 1.5;
@@ -49,7 +52,7 @@ export interface SpaceCleanupOptions<State> {
 /** Frees the space of deleted data, and tells the replica how much its checkpoints may write. */
 export class SpaceCleanup<State> {
   private readonly options: SpaceCleanupOptions<State>;
-  /** The largest state since it last counted as shrunk. */
+  /** The peak size of the state, against which shrinking is measured. It is reset each time shrinking is detected. */
   private peakBytes: number | undefined;
   /**
    * When the state last shrank. It is cleared once no kept checkpoint is older than that. `reclaimedFrom` is the op of
@@ -60,7 +63,10 @@ export class SpaceCleanup<State> {
   private followUpAtUs = Number.POSITIVE_INFINITY;
   private lowUs = Number.NEGATIVE_INFINITY;
   private freedUs = Number.NEGATIVE_INFINITY;
-  /** The checkpoint bytes at which a write last began to wait, and the last sign since then that space is coming. */
+  /**
+   * `waitedAtBytes` is the checkpoint bytes when a write last began to wait for space. `hopefulUs` is the time of the
+   * last sign since then that more space is coming.
+   */
   private waitedAtBytes = -1;
   private hopefulUs = 0;
 

@@ -97,7 +97,8 @@ export class SpareSpace {
       const wasKnown = this.forCheckpoints !== undefined;
       this.bytes = this.forCheckpoints = undefined;
       if (this.freeBytes === undefined) return;
-      // A file that was deleted during the call must not count twice.
+      // Add the lower of the held log's sizes before and after the query. A held file that was deleted meanwhile may
+      // already be part of the free space.
       const freeBytes = this.freeBytes + Math.min(heldBytes, log.held?.sizeBytes() ?? 0);
       const workingBytes = log.packSpace.workingBytes();
       const usableBytes = Math.max(unstoredBytesMin, (freeBytes - workingBytes) / copies(replica));

@@ -16,7 +16,7 @@ const messages: Readonly<Partial<Record<Completeness, string>>> = {
     'part of the stored state is missing or damaged, and no peer has supplied it; start the nodes that are down; if that does not help, restore the newest backup',
 };
 
-/** The longest that the first check yields to a start whose replay has ended or stalled. */
+/** The first check waits while the replica starts, but for at most this long after the replay last made progress. */
 const postponedUsMax = 3_000_000;
 
 const isStarting = <State>({ status, execution, applied, commit }: Replica<State>): boolean =>

@@ -150,7 +150,8 @@ export class ProgressLog {
     checkpoint: number,
   ): void {
     const logger = this.ports.journal;
-    // A fetched state is installed once a primary has announced the log that follows it.
+    // A fetched state counts as loaded once it is `ready`, although it is installed only when a primary has announced
+    // the log that follows it.
     if (syncing?.phase === 'ready') return logger.write('info', 'state loaded', {});
     if (!stateLoaded) return logger.write('warn', 'the checkpoint cannot be read', { checkpoint });
     if (applied >= checkpoint) return logger.write('info', 'state loaded', {});

@@ -32,7 +32,8 @@ export class RequestTimer {
     let waiting = arrivals.get(connection);
     if (waiting === undefined) arrivals.set(connection, (waiting = new Map()));
     if (waiting.has(number)) return;
-    // Some requests never get a reply, such as those that a client abandons during a view change.
+    // Drop all arrival times at the limit, because some requests never get a reply, such as those that a client
+    // abandons during a view change.
     if (waiting.size >= timedRequestsMax) waiting.clear();
     this.iterationStartUs ??= this.clock.read().monotonicUs;
     waiting.set(number, this.iterationStartUs);

@@ -25,7 +25,7 @@ export class SyncProgress {
 
   /** Call it after the replica has handled events. */
   check<State>({ stateSync: { syncing, loading }, now }: Replica<State>): void {
-    // A boot fetches the segments that its own checkpoint has lost.
+    // The target is the checkpoint of a state sync, or the replica's own while a boot fetches its lost segments.
     const target = syncing?.target ?? (loading?.segments === 'fetching' ? loading.ref : null);
     const { current: before, fetchedBytes } = this;
     this.current = target === null ? undefined : { op: target.header.op, fetchedBytes };

@@ -127,7 +127,8 @@ export class PrimaryPlacement {
     for (const [replica, voter] of this.known) {
       const isRecent = nowMs - voter.profileMs <= profileGapMs + now.failureTimeoutMs;
       setFit(voter, isRecent && voter.profile?.isFit === true, nowMs);
-      // A voter that loses the role must prove itself again, even if it never noticed a fault.
+      // Keep restarting the stability period of a peer that is the primary. After losing the role it must stay fit for
+      // a whole period, even if it never noticed a fault.
       if (replica === now.primary && replica !== now.self) voter.sinceMs = nowMs;
       if (nowMs - voter.handOverMs >= forgetPeriods * stabilityMs(now)) voter.handOvers = 0;
     }
@@ -143,7 +144,7 @@ export class PrimaryPlacement {
     return index < 0 ? Number.POSITIVE_INFINITY : index;
   }
 
-  /** Voters with different lists could pass the role back and forth. */
+  /** Whether all connected voters have equal `primaryZones`. Otherwise they could pass the role back and forth. */
   private allAgree({ voters, connected, own }: Situation): boolean {
     return connected.every(
       (peer) =>

@@ -8,7 +8,10 @@ import { ReadAhead } from './read-ahead.ts';
 const cacheBytesDefault = 268_435_456;
 /** A read that takes this long has waited for the device, not just for the system's page cache. */
 const slowReadUs = 150;
-/** Reads count as slow once slow ones lead fast ones by this many. Fewer may only have met a garbage collection. */
+/**
+ * The disk counts as slow once the lead of slow reads over fast reads reaches this. Fewer slow reads may only have been
+ * delayed by a garbage collection.
+ */
 const slowLeadMin = 4;
 /**
  * How much a fast read subtracts from the lead of slow reads. It is below 1, because a disk is slow even if the

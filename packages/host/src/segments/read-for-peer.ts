@@ -6,7 +6,9 @@ import type { SegmentsMessage } from '@kimberlite/vsr';
  * An answer ends with the segment that reaches this size, so it delays a heartbeat about as long as a checkpoint part.
  */
 const answerBytes = checkpointPartBytes;
-/** Segments read at once. Those that no longer fit were read in vain. */
+/**
+ * How many segments are read at once. It is small, because a segment that no longer fits the answer is read in vain.
+ */
 const atOnceMax = 8;
 
 /** Reads as many of the first names as fit into one answer. */

@@ -176,7 +176,9 @@ export class TopicWatches<State> {
     this.remove(small);
   }
 
-  /** Lets each watch find out whether it has lost a change. */
+  /**
+   * Empties a sweep and has its watches join again. Joining checks whether each watch's place is still in the history.
+   */
   private *dissolve(sweep: Sweep<State>): Working<void> {
     for (const watch of sweep.watches) {
       sweep.delete(watch);
