@@ -123,7 +123,7 @@ function storeFoundation(
     openLog({ disk, ...identity, onFatal: (error) => fail(error.message) }, (opened) => {
       if (!opened.ok) return fail(opened.error.message);
       const { log } = opened.value;
-      // A single node has no peer to repair from.
+      // Store each segment twice on a single node, which has no peer to repair from.
       log.segments.setCopies(replicas.length === 1 ? 2 : 1);
       let problem = 'not enough disk space; free some and restore again';
       function* noteLoss(steps: SegmentSteps<void>): SegmentSteps<void> {

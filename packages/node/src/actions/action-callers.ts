@@ -53,7 +53,10 @@ function denialFor(
   return denialOf(name, callerOf(holder), definition);
 }
 
-/** As for a mutation, a node without authentication believes a token's subject and allows everything. */
+/**
+ * The caller that a handler sees. A node without authentication believes the token's subject and grants it every right,
+ * as it does for a mutation.
+ */
 const holderOf = (credentials: Credentials | undefined): Caller | undefined =>
   credentials?.isVerified === false
     ? { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null }
@@ -159,7 +162,7 @@ export class AdmittedCall {
     return this.share.reserve(bytes);
   };
 
-  /** The run keeps the caller's share until it ends, and a route's until `release`. */
+  /** Submits the run. An action holds its part of the caller's quota until it ends, and a route until `release`. */
   run(input: Job['input'], key?: string, route?: RouteCaller): RunHandle {
     const { name, tenantId, address, credentials } = this.arrival;
     const { definition, account, holder, lapsed } = this;
@@ -233,7 +236,7 @@ export class AdmittedCall {
       }
       case 'interrupted':
       case 'failed': {
-        // A handler's error can quote any row of the tenant.
+        // Show a handler's error only to a caller who may read all tables, because it can quote any row of the tenant.
         const reason =
           end.type === 'interrupted' || readsAllTables(this.holder) ? `: ${end.message}` : "; see the node's log";
         const message = `the ${this.arrival.kind} "${this.arrival.name}" failed${reason}`;

@@ -94,7 +94,10 @@ export class ActionConnection {
     for (const run of this.running) run.left();
   }
 
-  /** The connection's token is checked for each call too, because the connection may outlast it. */
+  /**
+   * Identifies a call's caller by the call's `own` token, or else by the connection's. The connection's token is
+   * checked again for each call, because the connection may outlast it.
+   */
   private async identify(own: string | undefined): Promise<Result<Identity | undefined, Answer>> {
     const { callers, address } = this.options;
     const problem = await callers.releaseReady();

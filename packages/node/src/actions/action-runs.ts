@@ -101,10 +101,11 @@ export function failureOf(reply: Reply): CallFailure | null {
 function reasonToEnd({ account, holder }: RunRequest, asked: Question, reply: Reply): string | null {
   const failure = failureOf(reply);
   if (failure === null) return null;
-  // The handler of a started action must not see this error: it would use up an attempt, or give up its work.
+  // End a started action whose tenant is frozen or has moved. If its handler saw the error, it would use up an attempt
+  // or give up its work.
   if (account.tenant === 'started' && ['TenantFrozen', 'TenantMoved'].includes(failure.code))
     return 'its tenant is frozen or has moved';
-  // The primary knows of a revocation before this node does.
+  // End the run if its caller's own token was refused: the primary learns of a revocation before this node does.
   const usesOwnToken = holder?.isPerCall === true && (asked.type !== 'call' || asked.token === undefined);
   return usesOwnToken && failure.code === 'Unauthenticated' ? failure.message : null;
 }

@@ -78,8 +78,8 @@ export class NodeActions {
   }
 
   /**
-   * The memory to leave to the children. Zero if the module needs none. A release loads only after the cache has been
-   * sized.
+   * The memory to reserve for the child processes. Zero if the module needs none. A node that allows deploys always
+   * reserves some, because it sizes its cache before it loads a release.
    */
   get memoryBytes(): number {
     const { processBytes } = this;

@@ -9,7 +9,10 @@ export interface AdminActions {
   readonly replace: (replica: number) => Promise<ReplaceAnswer>;
   /** Requests a membership change. A dry run changes nothing. */
   readonly change: (change: MemberChange, dryRun: boolean) => Promise<ChangeAnswer>;
-  /** Hands the primary role to another replica, unless this one is `to`. Either way the role then stays for a while. */
+  /**
+   * Hands the primary role to another replica, unless this replica is `to`. In both cases, the preference for
+   * `primaryZones` is then suspended for a while.
+   */
   readonly transfer: (to?: number) => TransferAnswer | Promise<TransferAnswer>;
   /** Has the certificate of `domains` ordered now. It answers before the order ends. */
   readonly renewCertificate?: () => Promise<TransferAnswer>;

@@ -105,7 +105,7 @@ export class AdminHttp {
     }
     response.setHeader('vary', 'Origin');
     if (origin !== undefined) {
-      // The node's own dashboard has this address as its origin.
+      // Also allow an origin that matches the Host header. The node's own dashboard has this address as its origin.
       if (!access.originAllowed(origin) && origin.replace(/^https?:\/\//, '') !== host) {
         const why = `origin ${origin} is not allowed; add it to allowedOrigins if you trust it\n`;
         return reply(response, 403, 'text/plain', why);

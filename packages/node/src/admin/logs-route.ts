@@ -25,7 +25,7 @@ export function logsRoute(
   socketsMax: number,
   config: NodeConfig,
 ): AdminRoute {
-  // Health checks need sockets of the admin port too.
+  // Readers may take at most half of the admin port's sockets, because health checks need some too.
   const readersMax = Math.min(readersAtMost, Math.floor(socketsMax / 2));
   let readers = 0;
   const serve: AdminRoute['serve'] = (request, response, query) => {

@@ -7,7 +7,8 @@ import { refuse } from './source.ts';
 
 /** The checks that a backup needs beyond those of an admin action. Returns null if the request passes them. */
 export function accessProblem(config: NodeConfig, headers: IncomingHttpHeaders, remoteAddress = ''): Refusal | null {
-  // A browser names the page in every POST. Not even the dashboard needs the data of all tenants.
+  // Refuse web pages, which a browser identifies with `Origin` in every POST. Not even the dashboard needs the data of
+  // all tenants.
   if (headers.origin !== undefined) return refuse('PermissionDenied', 'web pages cannot take backups');
   if (keepsDataFrom(config, remoteAddress)) {
     const reason = 'it serves data only on loopback; run the backup on its machine, or require tokens';

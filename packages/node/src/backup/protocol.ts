@@ -74,7 +74,10 @@ export const note = z.discriminatedUnion('ok', [progress, refusal]);
 /** What decides whether a node can take over a tenant and its clients. CAs and keys are given by their fingerprints. */
 export const profile = z.object({
   authorities: z.array(z.string()),
-  /** The one of `authorities` that issued its certificate for clients. Null for a public certificate, or none. */
+  /**
+   * The CA in `authorities` that issued the node's certificate for clients. Null if that certificate is public or
+   * absent.
+   */
   root: z.string().nullable(),
   authMode: z.string().nullable(),
   tokenKeys: z.array(z.string()),
@@ -88,7 +91,7 @@ export const profile = z.object({
   origins: z.array(z.string()),
   budgetFreeBytes: z.number(),
   diskSpareBytes: z.number().nullable(),
-  /** Its clock, or the log's time if that is later. */
+  /** The node's clock, or the log's time if that is later. */
   nowMs: count,
 });
 export type Profile = z.infer<typeof profile>;
@@ -114,7 +117,10 @@ export const archiveList = z.object({ archives: z.array(archiveName) });
 
 /** Ages instead of times, so that the two machines' clocks need not agree. */
 export interface Report extends Partial<ArchiveName> {
-  /** With the archive's name: the last op that it has stored. The node holds its log after that op. */
+  /**
+   * The last op that the archive has stored, sent together with the archive's name. The node holds its log after that
+   * op.
+   */
   readonly op?: number;
   /** 1 if the archiver is ending. */
   readonly stopped?: number;
@@ -122,22 +128,28 @@ export interface Report extends Partial<ArchiveName> {
   readonly archiveAgeMs?: number;
   /** Gaps that have not been reported to this node. */
   readonly gaps?: number;
-  /** With `location`: the archiver's own name. Nodes before release 0.6.0 ignore this and the following. */
+  /**
+   * The archiver's own name, sent together with `location`. Nodes before release 0.6.0 ignore this field and those
+   * below.
+   */
   readonly archiver?: string;
-  /** 1 if it waits to take over. */
+  /** 1 if the archiver is a standby that waits to take over. */
   readonly standby?: number;
-  /** What keeps it from a part of its work. */
+  /** What keeps the archiver from doing a part of its work. */
   readonly problem?: string | undefined;
-  /** The path of a backup on its host that holds ops which never reached a store. */
+  /** The path of a backup on the archiver's host that holds ops which never reached a store. */
   readonly unsent?: string | undefined;
-  /** Of archivers that take turns: the stored backup's id, and the number of this one's claim to it. */
+  /**
+   * Set if several archivers take turns. `store` is the id of the stored backup, and `generation` numbers this
+   * archiver's claim to it.
+   */
   readonly store?: string;
   readonly generation?: number;
   readonly uploadEveryMs?: number;
   /** The time until the scheduled verification is overdue. */
   readonly verifyWithinMs?: number;
   readonly verifiedAgeMs?: number;
-  /** What that verification found. */
+  /** The damage that the scheduled verification found. */
   readonly damage?: string | undefined;
   /** The measurements of a restore drill that has just passed. */
   readonly recoveryMs?: number;

@@ -4,7 +4,10 @@ export const bodyBytesMax = 4_194_304;
 /** Bytes of the bodies of all running requests. */
 export const bodyBytesTotalMax = 16 * bodyBytesMax;
 
-/** Bytes of one body's encoded commands. Only time zones get there: each expands to a few kilobytes of offsets. */
+/**
+ * The most bytes that one body's commands may take once encoded. Only commands with time zones can reach it, because
+ * each zone expands to a few kilobytes of offsets.
+ */
 export const encodedBytesMax = 4 * bodyBytesMax;
 
 /** Commands in one body. */
@@ -16,7 +19,9 @@ export const requestsMax = 4096;
 /** The largest `timeoutMs`. A write keeps its place among `requestsMax` that long, even after its caller has left. */
 export const timeoutMsMax = 600_000;
 
-/** Bytes of one response from which further commands are not run. The last batch can add a few MiB. */
+/**
+ * Once a response has this many bytes, the request's remaining commands are not run. The last batch can add a few MiB.
+ */
 export const responseBytesMax = 67_108_864;
 
 /** A response up to this size is always sent. It fits the system's socket buffer. */

@@ -35,7 +35,7 @@ export const shareMax = 1 / 4;
 /** What all visitors together may take. */
 export const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
 export const subjectMax = { requests: shareMax * requestsMax, bytes: shareMax * bodyBytesTotalMax } as const;
-/** Bytes of one address's bodies under pressure. */
+/** The bytes of request bodies that one address may hold once visitors have used `pressureShare` of their capacity. */
 export const addressBytesMax = visitorsMax.bytes / 4;
 const busyRetryMs = 1_000;
 

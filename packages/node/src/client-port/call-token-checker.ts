@@ -74,7 +74,8 @@ function verdictOf(login: LoginResult): TokenVerdict {
   }
   if (login.value.credentials === undefined) return refuse(notJwtMessage);
   const { caller: holder, isVerified } = login.value.credentials;
-  // As for a connection, a node without authentication believes the subject and allows everything.
+  // A node without authentication believes the subject of a call's token and grants it every right, as it does for a
+  // connection's token.
   const caller: Caller =
     callers.get(holder) ??
     (isVerified ? { isPerCall: true, ...holder } : { ...holder, role: 'admin', tenantId: 'all', tables: null });

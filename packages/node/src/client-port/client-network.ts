@@ -67,7 +67,10 @@ export interface ClientNetworkOptions {
   readonly output: HandlerOutput;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
-  /** File descriptors that those may hold. The rest of the budget is for handshakes and refusals. */
+  /**
+   * The file descriptors that served and forwarded connections may hold. The rest of the budget is for handshakes and
+   * refusals.
+   */
   readonly descriptorsMax: number;
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
@@ -81,7 +84,7 @@ export interface ClientNetworkOptions {
   readonly actionCallers: ActionCallers;
   /** Answers the HTTP requests that are not WebSocket upgrades. */
   readonly request: HttpListener;
-  /** For one connection. */
+  /** The limit on one connection's queue of unread output. */
   readonly queueBytesMax: number;
   /** The limit on the queues of all connections together. */
   readonly queueBytesTotalMax: number;
@@ -320,8 +323,8 @@ export class ClientNetwork implements Clients {
     // connection. Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that
     // cannot write.
     const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
-    // Only the node that a client is forwarded to knows whether it has logged in, so that node applies both limits to
-    // it.
+    // Where tokens are required, forwarded connections do not count towards `connectionsMax` here. Only their target
+    // knows whether they have logged in, so it limits them.
     if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
       return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
     }
@@ -479,7 +482,8 @@ export class ClientNetwork implements Clients {
   private schedule(link: ClientLink, frame: Uint8Array): void {
     const account = inputAccountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
     link.waits(frame);
-    // The first step decodes the frame, at a cost that its number of messages bounds.
+    // Cap the size that is declared for the first step. That step decodes the frame, and the number of messages bounds
+    // its cost.
     this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));
     link.holdIfBehind();
   }

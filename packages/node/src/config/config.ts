@@ -115,7 +115,10 @@ function withDefaults(values: Readonly<Record<string, unknown>>): NodeConfig {
   return config as unknown as NodeConfig;
 }
 
-/** By default, an admin port on loopback beside a public client port means that clients must not act as operators. */
+/**
+ * Whether the client port accepts operator actions. By default it does, unless tokens are optional or off and the admin
+ * port is on loopback while the client port is not. That setup implies that clients must not act as operators.
+ */
 export function allowsClientPortActions(config: NodeConfig): boolean {
   const { clientPortActions, admin, client } = config;
   if (clientPortActions !== undefined) return clientPortActions === 'allow';

@@ -14,8 +14,8 @@ import { sampleMs, type Watchdog } from './watchdog.ts';
  */
 export const endlessMsDefault = 5_000;
 /**
- * The limit of an owner that has had a termination, and of a callback that fills the memory. A primary that is silent
- * for 200 ms is replaced.
+ * The time limit of a callback that fills the memory, or whose owner has had a callback terminated before. It is short,
+ * because a primary that is silent for 200 ms is replaced.
  */
 const suspectMsMax = 100;
 /** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */

@@ -107,7 +107,10 @@ function adoptTick(tick: Scheduled, task: Task): void {
   };
 }
 
-/** `queueMicrotask` leaves its resource before Node reports the error, which would then look like the node's. */
+/**
+ * Catches a microtask's error and reports it under its owner. Node would report it only after leaving the microtask's
+ * async resource, so it would look like an error of the node itself.
+ */
 function adoptMicrotask(microtask: Scheduled, { owner }: Task, { report }: LateResourceOptions): void {
   const { runInAsyncScope } = microtask;
   microtask.runInAsyncScope = (...args) => {

@@ -10,9 +10,9 @@ import type { CrashNotice } from './notice-thread.ts';
 const peerCrashFile = 'crashed-peers';
 
 /**
- * How long a peer's run holds its function, because a peer that hangs or loses power closes no connection. A run that
- * is still not blamed by then is only blocked, so its function runs again. The function of a blamed run is refused,
- * which `status` shows and a reload ends.
+ * How long calls to a function wait while a peer is in a dangerous run of it. The wait needs a limit, because a peer
+ * that hangs or loses power closes no connection. After it, an unblamed run counts as merely blocked, and its function
+ * may run again. The function of a blamed run is refused until a reload, and `status` shows that.
  */
 const holdMsMax = { unblamed: 3_000, blamed: 30_000 } as const;
 

@@ -27,7 +27,7 @@ export const applicationPlaces = (stack: unknown): readonly string[] => placesOf
 export function describeThrown(thrown: unknown): { readonly message: string; readonly stack: string | undefined } {
   try {
     if (thrown instanceof Error) {
-      // A refused connection to a name with several addresses has only a code.
+      // Fall back to the code, because a refused connection to a name with several addresses has no message.
       const message = thrown.message || (thrown as NodeJS.ErrnoException).code || thrown.name;
       return { message: String(message), stack: String(thrown.stack) };
     }

@@ -65,7 +65,8 @@ function containAdding(report: Report, endlessMs: number): void {
       // Add the listener as the node's own code. The first listener of a signal creates a handle that the node's
       // listeners share, so the application must not own it.
       runAs(null, () => emitter[adder](event as string, wrapper));
-      // The listener may belong to a package that would not add it again.
+      // Let the listener outlive a module that was loaded from files. It may belong to a package, which loads only once
+      // and would not add it again.
       if (task.lifetime?.isOfFiles) return process;
       task.lifetime?.add(wrapper, {
         isActive: () => emitter.rawListeners(event as string).includes(wrapper),

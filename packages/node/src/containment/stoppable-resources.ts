@@ -67,7 +67,8 @@ export function isShared(type: string, hook: Hook, { isOfFiles }: Lifetime): boo
     if (isOfFiles) return creator === undefined || !isApplicationFile(creator);
     return creator === undefined ? places.length === 0 : creator.startsWith('node:') || creator.startsWith(ownCode);
   } catch {
-    // The stack may be full, and an error in an async hook would end the process.
+    // Treat the resource as shared instead of throwing. The stack may be full, and an error in an async hook would end
+    // the process.
     return true;
   }
 }

@@ -109,7 +109,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     if (isPublishing) return;
     while (unpublished !== null) {
       const notice: CrashNotice = unpublished;
-      // The file comes first: after a restart, the peers believe what it says.
+      // Write the file before notifying the peers, because after a restart they believe what the file says.
       await mark(notice.isBlamed === true ? (notice.running ?? null) : null);
       links.send(notice);
       if (unpublished === notice) unpublished = null;

@@ -13,8 +13,8 @@ export const sampleMs = 10;
 /** How long the main thread waits for the watchdog to take up a termination. */
 const answerMsMax = 1_000;
 /**
- * The allocations that end V8 at once need more than this before they fail, and a node keeps more than this share of
- * its heap free.
+ * A run counts as dangerous once it grows the process by `bytes`, or by `heapShare` of the heap if that is less. An
+ * allocation that ends V8 takes more than `bytes` before it fails, and a node keeps more than `heapShare` free.
  */
 const dangerousGrowth = { bytes: 96 * 1_048_576, heapShare: 0.25 } as const;
 /** With this share of the heap in use, only a collection shows whether the process can go on. */

@@ -27,8 +27,8 @@ const arrival = { waits: 20, eachMs: 1 } as const;
 const { compareExchange, load, store, wait } = Atomics;
 const nowMs = performance.now.bind(performance);
 /**
- * Converts `nowMs` to the clock that all threads share. A stall between the two readings makes deadlines late, so the
- * least one counts.
+ * The offset from `nowMs` to the clock that all threads share. It is the smallest of three measurements, because a
+ * stall between reading the two clocks would enlarge it and make deadlines late.
  */
 const clockOffsetMs = Math.min(...[1, 2, 3].map(() => -nowMs() + Number(process.hrtime.bigint()) / 1e6));
 
@@ -75,7 +75,8 @@ function runCurrent(): void {
 }
 
 /**
- * While a session is connected, V8 keeps the arguments of the last thousand calls of `console`, however large they are.
+ * Frees the console messages that the inspector has stored. While a session is connected, V8 keeps the arguments of the
+ * last thousand calls of `console`, however large they are.
  */
 function discardPrinted(): void {
   hasPrinted = current !== null;

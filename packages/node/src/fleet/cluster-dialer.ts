@@ -46,7 +46,7 @@ export class ClusterDialer {
     for (const agent of Object.values(this.agents)) agent.destroy();
   }
 
-  /** Parsing the public CAs for each connection would stall the node. */
+  /** Caches the TLS context, because parsing the public CAs for each connection would stall the node. */
   private contextOf(ca: string): SecureContext {
     if (this.trusted?.ca !== ca) this.trusted = { ca, context: createSecureContext({ ca }) };
     return this.trusted.context;

@@ -81,7 +81,8 @@ export class Fleet {
     return {
       ca: () => {
         const own = identity()?.ca;
-        // A tenant whose clients get a public certificate here also gets one at the other cluster's client port.
+        // With a separate peer certificate, trust the public CAs too. Clients may then get a public certificate here,
+        // and so also at the other cluster's client port.
         return own === undefined || config.tlsPeerCert === undefined ? own : andPublicAuthorities(own);
       },
       requiresTls: isEncrypted || (config.tlsCert !== undefined && config.tlsMode !== 'allow'),

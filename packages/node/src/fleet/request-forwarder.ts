@@ -205,7 +205,7 @@ export class RequestForwarder {
     const { statusCode = 502, headers } = answer;
     this.options.metrics.countResponse(statusCode);
     response.writeHead(statusCode, endToEnd(headers));
-    // `flushHeaders` would encode the bytes of the headers as UTF-8.
+    // Send the headers with an empty write, because `flushHeaders` would encode their bytes as UTF-8.
     if (headers['content-length'] === undefined) response.write(Buffer.alloc(0));
     const body = new Writable({ write: (bytes: Buffer, _, written) => void response.write(bytes, written) });
     // If either side breaks off, the other's connection is closed, which is all that can be reported.

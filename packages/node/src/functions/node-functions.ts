@@ -248,8 +248,8 @@ export class NodeFunctions {
     const { functions = {} } = source;
     const lifetime = 'path' in source ? source.lifetime : undefined;
     this.use(functions, lifetime);
-    // Mutations and queries are synchronous, and running actions have their own process, so no run needs what stops
-    // here.
+    // Stop what the previous module has started. No run still needs it: mutations and queries are synchronous, and
+    // running actions have their own process.
     this.module?.lifetime.end();
     lifetime?.putInForce(editionHas(functions, 'stopped-releases'));
     this.source = source;
@@ -270,7 +270,8 @@ export class NodeFunctions {
     const lifetime = new Lifetime({ isOfFiles: !isDeployed });
     let files: readonly string[] = [path];
     try {
-      // The module in force reads this process's environment too, and must not see a value that is then refused.
+      // Try new secrets in another process first. The module in force reads this process's environment, and must not
+      // see a value that is then refused.
       if (secrets) await this.follower?.tryWith?.({ path, ...(isDeployed && { texts }) }, secrets.environment);
       secrets?.apply();
       const loaded = isDeployed
@@ -285,7 +286,8 @@ export class NodeFunctions {
       return { hash, problem: null, files };
     } catch (error) {
       if (isDeployed) lifetime.end();
-      // The refused files may have taken over jobs of the module in force, which is not loaded again to get them back.
+      // Keep what the refused files have started until the module in force ends. They may have taken over its jobs, and
+      // it is not loaded again to get them back.
       else lifetime.endWith(module.lifetime);
       const thrown = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
       if (secrets) return { hash: previous, problem: secrets.refuse(thrown), files };

@@ -36,7 +36,7 @@ function* warmUpWhenBusy({ backupPosition, begin, logger }: WarmUpScheduleOption
   }
   try {
     const warmUp = begin();
-    // A backup that has taken over needs all its time for real calls.
+    // Stop if this backup has become the primary, which needs all its time for real calls.
     for (let step = 0; step < steps && backupPosition() !== null; step++) {
       warmUp.step();
       yield pauseMs;

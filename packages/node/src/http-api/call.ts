@@ -104,7 +104,10 @@ export function failed(thrown: unknown): Answer {
 const successStart = Buffer.from('{"ok":true,"result":');
 const dollar = 0x24;
 
-/** A result without tagged values, each of which has a `$`, is plain JSON already. */
+/**
+ * Encodes the body of a successful response. An encoded result without a `$` has no tagged values, so it is plain JSON
+ * and is copied as it is.
+ */
 function successBytes(ended: CallResult): Buffer {
   const json = resultBytesOf(ended);
   if (ended.type !== 'answer' || json === undefined || json.length === 0 || json.includes(dollar))

@@ -125,7 +125,8 @@ export class CommandQueue {
     const space = { commands: commandsPerRequestMax, bytes: requestBodyBytesMax - batchOverheadBytes, replyShare: 1 };
     const slices: Promise<void>[] = [];
     for (const job of jobs) {
-      // Answers to Query commands are cut from a reply that is too large, so they share it with no other job.
+      // A job with Query commands gets a batch of its own, because their answers are cut from a reply that is too
+      // large.
       if (space.commands === 0 || (job.hasQuery && slices.length > 0)) break;
       const objection = job.objection?.(job.commands[job.next] as EncodedCommand) ?? null;
       const slice = objection === null ? takeSlice(job, sliceMax, space) : [];
@@ -146,7 +147,8 @@ export class CommandQueue {
         send(isChained && i > 0 ? { ...command, packed: chainCommand(command.packed) } : command, job.deadlineMs),
       ),
     );
-    // Without chains, a later command may have run. Sending an earlier one again would then change their order.
+    // Resend only the commands after the last final result. If commands are not chained, a later one may have run, and
+    // resending an earlier one would change their order.
     const settled = results.findLastIndex((result) => !mayResend(result)) + 1;
     job.next += settled;
     if (settled > 0) job.settled(results.slice(0, settled));

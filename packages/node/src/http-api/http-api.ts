@@ -453,7 +453,7 @@ export class HttpApi {
       resize(0);
       clearTimeout(late);
     });
-    // Closing at once could lose the response while the caller is still sending.
+    // If the caller is still sending, close the connection only after a grace period, or the response could be lost.
     if (!request.complete) setTimeout(() => request.complete || request.socket.destroy(), closeGraceMs).unref();
   }
 }

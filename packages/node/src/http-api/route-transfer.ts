@@ -88,7 +88,7 @@ export class RouteTransfer implements RouteCaller {
     if (head !== undefined) this.writeHead(head);
     if (this.owedBytes !== undefined) {
       this.owedBytes -= payload.length;
-      // A wrong length would corrupt the next response on the connection.
+      // Abort if the body does not match its `Content-Length`, which would corrupt the next response on the connection.
       if (this.owedBytes < 0 || (isLast && this.owedBytes > 0))
         return this.handle?.abort("the response's body does not have the length in its Content-Length");
     }

@@ -90,8 +90,8 @@ function mayBeFile({ method, headers, socket }: HttpRequest, found: Target | nul
 }
 
 /**
- * With it, the route of `kimberlite/better-auth` lists the paths, less their last segment, to which providers send
- * their users.
+ * Under this key, the route of `kimberlite/better-auth` lists its sign-in callbacks: the paths to which providers send
+ * users back, each without its last segment.
  */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
@@ -188,9 +188,10 @@ function run(
   const length = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
   if (length !== null && length > bytesMax) return tooLarge(bytesMax);
   const takesBody = method !== 'GET' && method !== 'HEAD';
-  // A streamed body can break off after the handler has begun, so a route must ask for that.
+  // Stream a large body only if the route has opted in with `bodyBytesMax`, because a streamed body can break off after
+  // the handler has begun.
   const isLarge = route.bodyBytesMax !== undefined && (length === null || length > chunkBytesMax);
-  // A forwarded body is kept, because it may have to be sent again.
+  // Do not stream the body of a moved tenant's request, because forwarding may have to send it more than once.
   const streams = takesBody && moved === undefined && isLarge;
   return andThen(streams || length === 0 ? ok(noBytes) : readBody(request, reserve, bytesMax), (body) => {
     if (!body.ok) return body.error;

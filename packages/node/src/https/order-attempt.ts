@@ -76,7 +76,7 @@ export class OrderAttempt {
   }
 
   private async fail(reason: string, retryAfterMs = 0): Promise<string> {
-    // The CA may quote what any server has answered, and the text reaches terminals.
+    // Remove control characters, because the CA may quote what any server has answered, and the text reaches terminals.
     const problem = truncateUtf8(reason.replace(/\p{Cc}+/gu, ' '), problemBytesMax);
     await this.save({ problem, retryAfterMs });
     return problem;

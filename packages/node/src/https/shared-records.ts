@@ -55,7 +55,8 @@ export class SharedRecords {
   }
 
   /**
-   * Takes another member's records, and returns this node's. The peer port also admits a replica that has been removed.
+   * Takes another member's records, and returns this node's. Returns null to a replica that has been removed, which the
+   * peer port still admits.
    */
   async answer(records: unknown, from: number): Promise<z.input<typeof answerSchema> | null> {
     if (!this.options.connections().has(from)) return null;

@@ -49,7 +49,7 @@ function createPino({ level, replica, position, to }: LoggerOptions): Pino {
     base: { replica },
     timestamp: (): string => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }), log: withViewParts },
-    // JSON escapes only the C0 controls, and operators read logs in terminals.
+    // Escape the remaining control characters. JSON escapes only the C0 range, and operators read logs in terminals.
     hooks: { streamWrite: (line: string): string => `${escapeControls(line.trimEnd())}\n` },
     // A line's own `view` and `op` take precedence, because they describe the logged event.
     mixin: () => {

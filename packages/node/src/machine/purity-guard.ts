@@ -79,7 +79,8 @@ export function installPurityGuard(): void {
   isInstalled = true;
   setTraps(Reflect.set);
   if (isContained()) return;
-  // A promise that `apply` leaves behind fails on every replica and in every replay, so it must not end the process.
+  // Only warn of an unhandled rejection. A promise that `apply` leaves behind fails on every replica and in every
+  // replay, so it must not end the process.
   process.on('unhandledRejection', (reason) => {
     process.emitWarning(
       `a promise was rejected and not handled: ${reason instanceof Error ? reason.stack : typeof reason}`,

@@ -13,7 +13,10 @@ import { type CodeVersions, type RecordedMark, StateMarkFile, stateMarksFile } f
 const timeShare = 0.02;
 /** The time that marking may take at once after a quiet period. */
 const creditMsMax = 250;
-/** Limits how long one slow mark, or a stall during it, suspends previews: this divided by `timeShare`. */
+/**
+ * The most by which marking can overdraw its time. One slow mark, or a stall during it, thus suspends marking before
+ * acknowledgement for at most `debtMsMax / timeShare`.
+ */
 const debtMsMax = 200;
 /** The longest delay of a mark. */
 const delayMsMax = 1000;
@@ -48,8 +51,8 @@ export class StateRecorder<State> {
   private healed: unknown = null;
   private hasMarks: boolean;
   /**
-   * Whether the replica has been part of a working group since its boot. Until then its peers may refuse the same code,
-   * and a mark of it would refuse the previous code on this node.
+   * Whether the replica has been part of a working group since its boot. Nothing is marked until then: the peers may
+   * still refuse the new code, and a mark made with it would keep this node from returning to the previous code.
    */
   private hasJoined = false;
   private creditMs = creditMsMax;
@@ -84,7 +87,7 @@ export class StateRecorder<State> {
     if (this.isScheduled || !this.isDue(replica)) return;
     this.isScheduled = true;
     const waitMs = -this.refill() / timeShare;
-    // The next tick follows the sending of this iteration's messages, and precedes the completion of any write.
+    // Mark in the next tick, which comes after this iteration's messages are sent and before any write completes.
     if (waitMs <= 0) process.nextTick(() => this.record());
     else this.timer = setTimeout(() => this.record(), Math.min(Math.ceil(waitMs) + 1, delayMsMax));
   }

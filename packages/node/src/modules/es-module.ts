@@ -136,7 +136,7 @@ class Rewriter {
     this.remove(node.start, node.end);
     for (const each of node.specifiers) {
       const references = this.scopes.getDeclaredVariables(each as never)[0]?.references ?? [];
-      // An unused name need not exist, because release 0.3.0 ran such a module correctly.
+      // Skip an unused import without checking that it exists, because release 0.3.0 ran such a module correctly.
       if (references.length === 0) continue;
       const uses = references.filter(({ identifier }) => !passedOn.has(identifier));
       for (const { identifier } of uses) this.uses.add(identifier);
@@ -185,7 +185,7 @@ class Rewriter {
       edits.push([tokenAt('('), tokenAt('('), ` ${defaultVariable}`]);
       this.prologue = `({}).constructor.defineProperty(${defaultVariable}, 'name', { value: 'default' });`;
     } else {
-      // As a member, an anonymous function or class gets the name "default".
+      // Wrap the value as `{ default: … }.default`, so that an anonymous function or class gets the name "default".
       edits.push([start, tokenAt('default'), `;const ${defaultVariable} = { `]);
       edits.push([tokenAt('default'), tokenAt('default') + 'default'.length, 'default:']);
       edits.push([code[end - 1] === ';' ? end - 1 : end, end, '}.default;']);
@@ -208,7 +208,8 @@ class Rewriter {
       else if (node.type === 'TaggedTemplateExpression') callees.add(node.tag);
       else if (node.type === 'Identifier' && this.uses.delete(node)) {
         let text = `${hooks.imports}.${node.name}`;
-        // A call gets no `this`. A statement that began with a parenthesis could continue the previous line.
+        // Call an import as `(0, f)()`, so that it gets no `this`. At the start of a statement, prefix `0, ` too,
+        // because a leading parenthesis could continue the previous line.
         if (callees.has(node)) text = `${statements.has(node.start) ? '0, ' : ''}(0, ${text})`;
         this.edits.push([node.start, node.end, shorthands.has(node.start) ? `['${node.name}']: ${text}` : text]);
       }

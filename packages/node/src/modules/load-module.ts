@@ -104,7 +104,7 @@ export async function loadModule(
     throw new ModuleError(`${subject} ${path} is not a file; give the path of a TypeScript or JavaScript module`, [
       entry,
     ]);
-  // Most processes never need the compiler.
+  // Import the compiler only now, because most processes never need it.
   const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
   await ready;
   const graph = new ModuleGraph(runMsMax, texts, lifetime);
@@ -121,7 +121,7 @@ export async function loadModule(
     return { exports, hash, files: [...graph.files], texts: graph.texts, warnings: [...graph.warnings] };
   } catch (error) {
     const files = [...graph.files];
-    // An undefined import may be the cause.
+    // Append the warnings, because an undefined import may have caused the error.
     const problems = [explain(error, files), ...graph.warnings].join('; ');
     throw new ModuleError(`${subject} ${path} cannot be imported: ${problems}`, files);
   } finally {

@@ -142,7 +142,7 @@ export class ModuleGraph {
     const text = this.texts.get(path);
     const file = text?.file ?? realpathSync(path);
     const known = this.instances.get(file);
-    // Git may check out the same file with other line ends.
+    // Normalize the line ends, because Git may check out the same file with different ones.
     const source = (known ?? text)?.source ?? decodeTextFile(readFileSync(file)).replaceAll('\r\n', '\n');
     this.texts.set(path, { file, source });
     if (known !== undefined) return known;
@@ -171,7 +171,7 @@ export class ModuleGraph {
     for (const instance of added) {
       const dependencies: (Instance | Package)[] = [];
       for (const specifier of instance.compiled.specifiers) {
-        // A primary that reloads must keep sending heartbeats.
+        // Yield before each import, so that a primary keeps sending heartbeats while it reloads.
         await setImmediate();
         const found = this.find(specifier, instance.file);
         instance.bindings.dependencies.set(specifier, found.bindings);
@@ -184,7 +184,7 @@ export class ModuleGraph {
     await setImmediate();
     for (const { bindings } of [...added].reverse()) bindings.check();
     await this.evaluate(target, importer);
-    // In an import cycle, a file may run before the names of a package are known.
+    // Check the imports again, because in an import cycle a file may run before the names of a package are known.
     for (const { bindings } of added) bindings.check();
     return target.bindings.namespace();
   }

@@ -77,7 +77,7 @@ export class PackageBundle {
     this.lifetime.end();
     this.isSpent ||= this.lifetime.isStopped;
     if (this.copies === undefined) return;
-    // Node would keep the scripts that the packages have required, and not run them again after a rollback.
+    // Remove the packages' scripts from the `require` cache, or Node would not run them again after a rollback.
     const { cache } = createRequire(this.copies);
     for (const file of Object.keys(cache)) if (file.startsWith(this.copies + sep)) delete cache[file];
   }

@@ -95,7 +95,8 @@ export function resolveImport(specifier: string, importer: string, directory: st
     if (load === undefined) throw error;
     return { id: specifier, load };
   }
-  // A workspace package may export TypeScript, and `#name` may stand for one of the application's files.
+  // Treat some resolved files as the application's own. A workspace package may export TypeScript, and `#name` may
+  // stand for one of the application's files.
   const isInside = specifier.startsWith(pathToFileURL(directory + sep).href) && !/[?#]/.test(specifier);
   const isOwn = (specifier.startsWith('#') || isInside) && !url.includes('/node_modules/');
   if (url.startsWith('file:') && (isOwn || isTypeScript(url) || url.endsWith('.json')))

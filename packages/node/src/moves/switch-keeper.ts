@@ -60,7 +60,7 @@ export class SwitchKeeper {
     if (report?.phase !== 'released') return null;
     const { release, from } = report;
     const record = fleet.recordOf(release.tenantId);
-    // The tenant may have arrived, and begun its next move since.
+    // If the record is of another move, use its `arrival`: the tenant may have arrived and begun its next move since.
     const own = record?.move === release.move ? record : record?.arrival;
     if (own?.move !== release.move || own.copy !== release.copy || own.cluster !== from) return null;
     if (own.phase === 'discarded') return fleet.sign({ report: { phase: 'discarded', to: from, release } });

@@ -31,7 +31,8 @@ function descriptorsMax(): number {
 }
 
 /**
- * Packs that stay open for synchronous reads: a few within the reserve, and a share of what the default clients leave.
+ * How many packs stay open for synchronous reads: `reserved`, plus `share` of the descriptors beyond
+ * `aboveDescriptors`, up to `max`. That threshold leaves enough for the default number of clients.
  */
 const openPacks = { reserved: 16, max: 512, share: 1 / 2, aboveDescriptors: 18_000 } as const;
 

@@ -24,7 +24,8 @@ export interface NodeUrls {
 
 export function advertisedUrls(config: NodeConfig, bound: BoundAddresses): NodeUrls {
   const { advertisedClient, advertisedAdmin } = config;
-  // During a migration, plain clients still need plain URLs. A TLS client changes the scheme itself.
+  // Advertise TLS URLs only if TLS is required. During a migration to TLS, plain clients still need plain URLs, and a
+  // TLS client changes the scheme itself.
   const s = tlsModeOf(config) === 'require' ? 's' : '';
   return {
     endpoint: advertisedClient ?? `ws${s}://${formatAddress(reachable(bound.client))}`,

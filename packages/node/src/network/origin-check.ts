@@ -104,7 +104,7 @@ export class OriginCheck {
     const isNamed = this.hosts.has(name) && !isLoopback(name) && (port === '' || Number(port) === localPort);
     const isOwn = isNamed || this.routeOrigins?.()?.map(canonicalOrigin).includes(canonicalOrigin(origin));
     if (isOwn) return (this.lastOwnOrigin = origin);
-    // The page's server may use another scheme than the node.
+    // Try both schemes, because the local server that serves the page may use another scheme than the node.
     const local = this.localOrigins?.().map(canonicalOrigin) ?? [];
     return [origin, `http://${host}`, `https://${host}`].find((each) => local.includes(canonicalOrigin(each)));
   }

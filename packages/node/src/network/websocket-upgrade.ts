@@ -37,6 +37,7 @@ export function refuseUpgrade(socket: Duplex, status: number, why: string): void
       (status === 503 ? 'Retry-After: 1\r\n' : '') +
       `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
   );
-  // The other side may never close, and HTTP's own deadlines ended with the upgrade.
+  // Destroy the socket after a grace period. The other side may never close it, and the HTTP server's timeouts ended
+  // with the upgrade.
   setTimeout(() => socket.destroy(), closeGraceMs).unref();
 }

@@ -24,7 +24,7 @@ export interface AddressChecksOptions {
 export class AddressChecks {
   private readonly options: AddressChecksOptions;
   private timer: NodeJS.Timeout | undefined;
-  /** Counts restarts, so that a round that one has overtaken ends. */
+  /** Counts restarts and cancellations. A round of checks stops when this has changed since it began. */
   private generation = 0;
 
   constructor(options: AddressChecksOptions) {

@@ -10,7 +10,7 @@ import type { NodeTimers } from '../platform/timers.ts';
 const announcedBytesMin = 65_536;
 /** The pause allowed for each byte: more than the costliest content takes on a slow host. */
 const pauseMsPerByte = 2 / 1024;
-/** Below the three seconds after which a peer closes a silent connection. */
+/** The longest pause of one notice. It is below the three seconds after which a peer closes a silent connection. */
 const pauseMsMax = 2_000;
 /** Work that keeps sending notices may take this long in all. Release 0.4.0 allows only `pauseMsMax`. */
 const prolongedMsMax = 30_000;
@@ -75,7 +75,8 @@ export class PauseNotices {
     const busyMs = Math.floor((nowMs - this.busySinceMs) / repeatMs) * repeatMs;
     const totalMs = Math.min(totalMsMax, busyMs + pauseMs);
     this.options.broadcast(totalMs);
-    // The backups will apply the same request, and cannot answer meanwhile.
+    // Also postpone this primary's abdication, because the backups will apply the same request and cannot answer
+    // meanwhile.
     this.options.timers.allowDelay('abdicate', totalMs, noticeMs);
   }
 

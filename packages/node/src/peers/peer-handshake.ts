@@ -202,7 +202,8 @@ export function compareHellos(comparison: Comparison, their: PeerHello): PeerRef
     );
     return no('wrong-cluster', `replica ${there}, replica ${here}; fix --machine`);
   }
-  // The nodes were restored from different backups, or one was only formatted. A majority would undo the others' data.
+  // Refuse a peer that began with another state: the nodes were restored from different backups, or one was only
+  // formatted. The majority would otherwise undo the minority's data.
   if (their.began !== undefined && own.began !== undefined && their.began !== own.began)
     return no('wrong-cluster', `nodes began with ${their.began} and ${own.began}; restore all from one backup`);
   // Two clusters share a clusterId, and one lists an address of the other. Their logs must not be mixed.

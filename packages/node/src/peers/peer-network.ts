@@ -317,8 +317,8 @@ export class PeerNetwork implements Network {
           this.connector.dial(peer, address, 'check', {
             accepted: (_link, hello) => resolve(this.onChecked(hello)),
             ended: (_link, why) => {
-              // Whatever runs at a moved peer's old address may refuse, which is no problem while the peer is
-              // connected.
+              // Log a refusal only while the peer is disconnected. If it has moved, another process at its old address
+              // may refuse.
               if (why.byThem && !this.isConnected(peer)) this.log.refusal(null, why);
               resolve(why.reason.startsWith('HTTP 404') ? 'unsupported' : 'failed');
             },
@@ -329,8 +329,8 @@ export class PeerNetwork implements Network {
   }
 
   /**
-   * A check runs beside the lasting connection, whose messages may show a later view before the check's handshake
-   * arrives. So its view is not compared if it announces nothing new.
+   * Why a handshake contradicts the peer history, or null. The view in an address check is ignored unless the check
+   * announces a new address, because the lasting connection may already have reported a later view.
    */
   private historyProblem(their: PeerHello, purpose: Purpose): string | null {
     const isKnown = purpose === 'check' && this.peers[their.replica]?.hello?.peerAddress === their.peerAddress;

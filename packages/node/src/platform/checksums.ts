@@ -45,7 +45,8 @@ const utf8Slice: ((this: Uint8Array, start: number, end: number) => string) | un
 export const nodeDecodeText: DecodeText = (bytes, start, end) => {
   if (end - start < decodedAtOnceMin) return decodeUtf8(bytes, start, end);
   const lenient = end <= bytes.length ? utf8Slice?.call(bytes, start, end) : undefined;
-  // Invalid bytes become this character, but valid text may have it too.
+  // Accept the text if it has no replacement character. That character may stand for invalid bytes, but valid text can
+  // contain it too.
   if (lenient?.includes('\uFFFD') === false) return lenient;
   try {
     return utf8.decode(bytes.subarray(start, end));

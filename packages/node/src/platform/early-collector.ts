@@ -33,7 +33,7 @@ export function startCollection(grownBytes = 0): void {
     // V8 maps a resizable buffer itself, so it takes neither physical memory nor free space from the allocator.
     trigger = new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
   } catch (error) {
-    // The address space is limited. V8 still collects by itself.
+    // Give up if the address space is too small for the trigger. V8 still collects by itself.
     if (error instanceof RangeError) return;
     throw error;
   }
@@ -70,8 +70,8 @@ export class EarlyCollector {
   }
 
   start(): void {
-    // At a process's first transfer, V8 discards all compiled code that uses buffers. That must not wait for the first
-    // heavy load.
+    // Make the process's first buffer transfer now, and not under heavy load: it makes V8 discard all compiled code
+    // that uses buffers.
     free(new ArrayBuffer(1));
     this.check();
   }

@@ -52,7 +52,10 @@ export class ProcessHeap implements Heap {
     readonly sinceMs: number;
     readonly done: (liveBytes: number) => void;
     readonly timer: NodeJS.Timeout;
-    /** A collection that was already running may keep what has become garbage since its start. */
+    /**
+     * Whether a collection was already running at the request. A second one is then needed, because the first may keep
+     * what has become garbage since its start.
+     */
     followsAnother: boolean;
   } | null = null;
 

@@ -218,7 +218,7 @@ export class NodeReleases {
     try {
       const tried = this.trial?.id === id ? this.trial.source : undefined;
       this.trial = null;
-      // The release in force comes first, because the disk may not have space for all of them.
+      // Unpack the release in force before the earlier releases, because the disk may not have space for all of them.
       const source = tried ?? (await this.stage(id));
       for (const [i, each] of head.kept.entries())
         await this.files
@@ -237,7 +237,7 @@ export class NodeReleases {
       this.problem = 'this node cannot load the release in force; see its log, then repair the host or deploy again';
       this.warn('the release in force does not load', error);
       this.inUse = undefined;
-      // Timers and started actions must not go on with replaced code.
+      // Unload the previous module, so that timers and started actions do not go on running replaced code.
       await functions.adopt({ functions: undefined });
       this.mayStepDown = true;
     }

@@ -4,7 +4,10 @@ import type { Head, Withdrawal } from './release-format.ts';
 
 // A release that is not in force goes on serving files for the pages that are still open. These rules say which.
 
-/** What a release no longer serves: what an operator has withdrawn, and in the edition whatever has no hash. */
+/**
+ * Which files a release stops serving once it is not in force. An operator's withdrawal decides. Without one, the files
+ * without a hash are withdrawn if `hasEdition` is set, and none otherwise.
+ */
 export const withdrawalOf = ({ withdrawn }: Head, id: string, hasEdition: boolean): Withdrawal | undefined =>
   withdrawn?.[id] ?? (hasEdition ? 'unhashed' : undefined);
 

@@ -113,7 +113,7 @@ export class ReleaseFiles {
   }
 }
 
-/** A recursive `rm` alone would queue the removal of every file at once. */
+/** Removes a directory piece by piece, because a recursive `rm` alone would queue the removal of every file at once. */
 async function remove(directory: string): Promise<void> {
   for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
     const path = join(directory, entry.name);

@@ -55,7 +55,10 @@ export class ReleaseState {
     }
   };
 
-  /** A new primary may not yet have committed every acknowledged op of its log. */
+  /**
+   * Whether the replica has applied the whole log that it had when it first was in step. Its commit number is not
+   * enough, because a new primary may not yet have committed every acknowledged op.
+   */
   private hasCaughtUp(): boolean {
     const replica = this.replica();
     if (replica === undefined || replica.status !== 'normal') return false;

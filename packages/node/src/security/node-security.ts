@@ -30,7 +30,8 @@ const keySource = (path: string): FileSource<readonly KeyObject[]> => ({
 
 /** Throws a `StartError` if a file or the configuration is invalid. */
 export function loadSecurityFiles(config: NodeConfig): SecurityFiles {
-  // A program can build a configuration without `loadConfig`. Half of the TLS keys must not mean no TLS.
+  // Validate again, because a program can build a configuration without `loadConfig`. Incomplete TLS settings must be
+  // an error, and not silently turn TLS off.
   const [problem] = securityErrors(config);
   if (problem !== undefined) throw new StartError(`${problem.key} ${problem.message}. ${problem.fix}`);
   const source = certificateSource(config);

@@ -202,7 +202,7 @@ export class NodeTls {
       const current = certificate();
       if (current !== inUse) server.setSecureContext({ ...current, secureOptions });
       inUse = current;
-      // The HTTP server asks for half-open sockets, which would outlive a client that abandons the handshake.
+      // Turn off the HTTP server's half-open mode, or the socket would outlive a client that abandons the handshake.
       socket.allowHalfOpen = false;
       server.emit('connection', socket);
     };

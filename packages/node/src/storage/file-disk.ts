@@ -264,7 +264,7 @@ class FileDiskImpl implements FileDisk {
         this.writeZeros(file, fd, end, sizeBytes, done);
       });
     };
-    // All at once, because each call in a row would wait for an iteration of a busy event loop.
+    // Start all the writes at once. In sequence, each would wait for an iteration of a busy event loop.
     for (let at = offset; at < end; at += zeros.length)
       this.writeAll(file, fd, at, zeros.subarray(0, end - at), written);
   }
@@ -306,7 +306,7 @@ class FileDiskImpl implements FileDisk {
       return ok(undefined);
     } catch (thrown) {
       const cause = thrown as NodeJS.ErrnoException;
-      // A stack overflow in the caller says nothing about the file.
+      // Rethrow an error without a system code, such as a stack overflow, because it says nothing about the file.
       if (cause.code === undefined) throw thrown;
       return err(this.error(file, cause));
     }
@@ -375,7 +375,7 @@ class FileDiskImpl implements FileDisk {
       if (cause === null && this.resized.get(file) === covered) this.resized.delete(file);
       done(cause === null ? ok(undefined) : err(this.error(file, cause)));
     };
-    // The length of any other file has not changed, so its contents are all there is to sync.
+    // A resized file needs `fsync`. For any other file, syncing the contents is enough.
     if (covered !== undefined) fs.fsync(fd, synced);
     else fs.fdatasync(fd, synced);
   }

@@ -17,7 +17,7 @@ const retryMs = 100;
 
 function runFlock(descriptor: number, mode: '-x' | '-s'): Promise<Attempt> {
   return new Promise<Attempt>((resolve, reject) => {
-    // A service may run with a PATH that holds only Node.
+    // Add the system directories, because a service may run with a PATH that holds only Node.
     const env = { PATH: [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':') };
     const child = spawn('flock', ['-n', mode, '3'], { env, stdio: ['ignore', 'ignore', 'pipe', descriptor] });
     let errors = '';

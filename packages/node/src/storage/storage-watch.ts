@@ -116,7 +116,8 @@ export class StorageWatch {
   /** Checks the directory and each file once, but only some of the packs. */
   async check(listener: StorageListener): Promise<void> {
     for (const name of this.files.keys()) if (!isPack(name) && listener.isTrimmed?.(name)) this.files.delete(name);
-    // All at once, so that the process wakes once. The directory comes last: its loss explains that of the files.
+    // Check all files at once, so that the process wakes only once. Check the directory afterwards, because its loss
+    // would explain the loss of the files.
     const losses = await Promise.all(this.dueFiles().map(([name, file]) => this.checkFile(name, file, listener)));
     const loss = (await this.checkDirectory()) ?? losses.find((each) => each !== null) ?? null;
     if (loss === null || this.stopped) return;
@@ -186,7 +187,8 @@ export class StorageWatch {
   }
 
   private rename(disk: Disk, from: string, to: string, done: Completion<void>): void {
-    // Synchronous, so that the disk counts the rename as under way from this call on. The inode is cached.
+    // Read the stats synchronously, so that the rename reaches the disk within this call. The inode is cached, so this
+    // is fast.
     const stats = statFileSync(join(this.path, from));
     const replaced = this.files.get(to);
     this.files.delete(from);

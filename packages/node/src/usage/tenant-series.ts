@@ -54,7 +54,7 @@ export class TenantSeries {
       shown.set(counters, usage);
       return { tenant: String(tenantId), usage, rows, usedBytes };
     });
-    // Rounding can leave a time just below zero, which Prometheus would take for a restart.
+    // Never add a negative amount. Rounding can produce one, and Prometheus would take the decrease for a restart.
     for (const [counter, value] of Object.entries(gained)) this.other[counter as keyof Usage] += Math.max(0, value);
     this.total = total;
     this.shown = shown;

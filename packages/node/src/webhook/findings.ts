@@ -89,7 +89,7 @@ export function assess({ reports, problemOf, settleMs }: Survey): Assessment {
     const [row, trouble] = [reportOf(replica)?.row, problemOf(replica)];
     if (row !== undefined) return [{ ...row, reachable: true }];
     const zone = reports.flatMap((each) => each.row.memberZones ?? []).find((each) => each.replica === replica)?.zone;
-    // A node of an earlier release is connected, but sends no report.
+    // Leave out a member that is connected but has sent no report, as with an earlier release. It is not unreachable.
     return trouble === null ? [] : [{ replica, reachable: false, trouble, ...(zone !== undefined && { zone }) }];
   });
   const lost = replicas.flatMap(({ replica, reachable }) => (!reachable && voters.includes(replica) ? replica : []));

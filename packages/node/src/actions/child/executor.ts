@@ -78,7 +78,8 @@ export class Executor {
   }
 
   receive(message: ToExecutor): void {
-    // Dropping a response frees memory, which the runs in the inbox may need.
+    // Cancel an aborted run's response without waiting for the inbox. That frees memory, which the queued runs may
+    // need.
     if (message.type === 'abort') this.runs.get(message.run)?.exchange?.cancel();
     if (this.inbox.push(message) === 1) setImmediate(this.beginSlice);
   }
@@ -91,7 +92,8 @@ export class Executor {
   private readonly next = (): void => {
     if (performance.now() > this.sliceEndMs) return void setImmediate(this.beginSlice);
     const message = this.inbox.shift() as ToExecutor;
-    // A tick from a microtask follows all other microtasks, so the slice counts what a handler does after an `await`.
+    // Continue only after all microtasks have run, so that the slice also counts what a handler does after an `await`.
+    // A `nextTick` that is scheduled from a microtask runs at that point.
     if (this.inbox.length > 0) void Promise.resolve(this.next).then(process.nextTick);
     this.handle(message);
   };

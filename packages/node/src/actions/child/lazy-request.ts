@@ -42,7 +42,7 @@ export class RequestSource {
     return this.earlyHeaders ?? this.built?.headers ?? (this.earlyHeaders = new Headers(this.head.headers));
   }
 
-  /** Uses up the body, unless the real request must read it. */
+  /** Returns the body's bytes and marks them as used. Null if the body must be read through the real `Request`. */
   take(): Uint8Array | null {
     if (this.built !== undefined || this.isTaken || !(this.body instanceof Uint8Array)) return null;
     this.isTaken = true;

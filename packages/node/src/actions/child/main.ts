@@ -34,7 +34,7 @@ const channel = new Channel<FromChild | SentFromExecutor | Printed, Load | ToExe
   (message) => (message.type === 'load' ? void load(message) : executor?.receive(message)),
 );
 const send = (message: FromChild | SentFromExecutor): void => channel.send(message);
-// A handler that exits must not take the results of finished runs with it.
+// Flush at the exit, so that the results of finished runs are not lost if a handler ends the process.
 process.on('exit', channel.flush);
 
 const memoryBytes = Number(process.argv[3]);
@@ -46,7 +46,7 @@ let uncaught = 0;
 function report(error: unknown): void {
   if (++uncaught <= uncaughtMax) send({ type: 'uncaught', error: thrownOf(error) });
 }
-// One forgotten `await` must not end every other run.
+// Report uncaught errors instead of exiting, so that one forgotten `await` does not end every other run.
 process.on('uncaughtException', report).on('unhandledRejection', report);
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 

@@ -4,7 +4,7 @@ import { brotliDecompressSync, constants, inflateRawSync, inflateSync } from 'no
 import { responseHeaderBytesMax } from '../protocol/limits.ts';
 import type { ResponseHead } from '../protocol/messages.ts';
 
-/** The node frames the response itself. */
+/** These headers of a handler's response are dropped, because the node frames the response itself. */
 const framingHeaders = ['connection', 'keep-alive', 'trailer', 'transfer-encoding', 'upgrade'];
 /** Bytes that are read and produced to test an encoding. */
 const sampleBytes = 4096;
@@ -42,7 +42,8 @@ export function headOf(response: Response): ResponseHead {
   }
   if (bytes > responseHeaderBytesMax)
     throw new RangeError(`the response has more than ${responseHeaderBytesMax} bytes of headers; send fewer`);
-  // `fetch` decodes these on every runtime, even if the result is itself a compressed file.
+  // Drop the encoding and length of a fetched response. On every runtime `fetch` has already decoded these encodings,
+  // even if the result is itself a compressed file.
   if (response.type !== 'default' && /^(gzip|deflate|br)$/i.test(head.encoding ?? ''))
     head.encoding = head.length = undefined;
   return head;
@@ -64,7 +65,8 @@ export function mayBeEncoded(encoding: string, start: Uint8Array, isComplete: bo
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ERR_BUFFER_TOO_LARGE') return false;
     }
-    // These formats have no signature, and some plain texts are a valid start.
+    // Treat a sample that looks like text as not encoded, although the decoder has accepted it. These formats have no
+    // signature, so some plain texts are a valid start.
     return sample.length < 8 || !isUtf8(sample) || sample.some((byte) => byte < 9);
   };
   switch (encoding.split(',').at(-1)?.trim().toLowerCase()) {

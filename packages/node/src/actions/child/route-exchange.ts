@@ -38,7 +38,9 @@ export class RouteExchange {
   private pulled: (() => void) | undefined;
   /** Set until the response's body has been read. */
   private reader: ReadableStreamDefaultReader<unknown> | undefined;
-  /** The response's body, until its first large chunk. */
+  /**
+   * The response's body, until `ownsChunks` has tested whether it is a byte stream. The first large chunk causes that.
+   */
   private untested: ReadableStream | null = null;
   private isByteStream = false;
   /** The response's status and headers, until they have been sent. */
@@ -110,7 +112,9 @@ export class RouteExchange {
   }
 
   /**
-   * Resolves once the rest fits the last part. It does not keep the response, which has its own copy of the body.
+   * Sends a response, and resolves once the unsent bytes fit the last part. It keeps no reference to the response,
+   * which has its own copy of the body.
+   *
    * @param endsRun Whether the run has no calls to wait for, so that the last part follows at once.
    */
   respond(response: unknown, endsRun = false): Promise<void> | undefined {

@@ -45,7 +45,7 @@ export class SpoolFile {
     try {
       closeSync(this.descriptor);
     } catch {
-      // An error would concern bytes that are no longer needed.
+      // Ignore the error, because the file's bytes are no longer needed.
     }
   }
 }

@@ -79,7 +79,7 @@ export function allowResponseStandIns(): void {
   ));
   replaceTextConstructors((text, type, init) => {
     const source = new TextResponse(Native, text, type);
-    // The real constructor throws for such a status.
+    // If the status allows no body, call the real constructor, so that it throws its usual error.
     if (init !== undefined && withoutBody.includes(source.head(init).status)) return source.real();
     // Build a real response for a long text. That moves the text off the heap, which has a lower limit than the
     // process.

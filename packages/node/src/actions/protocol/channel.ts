@@ -28,7 +28,9 @@ function encode(message: Message): Frame {
   return [JSON.stringify(toTuple(message) ?? (payload === undefined ? message : { ...message, payload: 0 })), payload];
 }
 
-/** Counting the bytes of a short text costs more than leaving space for the worst case. */
+/**
+ * An upper bound on the size in bytes. A short text is assumed to be the worst case, which is cheaper than counting.
+ */
 function bytesAtMost(part: Payload = ''): number {
   if (typeof part !== 'string') return part.length;
   return part.length <= 1024 ? 3 * part.length : Buffer.byteLength(part);

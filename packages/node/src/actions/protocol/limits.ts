@@ -16,9 +16,7 @@ export const runBytes = 8192;
  * How long a run may wait for its start. It is below a client's default timeout, so the client learns that nothing ran.
  */
 export const waitMsMax = 20_000;
-/**
- * How often a silent run's token is checked. Any other run's is checked before each call and each part of its response.
- */
+/** How often the token of an idle run is checked. It is also checked before each call and each part of the response. */
 export const tokenCheckMs = 500;
 /**
  * How long after its token's expiry a run may begin. A caller could otherwise send a body slowly until its revocation
@@ -60,7 +58,10 @@ export const spoolDisk = { freeBytesMin: 1024 * mebibyte, share: 1 / 4 } as cons
 export const assumedResponseBytes = 4 * mebibyte;
 /** A response of at least this size is a download. */
 export const downloadBytesMin = assumedResponseBytes / 8;
-/** How long a route's run without a response holds back further ones. A narrow window has a short period. */
+/**
+ * Bounds on how long a route's run that has not responded holds back further runs. The fewer responses fit in memory,
+ * the shorter the time; see route-pace.ts.
+ */
 export const paceMs = { min: 50, max: 200 } as const;
 /** Bytes of a route's request or response that cross in one message. A larger body streams. */
 export const chunkBytesMax = 65_536;

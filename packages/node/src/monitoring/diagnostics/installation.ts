@@ -13,7 +13,7 @@ const ownFile =
 const isPack = (name: string): boolean => name.startsWith('pack-');
 
 async function describeFile(path: string, name: string): Promise<object[]> {
-  // A running node removes files at any time.
+  // Ignore a file that has vanished, because a running node removes files at any time.
   const stats = await lstat(join(path, name)).catch(() => null);
   if (stats === null) return [];
   const mode = (stats.mode & 0o777).toString(8);

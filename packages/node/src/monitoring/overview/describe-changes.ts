@@ -29,7 +29,7 @@ function* views({ row: before }: Observation, { row }: Observation): Iterable<Ch
 
 function* quorum({ row: before }: Observation, { row }: Observation): Iterable<Change> {
   const has = row.health?.hasQuorum ?? false;
-  // No replica has a quorum during a view change, which has its own event.
+  // Report nothing during a view change: no replica has a quorum then, and the view change has its own event.
   if (has === (before.health?.hasQuorum ?? false) || row.status !== 'normal') return;
   const message = has ? 'In contact with a quorum' : 'Lost contact with the quorum';
   yield { kind: 'status', level: has ? 'info' : 'warn', message };

@@ -44,8 +44,8 @@ export interface HttpIntakeOptions {
 }
 
 /**
- * Runs work after all sockets have been read. In a row, requests find their code in the processor's caches, which each
- * read would disturb.
+ * Runs work after all sockets have been read. Requests that are handled in a row find their code in the processor's
+ * caches, which socket reads between them would disturb.
  */
 class Batch {
   private readonly works: (() => void)[] = [];
@@ -115,8 +115,8 @@ class Connection implements Iterator<Step, void> {
   private extension: NodeJS.Timeout | undefined;
   private isAfterBlankLine = false;
   /**
-   * The bytes until the start of the next request. It stays negative once only Node's parser knows that, so that a part
-   * of a body can never pass for a simple request.
+   * The bytes until the start of the next request. Once only Node's parser knows where requests begin, this stays
+   * negative, so that a part of a body is never mistaken for a simple request.
    */
   private owedBytes = 0;
   /**
@@ -142,7 +142,8 @@ class Connection implements Iterator<Step, void> {
     // The request's body is later scheduled under another account. `isRelayed` keeps the two from counting as competing
     // callers.
     this.account = { tenant: 'http', caller: options.callerOf(socket), isRelayed: true };
-    // The server has just added its listener. Adding another makes it stop reading the socket natively.
+    // Replace the `data` listener that the server has just added, and keep it as the parser. Adding a listener also
+    // stops the server from reading the socket natively.
     this.parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void;
     socket.off('data', this.parse).on('data', this.receive);
     // Still serve a waiting request if the caller closes its side of the connection right after sending it.

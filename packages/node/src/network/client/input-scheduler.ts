@@ -100,7 +100,8 @@ export class InputScheduler {
    */
   add(account: InputAccount, steps: Iterator<Step, unknown>, bytes = 0): void {
     const job: Job = { steps, bytes, next: null };
-    // Newcomers lead, because a round of the callers with a backlog can take many long event-loop iterations.
+    // Put a new caller at the front of the queue. Serving every caller with a backlog first could take many long
+    // event-loop iterations.
     const lane = this.queue.open(account, true);
     if (lane.work.last === null) lane.work.first = job;
     else lane.work.last.next = job;
@@ -173,7 +174,10 @@ export class InputScheduler {
     return awaited ?? restMs;
   }
 
-  /** The tenant rests too, though less: otherwise its callers could take turns at blocking the node. */
+  /**
+   * Returns how long a caller must rest after a long step. Its tenant rests too, though less: otherwise the tenant's
+   * callers could take turns at blocking the node.
+   */
   private charge(tenant: Inputs['tenant'], tookMs: number, nowMs: number): number {
     const overMs = tookMs - iterationMs;
     if (overMs <= 0 || nowMs - tookMs - this.switchedMs > contentionMs) return 0;

@@ -44,7 +44,7 @@ class LocalSocket extends Duplex {
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
     const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk));
-    // In a later iteration, so that neither end is entered again while it is sending.
+    // Deliver in a later iteration, so that neither end is re-entered while it is sending.
     setImmediate(() => {
       if (this.other.destroyed || bytes.length === 0) return done();
       this.other.resumeWriter = done;

@@ -138,7 +138,7 @@ export class SimpleResponse implements HttpResponse {
 
   private sendPart(bytes: Uint8Array, ending: string, written?: () => void): void {
     const { socket, unsentHead } = this;
-    // Bytes after the end would pass for the next response.
+    // Drop bytes after the end, because the caller would read them as the next response.
     if (this.writableEnded || !socket.writable) return;
     this.unsentHead = '';
     if (this.framing !== 'chunks' || bytes.length === 0) send(socket, unsentHead, bytes, ending, written);
