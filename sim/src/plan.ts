@@ -133,7 +133,7 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const isLong = asked !== undefined || randomChance(random, longRate);
   const plan = isLong ? long : makeBrief(random, long);
   const drawn = { ...plan, ...pinned, nodes, faults, seconds: asked ?? plan.seconds };
-  // These are drawn last, and only if the options fix nothing, so that they do not change any other run.
+  // Draw the extra workloads last, and only if the options fix nothing, so that they do not shift any other draw.
   const isFree = options.plan === undefined && options.faults === undefined && asked === undefined;
   const transfers = isFree && randomChance(random, transfersRate) ? { transferRate: 0.15 } : {};
   const leases = isFree && randomChance(random, leasesRate) ? { leases: randomInt(random, 1, 3) } : {};
@@ -156,7 +156,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   // Add searches and tickets only to runs with actions, so that a seed that is pinned without actions keeps its run.
   const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
   const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
-  // A gateway reaches another cluster with SDK clients, which are not simulated.
+  // Leave out HTTP requests if tenants move. A gateway would reach the other cluster with its own SDK clients, which
+  // are not simulated.
   const requests = 'actionRate' in actions && options.moves !== true ? { requestsPerSecond: 30 } : {};
   // Leave out accounts if tenants move, because their checkers follow a single cluster's log.
   const accounts = 'actionRate' in actions && options.moves !== true ? { accountRate: 0.15 } : {};

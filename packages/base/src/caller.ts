@@ -78,7 +78,8 @@ export interface Caller extends Grant {
 }
 
 /**
- * What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`.
+ * The token fields of a caller that has no token, because a node vouches for it. The expiry is
+ * `Number.MAX_SAFE_INTEGER` as a literal, so that a bundler can drop this constant where it is unused.
  */
 export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: 9_007_199_254_740_991 } as const;
 
@@ -105,8 +106,8 @@ export function callerFields({ issuer, subject, tokenId, role, tenantId }: Calle
 }
 
 /**
- * Ends the client ids of visitors, so that every replica can tell their sessions. A random id has it by a chance of
- * 2^-48.
+ * The suffix of visitors' client ids, by which every replica recognises their sessions. A random id ends in it with
+ * probability 2^-48.
  */
 const visitorSuffix = '76697369746f';
 

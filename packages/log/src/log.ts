@@ -290,7 +290,7 @@ export class OpenLog implements Log {
     this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
   }
 
-  /** A failed write or sync is fatal, because the disk's contents are then unknown (pitfall 27). */
+  /** A failed write or sync is fatal, because the disk's contents are then unknown (pitfall 27 in sim/PITFALLS.md). */
   private fail(error: DiskError): void {
     if (this.state === 'dead') return;
     this.state = 'dead';
@@ -380,7 +380,8 @@ export class OpenLog implements Log {
     assert(header.cluster === this.options.identity.cluster, 'a checkpoint belongs to this cluster');
     if (this.state !== 'open') return;
     const finish = (ref: CheckpointRef | null): void => {
-      // Under a file system quota, this can be the only sign that the disk is full.
+      // If the checkpoint failed, delete the held log files to free space. Under a file system quota, the failure can
+      // be the only sign that the disk is full.
       if (ref === null) this.trimmedFiles.releaseAll();
       done(ref);
     };
@@ -501,7 +502,8 @@ export class OpenLog implements Log {
     const { commit, writer, receiver, trimming, superblock, files, scrubber } = this;
     const parts: readonly ((next: () => void) => void)[] = [
       (next) => {
-        // The scrubber may be waiting for the packs, and must not continue when they abandon that work.
+        // Close the scrubber and the packs together. The scrubber may be waiting for a job of the packs, and must not
+        // continue when closing abandons that job.
         const both = [scrubber, this.packed.packs];
         together<never>(
           both.map((part) => (closed) => part.close(() => closed(ok(undefined)))),

@@ -7,7 +7,7 @@ import { describeCaller } from '../workloads/gateway-functions.ts';
 import type { Checker, Fail, LogLine, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 
-/** A primary that commits nothing for this long has lost its leases, and has had a second to notice. */
+/** How long a superseded attempt may keep waiting: the length of its lease, plus a second for its primary to notice. */
 const waitUsMax = actionLeaseMs * 1000 + 1_000_000;
 
 /**
@@ -83,7 +83,7 @@ export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'o
     journaled: (replica, { message, fields }) => {
       if (message === attemptBegan || message === attemptWaits) checkOverlap(replica, { message, fields });
       if (message === attemptEnded) ends.set(fields['runId'], [...(ends.get(fields['runId']) ?? []), fields['end']]);
-      // The ledger may not have what a corrupted replica has executed.
+      // Skip the attempts of a corrupted replica, because the ledger may not have what it has executed.
       else if (message === attemptBegan && !flips.has(replica)) checkAttempt(replica, fields);
     },
     ended: ({ replicas: [replica] }) => {

@@ -144,7 +144,7 @@ export class Commits {
   /** A sole voter sends no acks, so each known prepare at this op is a candidate and its disk decides. */
   private soleVoterAcks(op: number): readonly Acks[] {
     const [alone = 0, second] = this.groups.latest.voters;
-    // A sole voter commits the op that adds a second voter before the new group is known.
+    // Judge by the group of the voter's own view, because it commits the op that adds a second voter on its own.
     const { view } = this.world.superblock(alone);
     if (second !== undefined && this.groups.votersOf(view).length > 1) return [];
     return this.prepares.at(op).map(({ header }) => ({ view, id: header.id, replicas: 0 }));

@@ -84,7 +84,7 @@ export function eachRecord(
     const lengthBytes = u32(bytes, at + 24);
     const here = fileOf('segment', u32(bytes, at + 16)) === file && u32(bytes, at + 20) * blockBytes === offset + at;
     const end = at + frameBytes + lengthBytes;
-    // After an erasure, the first frame of a log file is written once without its prepare.
+    // Skip a frame without its prepare. After an erasure, the first frame of a log file is first written on its own.
     const isFrameOnly = offset === blockBytes && bytes.subarray(frameBytes).every((byte) => byte === 0);
     if (here && !isFrameOnly) {
       visit({
@@ -232,7 +232,7 @@ export class Disks {
     const [, sequence] = /^headers-(\d+)\.wal$/.exec(file) ?? [];
     if (sequence !== undefined) return Number.parseInt(sequence, 10) * simHeaderSlots;
     const storage = this.storageOf(replica);
-    // The replica cannot know that an injected fault has hit a later copy.
+    // A copy in another file counts even if an injected fault has damaged it, because the replica cannot know that.
     const isThere = ({ segment, offset, id }: Place): boolean =>
       storage.holds(segment, offset + frameBytes, id) ||
       (segment !== file && storage.isDamaged(segment, offset + frameBytes, id.length));

@@ -27,7 +27,8 @@ export function erasure(world: World, ledger: Ledger, fail: Fail): Checker {
       for (const [file, bytes] of due.length === 0 ? [] : storage.snapshot()) {
         for (const { tenantId } of due) {
           const at = indexOfBytes(bytes, encodeUtf8(secretOf(tenantId)), 0);
-          // A misdirected write can leave a copy anywhere, until the scrubber finds it.
+          // Ignore a match in damaged bytes. A misdirected write can leave a copy anywhere, until the scrubber finds
+          // it.
           if (at < 0 || storage.isDamaged(file, at, 1)) continue;
           fail('erasure', `replica ${replica} erased up to op ${erased}, but ${file} holds data of tenant ${tenantId}`);
         }

@@ -24,7 +24,7 @@ export function followModel<Value>(
   let latest = initial;
   ledger.onEntry(({ commands, outcomes, positionAfter }) => {
     const before = latest;
-    // An invalid command is rejected, so a model reads no more than its type.
+    // The cast is safe: an invalid command is rejected, so a model reads no more than its type.
     for (const [i, outcome] of outcomes.entries())
       latest = apply(latest, (commands[i] ?? {}) as ClientCommand, outcome);
     if (latest !== before) byPosition.set(positionAfter, latest);

@@ -58,7 +58,7 @@ export function gateway(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
 
   const gatewayCallEnded = ({ tenantId, note: { id }, repeats, floor, result }: GatewayCall): void => {
     if (result.type === 'failure') {
-      // Another attempt may commit a call that has a key.
+      // `not-applied` is final only without an idempotency key. With a key, another attempt may commit the call.
       if (result.failure.outcome === 'not-applied' && repeats === null) notApplied.add(id);
       return checkNotApplied(id);
     }

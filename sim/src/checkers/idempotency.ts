@@ -92,9 +92,9 @@ export function idempotency(ledger: LedgerView, fail: Fail): Checker {
     }
     const what = (): string => `idempotency key ${id} at position ${position}, op ${op},`;
     const window = windowOf(command);
-    // Encodings differ in what they leave out, such as an empty list of preconditions.
+    // Normalize the command, because encodings differ in what they leave out, such as an empty list of preconditions.
     const valid = validate(command);
-    // A call is logged as the transaction of its run, and a second run may write something else.
+    // Compare function calls by fingerprint. A call is logged as the writes of its run, which a second run may change.
     const text = textOf(command['fingerprint'] ?? (valid.ok ? valid.value : command), 'idempotencyId');
     const first = windows.get(window)?.get(id);
     if (first !== undefined && timestamp - first.timestamp <= idempotencyAgeMaxUs) {

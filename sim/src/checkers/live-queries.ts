@@ -129,7 +129,8 @@ class Shown<State> {
   private onReleased({ position, isLate, waitedMs }: EventOf<'released'>): void {
     const inRounds = [...this.queries.values()].filter(({ isSingle }) => !isSingle);
     if (position <= this.position || inRounds.some(({ isUnsupported }) => isUnsupported)) return;
-    // After one write has waited in vain, the next ones do not wait until the live queries have caught up.
+    // A write may resolve ahead of the live queries if it waited `holdMsMax`, or if an earlier write did and the
+    // queries have not caught up since.
     const mayBeLate = isLate && (waitedMs >= holdMsMax || this.late > this.position);
     if (isLate) this.late = Math.max(this.late, position);
     if (mayBeLate || inRounds.every(({ result }) => result === null)) return;

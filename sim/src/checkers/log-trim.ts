@@ -15,7 +15,7 @@ export function logTrim(world: World, groups: Groups, disks: Disks, commits: Com
   const fetched: number[] = [];
 
   const hasQuorum = (op: number): boolean => {
-    // The replica may have learned of a quorum in the previous group.
+    // Accept a quorum of the previous group too, because the replica may have learned of it before the group changed.
     return groups.lastTwo.some(
       ({ voters }) => voters.filter((voter) => (newest[voter] ?? 0) >= op).length >= replicationQuorumOf(voters.length),
     );
@@ -32,7 +32,7 @@ export function logTrim(world: World, groups: Groups, disks: Disks, commits: Com
       if (fetching.delete(replica)) fetched[replica] = checkpoint;
     },
     removed: (replica, file) => {
-      // Ops above the commit number may belong to a truncated log.
+      // Ignore ops above the commit number, because they may belong to a truncated log.
       const op = Math.min(disks.highestIn(replica, file), commits.highest);
       if (op === 0 || op <= (fetched[replica] ?? 0)) return;
       const own = world.superblock(replica).checkpoint;

@@ -19,7 +19,10 @@ export interface PendingTimer {
   readonly untilMs: number;
   /** Set once the log has a run whose mutation was missing or terminated. The timer then waits for a retry. */
   readonly isDelayed?: true;
-  /** Before protocol version 4, such a run used up the due time instead, if the timer was reached. */
+  /**
+   * Replaces `isDelayed` before protocol version 4, when a missing or terminated mutation used up the timer's due time,
+   * if the run reached this timer.
+   */
   readonly mayHaveFailed?: true;
 }
 

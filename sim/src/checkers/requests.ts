@@ -166,7 +166,8 @@ export class Requests {
 
   private run(session: LoggedSession, request: ClientRequest, entry: LedgerEntry): void {
     const { number } = request;
-    // Numbers may be skipped once the client's floor has reached this one, which a later request may announce.
+    // A request may skip earlier numbers once the client's floor has reached its own number. That floor may have come
+    // with a later request.
     const floor = Math.max(session.floor, this.received.floor(session.client, session.session));
     const inOrder = number === session.last + 1 || (number > session.last && floor >= number);
     if (!inOrder) {

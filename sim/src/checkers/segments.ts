@@ -12,7 +12,8 @@ const packsBytesMax = (neededBytes: number): number => ((1.5 * neededBytes + geo
 /** A segment's frame and index entry, and the trailer of a pack that holds nothing else. */
 const overheadBytes = 60;
 /**
- * The last round of reclaiming has seen the checkpoints of one of this many superblocks. None runs right after a boot.
+ * How many recent superblocks' checkpoints count as needed, because the last round of reclaiming may have seen any of
+ * them. Space is not checked until a boot has had this many, because no round runs right after a boot.
  */
 const recentMax = 4;
 
@@ -58,8 +59,8 @@ export function segments(world: World, fail: Fail): Checker {
       const root = rootIn(world, replica, checkpointFileOf(op));
       for (const name of root === null ? [] : world.archive.namesUnder(root)) {
         if (durable.has(name) || packs.mayLack(name)) continue;
-        // State sync replaces a diverged checkpoint's file with another of that op, which the superblock names only
-        // later.
+        // Skip a checkpoint whose file no longer matches the superblock. State sync replaces a diverged checkpoint's
+        // file with another of that op, and updates the superblock only later.
         if (!isCheckpointDurable(world.storage(replica), checkpoint, world.hasher)) break;
         const when = removed === undefined ? '' : ` once it removes ${removed}`;
         return fail(

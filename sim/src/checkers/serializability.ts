@@ -231,7 +231,7 @@ class Serializability {
     }
     const position = end.type === 'read' ? end.position : end.outcome.position;
     const what = (verb: string) => (): string => `${kind} ${JSON.stringify(program)} at position ${position} ${verb}`;
-    // A read follows its position, and a command takes it.
+    // A read sees the state at its position. A command sees the state just before its own position.
     const seenAt = end.type === 'read' ? position : position - 1;
     if (seenAt < floor && !isShared)
       return this.fail('serializability', what(`began after position ${floor} was acknowledged`)());
@@ -243,7 +243,8 @@ class Serializability {
     const { seen, code } = runProgram(state.get(tenantId) ?? emptyTenant, program, run);
     if (end.type === 'outcome' && !end.outcome.ok) this.expectSame(what('has the error'), end.outcome.error.code, code);
     if (end.trace !== undefined) this.expectSame(what('saw'), end.trace.seen, seen);
-    // A key does not keep the failure of a handler, so the other call with that key may commit.
+    // The program must never commit, unless its handler failed and another call shares its idempotency key. A key does
+    // not remember such a failure, so the other call may commit.
     if (!isShared || code !== 'FunctionFailed') this.notApplied.push(program.id);
   }
 

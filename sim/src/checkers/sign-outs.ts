@@ -21,7 +21,7 @@ function revokedBy(command: ClientCommand): { subject?: string; at?: number; ses
  * From the position of a sign-out on, exactly the tokens that it covers are revoked. A rejected mutation revokes none.
  */
 export function signOuts(world: Pick<World, 'flips'>, ledger: LedgerView, fail: Fail, readable: Readable): Checker {
-  // These last for the whole run, as a connection's token does, so the kernel remembers when it has found them valid.
+  // Reuse these token objects for the whole run, as a connection does, to exercise the kernel's memory of valid tokens.
   const sessionTokens = sessions.map((session) => ({ ...anyToken, session }));
   return followModel<Revoked>(world, ledger, readable, {
     name: 'sign-outs',

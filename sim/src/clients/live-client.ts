@@ -108,7 +108,7 @@ export class LiveClient {
     if (kind !== 'read' && 'tenantId' in call && call.tenantId === this.options.source.tenantId) this.hold(position);
   }
 
-  /** Whether a write at this position has been released in time. Until then, it keeps one waiting. */
+  /** Whether a write at this position has been released in time. If not, and no write is held, it holds one there. */
   confirms(position: number): boolean {
     if (this.included >= position || this.slots.some((followed) => followed?.isUnsupported)) return true;
     if (this.held.size === 0) this.hold(position);

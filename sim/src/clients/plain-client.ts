@@ -411,7 +411,7 @@ function readOutcome(op: number, body: Uint8Array): CommandEnd {
 
 function readAnswer(query: Query | QueryCall, op: number, body: Uint8Array): QueryEnd {
   const answer = decodeQueryAnswer(body);
-  // A function can be terminated, and a replica can lack the history for a snapshot.
+  // Only two kinds of query may fail: a function can be terminated, and a read of the past can lack its history.
   const mayFail = !('table' in query) || query.at !== undefined;
   if (mayFail && answer.ok && !answer.value.ok) return { type: 'failed', error: answer.value.error };
   assert(answer.ok && answer.value.ok, 'the queries of the workload are answered');

@@ -8,8 +8,8 @@ export const viewerClient = 4_000;
 export const callerIdOf = (client: number): string => (client === viewerClient ? 'viewer' : 'anonymous');
 
 /**
- * The viewer has the rights of a client without a token, so only its identity keeps their live queries from sharing a
- * run.
+ * Only the viewer has credentials. They give the same rights as having no token, so nothing but its identity keeps its
+ * live queries from sharing a run with another client's.
  */
 export function credentialsOf(client: number): Credentials | undefined {
   if (client !== viewerClient) return undefined;

@@ -60,7 +60,7 @@ export class WatchDriver {
   }
 
   input(input: WatchInput | Reroute): void {
-    // Only a router gets a `reroute`.
+    // The cast is safe, because `reroute` is sent only when the session is a router.
     for (const output of this.session.step(input as WatchInput, this.scheduler.nowUs / 1000)) {
       if (output.type === 'connect') this.tried.add(output.endpoint);
       if (output.type === 'changes' || output.type === 'live-round') this.tried.clear();

@@ -58,7 +58,7 @@ export class Watcher {
     if (result.type !== 'changes') return;
     this.through = result.through;
     onBatch({ watcher: index, feed, through: result.through, changes: result.changes });
-    // Every other watcher is slow.
+    // Odd-numbered watchers consume their batches slowly.
     scheduler.after(index % 2 === 0 ? 0 : slowUs, () => this.driver.input({ type: 'taken', watch: 1 }));
   }
 }

@@ -20,7 +20,7 @@ export function runMachineSeed(seed: number, options: MachineRunOptions): Applic
     return {
       clients: 4,
       recent: checks.recent,
-      // Only the table kernel's checkers and the faults that are left out look into the state.
+      // The cast is safe: only the table kernel's checkers and some faults inspect the state, and this run has neither.
       createStateMachine: () =>
         checks.watch(createCustomStateMachine(options.program)) as unknown as SimulatedStateMachine,
       makeCall: (client, index, done) => {

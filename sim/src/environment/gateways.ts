@@ -153,7 +153,7 @@ export class Gateways {
     const machine = this.cluster.machines[node];
     const host = machine?.host;
     if (machine === undefined || !host) return false;
-    // After a power loss, only silence ends the link.
+    // When the node goes down, the caller sometimes notices only by timeout, as after a power loss.
     this.served.set(connection, { node, lose: () => lose(randomChance(this.random, 0.25) ? silenceUs : 0) });
     const replied = (messages: readonly ServerMessage[]): void => {
       if (!this.served.delete(connection)) return;

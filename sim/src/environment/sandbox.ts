@@ -33,8 +33,8 @@ export class SimSandbox implements Sandbox {
   };
 
   /**
-   * The runner catches what a handler throws. It reads the clock next, which throws again, so the termination gets
-   * through.
+   * May terminate the running handler by throwing, and then throws on every call. The runner catches the first throw,
+   * but it reads the clock next, so the termination gets through.
    */
   mayTerminate(): void {
     const { terminationRate, isCalm } = this.faults;

@@ -12,7 +12,7 @@ function mayFire({ replica: r }: Local, timer: (typeof timerNames)[number], worl
     case 'view-change':
       return r.view < lastView(world);
     case 'heartbeat':
-      // The first heartbeat opened the view. In view 1, a second one announced the registration.
+      // The bound excludes the heartbeat that opened the view, and in view 1 the one that announced the registration.
       return r.detector.heartbeatNumber - (r.view === firstView ? 1 : 0) <= world.heartbeats;
     case 'repair': {
       const attempts = [...r.repair.fetches.values()].map((fetch) => fetch.attempts);

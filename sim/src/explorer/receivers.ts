@@ -87,13 +87,14 @@ function isSubsumedBy(message: Message, other: Message, receiver: Receiver): boo
     return other.view < message.view && other.nonce === message.nonce;
   }
   if (message.type === 'start-view' && other.type === 'start-view') {
-    // Receiving start_view (Table C) ignores both. Their only effect is to stop request_start_view retries.
+    // Keep only one of two start_views whose logs the receiver ignores (Table C). Their only effect is to stop
+    // request_start_view retries.
     const ignored = (m: typeof message): boolean =>
       m.view === receiver.normalView && m.nonce === '' && headOf(m) <= receiver.settledHead;
     return ignored(message) && ignored(other) && comesBefore(other, message);
   }
   if (message.type === 'do-view-change' && other.type === 'request-start-view') {
-    // Both are answered with start_view, and the request stays answerable for longer.
+    // A normal primary answers both messages with start_view, and request_start_view stays answerable for longer.
     return receiver.primary && message.view === receiver.normalView && other.view <= message.view && other.nonce === '';
   }
   return false;

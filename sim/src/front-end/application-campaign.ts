@@ -10,7 +10,7 @@ export interface ApplicationReport {
   readonly runs: number;
   readonly commands: number;
   readonly faults: readonly FaultKind[];
-  /** Of the last run. */
+  /** The trace hash of the last run. */
   readonly traceHash: string;
   readonly failure:
     | (NonNullable<ApplicationRunResult['failure']> & { readonly seed: number; readonly replay: string })

@@ -27,12 +27,17 @@ const pauseUsMax = {
   betweenFreezes: 10_000_000,
   frozen: 300_000,
 } as const;
-/** A killed mover's last command may arrive during a later move. */
+/**
+ * The longest delay of a killed mover's last command. It is long enough for the command to arrive during a later move.
+ */
 const lateCommandUsMax = 3_000_000;
 /** Multiplies the size of a part for the tenant with the documents, which is far larger than the others. */
 const documentPartFactor = 16;
 const moversMax = 3;
-/** A fence that ends too soon lets writes pass between the last part and the release. */
+/**
+ * The share of movers whose fence ends too soon, and its lengths. Writes can then pass between the last part and the
+ * release.
+ */
 const shortFence = { rate: 0.3, ms: [1, 10, 100] } as const;
 const abortRate = 0.25;
 /**

@@ -76,7 +76,7 @@ export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'
   if (storage === undefined || traps === null) return 'nothing';
   storage.faults.capacityBytes = storage.usedBytes();
   storage.faults.capacityUntold = replica % 2 === 0;
-  // Creating an empty file still succeeds, so the first failure may be an append.
+  // Watch appends as well as creates for the first failure, because creating an empty file still succeeds.
   const cancels = (['create', 'append'] as const).map((call) =>
     traps.set({ on: 'failure', call, trigger: () => strike() }),
   );
@@ -139,7 +139,7 @@ export function failReads(world: FaultWorld, { kind, replica, rate, forUs }: Act
   const cancel = excuseStops(world, replica, rebootUs);
   world.later(forUs, () => {
     storage.faults.readErrorChance = 0;
-    // The process may still exit because of a read that has just failed.
+    // Excuse exits a little longer, because the process may still exit over a read that has just failed.
     world.later(rebootUs, cancel);
   });
   return 'waiting';

@@ -33,7 +33,10 @@ export function slowReads(
   return 'struck';
 }
 
-/** A trap that is set before an upgrade interrupts the conversion, which writes the first pack. */
+/**
+ * Crashes the replica after it next writes or removes a pack. If set before an upgrade, this interrupts the conversion
+ * to segments, which writes the first pack.
+ */
 export function crashInPacks(
   world: FaultWorld,
   { kind, replica, call, keeps, afterUs, forUs }: ActionOf<'crash-in-packs'>,

@@ -128,7 +128,8 @@ export class DamageBudget {
   allowsLoss(replica: number, op: number, target: 'segment' | 'headers'): boolean {
     const record = this.recordOf(replica, op);
     if (record === null || !this.mayLoseRecord(replica, record)) return false;
-    // Without its header record, a damaged prepare would look like a torn write.
+    // A header record may be lost only if its prepare is intact. Without the record, a damaged prepare would look like
+    // a torn write.
     return target === 'segment' || (this.isWeak(replica) && record.isIntact);
   }
 
@@ -185,7 +186,7 @@ export class DamageBudget {
    */
   mayBeUnreadable(replica: number, file: string, offset: number, sizeBytes: number): boolean {
     const storage = this.cluster.machines[replica]?.storage;
-    // After a longer read fails, the log reads each block separately.
+    // A read of several blocks may always fail, because the log then reads each block separately.
     if (storage === undefined || !file.startsWith('segment') || sizeBytes > blockBytes) return true;
     const bytes = storage.bytesAt(file, offset, sizeBytes);
     if (bytes === undefined || isZero(bytes)) return true;

@@ -48,7 +48,7 @@ function placeOn(draw: DamageDraw, kind: DamageKind, replica: number): FaultActi
       return kind === 'rot' ? { kind, atUs, ...spot, bit } : { kind, atUs, ...spot };
     }
     case 'rot-header': {
-      // Most of the file was never written.
+      // Sometimes aim past the end of the log, because most slots of a headers file are unused.
       const aheadBy = randomChance(random, 0.4) ? randomInt(random, 1, 10 * recentOps) : 0;
       const op = drawOp(draw, replica) + aheadBy;
       const found = draw.budget.inspect(replica, op);

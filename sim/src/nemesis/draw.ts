@@ -29,10 +29,10 @@ export function drawFaults(random: RandomState, nodes: number): readonly FaultKi
     );
   const common = possible.filter((kind) => faultTraits[kind].weight === undefined);
   while (drawn.size < kindsMin) drawn.add(randomPick(random, common));
-  // A transient read error plus a lost record could make an acknowledged op look torn.
+  // Do not combine read errors with lost writes. Together they could make an acknowledged op look torn.
   if (drawn.has('misdirected-write') || drawn.has('lost-write') || drawn.has('superblock-astray'))
     drawn.delete('read-errors');
-  // With little bandwidth, the view changes before the queue fills.
+  // Do not flood a network with little bandwidth, because the view would change before the queue fills.
   if (drawn.has('narrow-network')) drawn.delete('flood');
   return faultKinds.filter((kind) => drawn.has(kind));
 }

@@ -71,7 +71,7 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
     case 'schema': {
       const table = nth(state.tables, pick);
       const column = table?.columns[1];
-      // The columns of an internal table are a constant, which all replicas and later runs in this process share.
+      // Skip internal tables. Their columns are a constant, which all replicas and later runs in this process share.
       if (column === undefined || table?.name.startsWith('$')) return null;
       change(column, { nullable: !column.nullable });
       return 'in-another-state';
@@ -207,7 +207,7 @@ export function flipState(
   if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !budget.isWeak(replica)) return 'nothing';
   const isHealthy = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
   if (!isHealthy || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
-  // An op that waits for a segment continues from a later state.
+  // Skip a replica with a partly applied op. That op continues from a later state than the one to be corrupted.
   if (state.execution.partial !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
   // A corrupted primary's answers are withheld, so too few ops would commit for a comparison.

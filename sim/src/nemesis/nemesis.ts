@@ -68,7 +68,7 @@ export class Nemesis {
       plan,
       hasStruck: (kind) => this.fired.has(kind),
     });
-    // Short enough for every enabled kind to be injected.
+    // Cap the interval between faults, so that the run has time to inject every enabled kind.
     const longest = (plan.seconds * 1_000_000) / (2 + 1.3 * plan.faults.length);
     this.meanIntervalUs = Math.min(longest, plan.meanIntervalUs);
     this.world = {

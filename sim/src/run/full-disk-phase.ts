@@ -62,7 +62,7 @@ class FullDisks {
     const full = this.rowCount;
     harness.cluster.note('phase', `the disks are full at ${full} rows`);
     while (this.rowCount > full / 2 && this.isOn) this.change();
-    // A tenant's last change stays in its history, whatever the retention, so it should be a small one.
+    // End with a small delete, because a tenant's last change stays in its history whatever the retention.
     this.must({ type: 'DeleteWhere', ...target, where: {}, limit: 1 });
     for (let seconds = 0; this.isOn && !this.insert(); seconds++)
       if (seconds === commandSecondsMax)

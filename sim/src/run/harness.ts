@@ -76,7 +76,7 @@ export class Harness {
         : withArchiver(new Scheduler(seed).random('archiver plan'), drawn, options);
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
-    // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
+    // Runs with moves need the functions runtime too, because it answers the query with which the SDK locates a tenant.
     const { programRate, projectRate, actionRate, ticketRate, accountRate, requestsPerSecond } = plan.workload;
     const hasFunctions =
       (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate ?? accountRate) !== undefined;

@@ -75,7 +75,8 @@ function recover(harness: Harness, health: ClusterHealth): void {
   expectAnswers(harness, health, settledUs);
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
-  // A request that its client has given up stays queued while its caller rests.
+  // Wait for the queues to drain. A request that its client has given up stays queued while its caller is held back
+  // after a slow handler.
   const isDrained = (): boolean => health.healthy.every(({ intake }) => intake.queue.length === 0);
   if (!isDrained() && !harness.within(patienceSeconds, () => isDrained() && health.converged()))
     return reportStall(harness, 'requests stay queued');

@@ -198,7 +198,7 @@ function* calls(smallest: () => Smallest): Proposals {
     const { workload } = candidate.plan;
     return withPlan(candidate, { workload: { ...workload, ...by(workload) } });
   };
-  // An idle cluster would look like one that has stopped answering.
+  // Do not limit the calls for a liveness failure. An idle cluster would look like one that has stopped answering.
   if (smallest().failure.kind !== 'liveness') {
     for (const part of [0.05, 0.1, 0.25, 0.5, 0.75, 0.9]) {
       yield change(() => ({ callsMax: Math.ceil(smallest().calls * part) }));

@@ -88,7 +88,7 @@ export class Accounts {
   private readonly drawSignOut = (): Input => {
     const { random } = this;
     const session = (): string => randomPick(random, sessions);
-    // The times come in no order, so some must leave an earlier sign-out as it is.
+    // Draw `at` at random, so that some sign-outs are older than the stored one and must not replace it.
     if (randomChance(random, 0.4))
       return { type: 'SignOut', tenantId, subject: randomPick(random, subjects), at: 1000 * randomInt(random, 1, 99) };
     if (randomChance(random, 0.3)) return { type: 'SignOut', tenantId, sessions: [session(), session()], ttlMs };

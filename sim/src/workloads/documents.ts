@@ -99,7 +99,7 @@ export class Documents {
       { type: 'Delete', ...target, key },
       { type: 'UpdateWhere', ...target, where: this.where(), set },
       { type: 'DeleteWhere', ...target, where: this.where() },
-      // If one of the rows exists, the others must be taken back.
+      // Tests rollback: if one of these rows exists, the inserts of the other rows must be undone.
       { type: 'InsertMany', ...target, rows: [row, this.row(this.id()), this.row(this.id())] },
     ]);
   }

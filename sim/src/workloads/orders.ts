@@ -99,7 +99,7 @@ export class Orders {
       return { type: 'CreateTable', tenantId, table, columns, primaryKey: ['id'], references, checks };
     });
     if (!randomChance(this.random, largeRate)) return tables;
-    // Their keys come first, so that the scan reaches the contended rows only in the background.
+    // Give the filler rows the lowest keys, so that an alteration reaches the contended rows only in the background.
     const rows = Array.from({ length: largeRows }, (_, i) => ({ id: -i, amount: 1, status: 'open' }));
     return [...tables, { type: 'InsertMany', tenantId, table: 'lines', rows }];
   }

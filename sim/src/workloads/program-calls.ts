@@ -273,7 +273,7 @@ export class ProgramCalls {
     const readNext = (position: number | undefined): void => {
       const step = program.steps[seen.length];
       if (step === undefined || !isRead(step)) return commit(position ?? 0);
-      // The SDK sends each read as a query. A read by version is for other clients.
+      // Record some reads by row version, as clients other than the SDK may. The SDK sends each read as a query.
       const isByVersion = step.type === 'get' && program.id % 3 === 0;
       const select = isByVersion && { select: ['id', 'shelf', 'value', '$version'] };
       const query = { tenantId, table, ...queryOf(step), ...select };

@@ -203,13 +203,14 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
   if (weigh === undefined || expand === undefined) return { isPublic, ...machine };
-  // The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost only a
-  // retry.
+  // Some boots weigh requests for the wrong tenant, or expand them on an older state. The primary then runs calls while
+  // writes to their tenant are in flight, or on old rows. That must cost only a retry.
   let previous: KernelState | undefined;
   const mayLag = (state: KernelState, { requests }: ProposedOp): KernelState => {
     const older = previous ?? state;
     previous = state;
-    // A handler fails for good if its table is missing, and a timer that keeps conflicting is postponed.
+    // Use the older state only if it has as many tables and the op has no scheduled command. A handler fails for good
+    // if its table is missing, and a timer that keeps conflicting is postponed.
     const isSafe = lastingTables(older) === lastingTables(state) && requests[0]?.client !== systemClient;
     return isSafe && older.op <= state.op && randomChance(random, laggingRate)
       ? { ...older, position: state.position }

@@ -132,7 +132,10 @@ export class Stock {
     client.ask(query, onEnd, level);
   }
 
-  /** Every other query is weak, so that the SDK looks for the nearest replica. */
+  /**
+   * Alternates between linearizable and weaker read levels. The weaker levels make the SDK look for the nearest
+   * replica.
+   */
   private nextLevel(): ReadLevel {
     if (++this.queries % 2 === 1) return { type: 'linearizable' };
     return this.queries % 4 === 0 ? { type: 'local' } : { type: 'at-least', position: this.acknowledged };

@@ -117,7 +117,7 @@ const documentRate = 0.35;
 /** The share of maintenance steps that erase a tenant. */
 const erasureRate = 0.25;
 
-/** A row is read back several times, so that reads meet at one backup. */
+/** How often a written row is read back. Several reads make it likely that some overlap at one backup. */
 const readsBack = 3;
 
 /** Multiplies the pause between calls once `plenty` commands are acknowledged. */
@@ -231,7 +231,7 @@ export class Workload {
       searchRate: this.options.searchRate,
       readAnywhere,
       answered: (call) => {
-        // A read at any replica does not show that the cluster serves.
+        // Do not count weaker reads as answers. Any replica serves them, even while the cluster is unavailable.
         if (call.type === 'command' || call.level.type === 'linearizable') this.history.countAnswer(call.type);
         answered(call);
       },

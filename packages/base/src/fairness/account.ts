@@ -22,7 +22,8 @@ export const callerKey = (caller: Caller | undefined, otherwise: string): string
 const keys = new WeakMap<Caller, string>();
 
 /**
- * The subject with its tenant, for limits that are kept in one map. An issuer's tokens without a subject share theirs.
+ * A map key for per-caller limits, made of the tenant and the subject. Tokens without a subject share one key per
+ * tenant and issuer.
  */
 export function subjectKey(caller: Caller): string {
   let key = keys.get(caller);

@@ -128,7 +128,8 @@ export class TimeShares {
   startBulk(tenantId: number, nowMs: number): void {
     const tenant = this.tenants.get(tenantId);
     if (tenant === undefined || !this.slow.has(tenantId)) return;
-    // Bulk requests with mutations are not held back, and a stream of them must not starve the slow callers.
+    // Do not start a bulk turn during the slow callers' turn. Bulk requests with mutations are not held back, so a
+    // stream of them could otherwise starve the slow callers.
     if (this.holdsBulk(tenantId, nowMs)) return;
     tenant.turn = 'bulk';
     tenant.turnEndsMs = nowMs + bulkTurnMsMax;

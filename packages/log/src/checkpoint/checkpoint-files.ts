@@ -107,7 +107,7 @@ export class CheckpointFiles {
 
   readPart(ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void): void {
     const file = checkpointFile(ref.header.op);
-    // Makes a cheap disk call, so that this callback also runs after the call has returned.
+    // For an absent part, make a cheap disk call, so that `done` never runs before this method has returned.
     const isThere = number >= 0 && number < checkpointParts(ref.contentBytes) && this.entries.has(file);
     if (!isThere) return this.options.disk.size(superblockFile, () => done(null));
     const known = this.manifest;

@@ -42,7 +42,7 @@ export class CheckpointPacks {
   private pinned: readonly Checksum[] = [];
   /** The value of `packs.addedBytes` at which the next round is due. */
   private dueAtBytes = 0;
-  /** What the last checkpoint added. The first does not count, because it writes the whole state. */
+  /** Bytes that the last checkpoint added to the packs. The first counts as 0, because it writes the whole state. */
   private lastBytes = 0;
   /** The value of `packs.addedBytes` when the checkpoint in progress began. */
   private beganAtBytes: number | null = null;

@@ -262,7 +262,7 @@ export class CheckpointReceiver {
       (offset: number, bytes: Uint8Array): Task<DiskError> =>
       (next) =>
         disk.writeDurable(file, offset, padded(bytes), next);
-    // A killed process can leave writes that are readable but not durable.
+    // Sync before reading, because a killed process can leave writes that are readable but not durable.
     disk.sync(file, (synced) => {
       if (!synced.ok) return done(err(synced.error));
       readTolerant(disk, file, 0, blockBytes, (read) => {
@@ -355,7 +355,8 @@ export class CheckpointReceiver {
       (next) =>
         disk.syncDirectory((synced) => {
           if (synced.ok || synced.error.code !== 'no-space' || file === name) return next(synced);
-          // Retrying a failed sync proves nothing (pitfall 27). Undo the rename, so that the next attempt repeats both.
+          // Retrying a failed sync proves nothing (pitfall 27 in sim/PITFALLS.md). Undo the rename, so that the next
+          // attempt repeats both.
           files.rename(name, file, (back) => next(back.ok ? synced : err({ ...back.error, code: 'io' })));
         }),
     ];

@@ -39,7 +39,10 @@ interface Source {
   readonly ref: CheckpointRef | null;
 }
 
-/** Whether a file's root and branches could be read. A walk that completes later may have fetched them. */
+/**
+ * Whether a checkpoint file's root and branches could be read. The verdict expires when `completedWalks` changes,
+ * because a later walk may have fetched the missing ones.
+ */
 interface Verdict {
   readonly isComplete: boolean;
   readonly completedWalks: number;
@@ -53,8 +56,8 @@ export class CheckpointRoots {
   private readonly known = new Map<Source['key'], CheckpointRoot>();
   /**
    * The files that the last trim spared although the replica does not keep them, such as that of an abandoned transfer.
-   * An incomplete one is no root, because it would stop all reclaiming. The replica holds and walks such a checkpoint
-   * before it uses it.
+   * If such a checkpoint is incomplete, its root is ignored, because missing branches would stop all reclaiming. That
+   * is safe because the replica holds and walks the checkpoint before using it.
    */
   private readonly leftovers = new Map<Source['key'], Verdict | null>();
 
@@ -147,7 +150,7 @@ export class CheckpointRoots {
       if (!isUsed) this.known.delete(key);
     }
     const names = new Set([...sources.flatMap(({ key }) => this.known.get(key)?.name ?? []), ...held]);
-    // A transfer has no root until its first part arrives.
+    // A checkpoint that is being received need not have a known root, because its first part may not have arrived.
     const isComplete = sources.every(
       ({ key, file }) => this.known.has(key) || parseFileName(file)?.type === 'receiving',
     );

@@ -212,7 +212,7 @@ export class CheckpointWriter {
     const { disk, identity } = this.options;
     const bytes = writing.cutter.next(count);
     if (bytes === null) {
-      // The log has no timers. Any disk operation completes in a later event-loop iteration.
+      // Yield to the event loop with a cheap disk call, because the log has no timers.
       const resume = this.step((result) => (result.ok ? this.drawParts(writing, count, done) : done(result)));
       return disk.size(writing.file, (size) => resume(size.ok ? ok(undefined) : size));
     }

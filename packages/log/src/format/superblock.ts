@@ -153,7 +153,10 @@ export function readSuperblockCopies(
   eachInTurn([0, 1, 2, 3], readCopy, (result) => done(result.ok ? ok(copies) : result));
 }
 
-/** An older release drops `packs` from a copy that it repairs. That only repeats an erasure. */
+/**
+ * Compares two copies, ignoring `packs`: an older release drops that field from a copy that it repairs. Losing the
+ * field only repeats an erasure.
+ */
 const sameContent = (a: Superblock, b: Superblock): boolean =>
   a.cluster === b.cluster &&
   a.replica === b.replica &&
@@ -229,7 +232,8 @@ export const isStale = (copy: SuperblockCopy | undefined, chosen: Superblock): b
   copy === undefined || copy.state !== 'intact' || copy.superblock.sequence !== chosen.sequence;
 
 /**
- * Rewrites every copy that differs from the chosen one. This must happen before the replica acts on it (pitfall 62).
+ * Rewrites every copy that differs from the chosen one. This must happen before the replica acts on it (pitfall 62 in
+ * sim/PITFALLS.md).
  */
 export function rewriteStaleCopies(
   disk: Disk,

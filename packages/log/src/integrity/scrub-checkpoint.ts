@@ -37,7 +37,7 @@ export function scrubCheckpoint(
     if (scrub.isStopped()) return;
     if (checkpoints.entry(file) !== entry) return done(0, []);
     const hasWrongSize = size.ok && size.value !== checkpointFileBytes(ref.contentBytes);
-    // Recorded, so that the receiver fetches a new file instead of writing into this one.
+    // Record the wrong size, so that the receiver fetches a new file instead of writing into this one.
     if (hasWrongSize && entry !== null && entry.sizeBytes !== size.value) checkpoints.set(file, size.value);
     // Damage to the file as a whole is reported once a pass.
     if (entry === null || hasWrongSize) return done(0, isManifest ? [damaged] : []);
@@ -66,7 +66,8 @@ function repairHeader({ scrub, file, isCurrent }: Target, ref: CheckpointRef, do
 }
 
 /**
- * Zeroes from `offset` to the end of its block. The content before it is the same in the old sector and the new one.
+ * Zeroes damaged padding from `offset` to the end of its block. A torn write is harmless, because the content before
+ * `offset` is the same in the old sector and the new one.
  */
 function repairPadding({ scrub, file, isCurrent }: Target, offset: number, done: Repaired): void {
   const lengthBytes = alignToBlock(offset) - offset;

@@ -12,7 +12,7 @@ export function scrubHeaders(scrub: Scrub, first: number, count: number, done: R
   const { sequence, offset } = headerPlace(scrub.geometry, first);
   const file = fileName('headers', sequence);
   const ops = Array.from({ length: count }, (_, i) => first + i);
-  // The read may or may not include records that are written meanwhile.
+  // Note which records are durable before reading, because the read may miss records that are written meanwhile.
   const recorded = ops.filter((op) => isRecorded(scrub, op));
   readTolerant(scrub.disk, file, offset, count * headerRecordBytes, (read) => {
     if (scrub.isStopped()) return;

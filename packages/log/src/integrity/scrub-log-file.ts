@@ -85,7 +85,10 @@ function relocate({ index, commit, files }: Scrub, prepare: Prepare, place: Loca
   return true;
 }
 
-/** Groups of writes that a step waits for. After them, as on a full disk, the next pass clears the old records. */
+/**
+ * The most group commits for which a step waits while prepares are relocated. If that takes longer, as on a full disk,
+ * the next pass clears their old records.
+ */
 const writesAwaitedMax = 4;
 
 function awaitRelocation(scrub: Scrub, ops: readonly number[], writesLeft: number, done: () => void): void {

@@ -30,7 +30,7 @@ export function clearBlocks(scrub: Scrub, logFile: number, blocks: readonly numb
 
 function unusedBlocks(scrub: Scrub, logFile: number, blocks: readonly number[]): readonly number[] {
   const { index, lost, superblock } = scrub;
-  // Until a trim is durable, a restart still needs what has left the index.
+  // Clear nothing until a pending trim is durable, because a restart would still need the prepares that left the index.
   if (superblock.trim.op < index.lowest || logFile < superblock.trim.segment) return [];
   const unused = new Set(blocks);
   for (const place of [...lost.remains(), ...[...index.inLogFile(logFile)].map((held) => held.place)]) {

@@ -196,7 +196,7 @@ export class Scrubber {
     const after = (bytes: number): Cursor => ({ at: 'segment', sequence, offset: offset + bytes });
     if (offset === 0)
       return this.repairFile('segment', sequence, (found) => done(blockBytes, found, after(blockBytes)));
-    // After the durable end, records may be half written.
+    // Stop at the durable end, because later records may be half written.
     const end = sequence === durableEnd.logFile ? durableEnd.offset : geometry.segmentBytes;
     if (offset >= end) return done(0, [], { at: 'segment', sequence: sequence + 1, offset: 0 });
     const lengthBytes = Math.min(windowBytes, end - offset);
@@ -224,7 +224,7 @@ export class Scrubber {
     const { files, commit, geometry } = this.scrub;
     const end = commit.durableEnd;
     if (sequence === 0) return done(0, [], { at: 'free', sequence: end.logFile, offset: end.offset });
-    // When the log has overtaken the cursor, following it might never end the pass.
+    // End the pass after the last log file, or if appends have overtaken the cursor. Following them might never end.
     if (sequence < end.logFile || sequence > files.highestOf('segment')) return done(0, [], null);
     const from = sequence === end.logFile ? Math.max(offset, end.offset) : offset;
     const lengthBytes = from === 0 ? blockBytes : Math.min(windowBytes, geometry.segmentBytes - from);

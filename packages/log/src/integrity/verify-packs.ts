@@ -41,7 +41,8 @@ export function* verifyPacks(
     const { file, ref } = checkpoint;
     const root = ref === null ? null : ((yield* readRoot(reader, file, ref))?.name ?? null);
     if (root !== null) yield* all.addRoot(root);
-    // Shared branches are marked once, so after a loss each checkpoint needs marks of its own.
+    // Once any segment is missing, check each checkpoint separately. `all` visits a shared branch only once, so it
+    // cannot tell which checkpoints need that segment.
     const isIntact = root === null || (all.isComplete && all.missing.size === 0);
     const problem = isIntact ? null : yield* findMissing(files, checkpoint, root);
     if (problem === null) checkpoints.push(checkpoint);

@@ -45,7 +45,7 @@ export interface JudgedStrays {
   readonly unfinished: readonly Damage[];
 }
 
-/** Two groups of bodies. Locations further apart were not being written at the same time. */
+/** The greatest distance between two writes that can be in progress together: two group commits and one record. */
 const underWayBytesMax = 2 * groupBytesMax + recordBytesMax;
 
 type Place = Pick<Location, 'segment' | 'offset'>;

@@ -404,8 +404,8 @@ function verifyStrays(v: Verification, done: Done<LogError>): void {
   const { disk, running } = v.options;
   const { identity, geometry } = v.owner;
   const { found } = v;
-  // An erasure leaves a log file early. An intact frame at the start of the next one shows that the log continues
-  // there.
+  // Treat an intact frame at the start of a log file as proof that the log continues there. An erasure moves appends to
+  // the next file before the current one is full.
   const begun = v.strays.findLast(({ op, offset }) => op !== null && offset === blockBytes);
   const lastIntact = begun !== undefined && isAfter(begun, v.lastIntact) ? begun : v.lastIntact;
   judgeStrays({ disk, identity, geometry, found, end: lastNamed(v), lastIntact, running }, v.strays, (judged) => {

@@ -24,7 +24,7 @@ export function* readEntries(files: PackFiles, pack: Pack, entries: readonly num
       segments.set(entry, record);
       continue;
     }
-    // The damage may be in the frame or in another record.
+    // Read the segment on its own. It may be intact, with the damage in its frame or in another record.
     const bytes = yield* waitFor<Uint8Array | null>((done) => files.readPlace({ pack, entry }, done));
     if (bytes === null) continue;
     segments.set(entry, { name, bytes });

@@ -55,7 +55,7 @@ export function choosePacks(
   const neededBytes = sum(packs, liveBytes);
   let sizeBytes = sum(packs, (pack) => pack.sizeBytes);
   const bytesMax = Math.min(
-    // Without some slack, a small state would be copied after nearly every checkpoint.
+    // The goal `space` allows a quarter of a pack more, or a small state would be copied after nearly every checkpoint.
     neededBytes * bytesPerLiveByteMax[goal] + (goal === 'space' ? packBytes / 4 : 0),
     neededBytes + (sizeBytes - neededBytes + freeBytes) * deadShareMax,
   );

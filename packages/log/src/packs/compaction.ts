@@ -11,7 +11,7 @@ import type { PackWriter } from './pack-writer.ts';
 
 /** Bytes read, checked and copied without yielding to the event loop. */
 const windowBytes = 4_194_304;
-/** A copy is repeated if a checkpoint reused a dead segment of the pack meanwhile. */
+/** The most attempts to copy a pack. Copying is repeated if a checkpoint reused one of its dead segments meanwhile. */
 const attemptsMax = 3;
 /** The most concurrent reads. It is limited because the log's writes queue behind them. */
 const readsAtOnceMax = 32;
@@ -103,7 +103,7 @@ export class Compaction {
     return root !== this.options.files.fetching || completedWalks !== this.options.files.completedWalks;
   }
 
-  /** Returns at a moment when no root but `except` is unmarked. */
+  /** Marks every root but `except`, and repeats until no new root has appeared meanwhile. */
   private *markRoots(except?: Checksum): Job {
     const { marking, partial } = this;
     for (;;) {
@@ -118,7 +118,7 @@ export class Compaction {
     }
   }
 
-  /** A missing segment may be in a part of the pack that could not be read this time. */
+  /** Whether the pack's damaged part may hold a missing segment, which a later read could still recover. */
   private mayHideSegments(pack: Pack): boolean {
     return pack.isDamaged && (this.marking.missing.size > 0 || !this.marking.isComplete);
   }
@@ -175,7 +175,8 @@ export class Compaction {
   }
 
   /**
-   * Reads the copies that make entries surplus. Otherwise unnoticed damage could cost a segment its only intact copy.
+   * For needed segments that will not be copied because other packs have them, reads those other copies. Otherwise
+   * unnoticed damage there could cost a segment its only intact copy.
    */
   private *checkSurplus(pack: Pack, first: number, end: number, leaving: ReadonlySet<Pack>): Job {
     const { files } = this.options;

@@ -30,7 +30,7 @@ export function* loadPack(options: PackOptions, sequence: number): Job<Pack | nu
   const file = packFile(sequence);
   try {
     const sizeBytes = yield* call<number>((done) => options.disk.size(file, done));
-    // A read error may be transient, and a second attempt costs far less than a scan.
+    // Try the index twice. A read error may be transient, and a second attempt costs far less than a scan.
     const index = (yield* readIndex(options, file, sizeBytes)) ?? (yield* readIndex(options, file, sizeBytes));
     const pack = new Pack(sequence, sizeBytes, index ?? (yield* rebuildIndex(options, file, sizeBytes)));
     if (index === null) pack.malformedAt = pack.start(pack.count);

@@ -26,7 +26,7 @@ export function openPackStore(options: PackStoreOptions, done: (result: Result<P
 function* loadReader(options: PackOptions): Job<SegmentReader> {
   const files = new PackFiles(options, 'reader');
   yield* files.refresh();
-  // Reads report failures as missing segments.
+  // The jobs need no failure handler, because reads report failures as missing segments.
   return segmentReader(files, new Jobs(() => {}));
 }
 
@@ -34,7 +34,7 @@ function* loadStore(options: PackStoreOptions): Job<PackStore> {
   const { disk, onFatal } = options;
   const names = yield* call<readonly string[]>((done) => disk.list(done));
   for (const file of names) if (file.startsWith(unfinishedName('pack-'))) yield* removeFile(disk, file);
-  // A killed process can leave a name that is visible but not durable.
+  // Sync the directory first, because a killed process can leave a file name that is visible but not durable.
   yield* call((done) => disk.syncDirectory(done));
   const files = new PackFiles(options, 'owner');
   yield* files.load(names);

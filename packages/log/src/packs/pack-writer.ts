@@ -75,7 +75,7 @@ export class PackWriter {
     }
   }
 
-  /** Buffers a segment for that many different packs. It copies the bytes before it first yields. */
+  /** Buffers a segment for `copies` different packs. It copies the bytes before it first yields. */
   *add(segment: Segment, copies: number): Job {
     const { name, bytes } = segment;
     assert(bytes.length <= segmentBytesMax, 'a segment is within its bound');
@@ -172,7 +172,9 @@ function* forAll(drafts: readonly Draft[], start: (draft: Draft, done: Completio
   if (error !== undefined) throw new DiskFailure(error);
 }
 
-/** Takes more of the buffer, which it may replace, and returns the offset. */
+/**
+ * Reserves `lengthBytes` in the draft's buffer and returns their offset. The buffer may be replaced by a larger one.
+ */
 function extend(draft: Draft, lengthBytes: number): number {
   const at = draft.bufferedBytes;
   draft.bufferedBytes += lengthBytes;

@@ -11,12 +11,21 @@ import { type Reclaimed, Reclaimer } from './reclaimer.ts';
 import type { SegmentStore } from './segment-store.ts';
 import { segmentReader } from './walk.ts';
 
-/** Packs grow with the store once it has this many, so that their descriptors stay open for as long as possible. */
+/**
+ * New packs get larger once the store would need more than this many, so that all their file descriptors can stay open
+ * for as long as possible.
+ */
 const packsWanted = 128;
-/** Segments drawn without yielding to the event loop: the minimum on an idle replica, and more as the log grows. */
+/**
+ * Bytes of segments encoded without yielding to the event loop: the minimum on an idle replica, and more while the log
+ * is being appended to.
+ */
 const sliceBytesMin = 524_288;
 const sliceBytesMax = 4_194_304;
-/** Changes stay in memory until a checkpoint has stored them, so it must outrun the log by this factor. */
+/**
+ * Bytes of segments written per byte appended to the log. A checkpoint must outrun the log, because changes stay in
+ * memory until it has stored them.
+ */
 const bytesPerLoggedByte = 8;
 /**
  * The bytes of a slice that are charged for a millisecond of work without output, and the least that is charged for a

@@ -18,8 +18,8 @@ export interface Reclaimed {
 const abandoned: Reclaimed = { isFinished: false, missing: new Map() };
 
 /**
- * What writers may add for each byte of packs that a round has finished. At least a third of a sparse pack is dead, so
- * a round frees more than twice that.
+ * Bytes that writers may add for each byte of packs that a round has finished. At least a third of a sparse pack is
+ * dead, so a round frees more than twice what writers add.
  */
 const addedPerFinishedByte = 1 / 8;
 
@@ -62,7 +62,10 @@ export class Reclaimer {
     };
   }
 
-  /** Call it for a segment that a writer skips because it is stored. It may have been dead until now. */
+  /**
+   * Protects a stored segment from the running round. Call it when a writer reuses the segment, which may have been
+   * dead until now.
+   */
   keep(places: readonly Place[]): void {
     this.round?.marking.keep(places);
   }

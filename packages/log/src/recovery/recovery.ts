@@ -49,14 +49,16 @@ function seenWanted(header: HeaderRecord, id: Checksum): Seen {
 /** Steps 2 and 3: finds the highest op in the log, and the undecided slots above it. */
 function findHead(source: SlotSource, wanted: Wanted): { readonly head: number; readonly undecided: readonly Op[] } {
   const suffixHead = wanted.suffix.reduce((highest, entry) => Math.max(highest, entry.op), 0);
-  // During a view change the log ends at its frozen suffix. Higher ops belong to no view (pitfall 52).
+  // During a view change the log ends at its frozen suffix. Higher ops belong to no view (pitfall 52 in
+  // sim/PITFALLS.md).
   if (wanted.view > wanted.logView) return { head: Math.max(suffixHead, wanted.base?.op ?? 0), undecided: [] };
   let head = Math.max(suffixHead, wanted.base?.op ?? 0);
   const undecidable: Op[] = [];
-  // Never stops at a hole: an acknowledged op may lie above it (pitfall 47).
+  // Never stops at a hole: an acknowledged op may lie above it (pitfall 47 in sim/PITFALLS.md).
   for (let at = head + 1; at <= source.highest; at++) {
     const header = seenAbove(source.header(at), wanted.logView);
-    // A view has one prepare per op, so a prepare of the log view cannot have a newer one.
+    // Trust an intact prepare of the log view despite other damage. A view has one prepare per op, so the damage cannot
+    // hide a newer prepare.
     const isCurrent = source.aside?.(at)?.view === wanted.logView;
     const verdict = decideAbove(header, isCurrent ? 'current' : seenBody(source.body(at), header));
     if (verdict === 'durable' || verdict === 'faulty') head = at;

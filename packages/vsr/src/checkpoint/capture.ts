@@ -14,8 +14,8 @@ export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extr
   const c = r.checkpointing;
   const due = advanceSchedule(r, header, changedBytes);
   if (due) c.passedSinceStable += 1;
-  // A checkpoint that a quorum has already passed must not block prepares. A new primary can meet one while catching
-  // up.
+  // Wait for a quorum only if none is known to have this checkpoint or a later one. Otherwise a new primary that is
+  // catching up would block prepares because of an old checkpoint.
   if (due && header.op > c.coveredTo && !isConverting(r)) c.due = [...c.due, header.op].slice(-dueMax);
   if (due || extra) captureCheckpoint(r, header);
 }
@@ -46,7 +46,10 @@ function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
   writeNext(r);
 }
 
-/** Replay rewrites an existing checkpoint if it is damaged, or so that the state can adopt its segments. */
+/**
+ * Whether replay must write the existing checkpoint at `op` again: either it is damaged, or the state needs to adopt
+ * its segments.
+ */
 function isRewrittenAt<S>(r: Replica<S>, op: number): boolean {
   const { refs, damaged } = r.checkpointing;
   return refs.some(

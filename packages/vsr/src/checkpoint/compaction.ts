@@ -36,14 +36,14 @@ export function finishCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   if (c.compaction !== 'naming') return;
   const [newest] = c.refs;
-  // A newer checkpoint already exists and trims the log just as far.
+  // End the compaction if a newer checkpoint has been added meanwhile, because that trims the log just as far.
   if (newest === undefined || c.refs.length === checkpointsKept) {
     c.compaction = 'none';
     return;
   }
   const [durable, older] = r.durable.checkpoints;
   if (older !== undefined || durable?.checksum !== newest.checksum) return;
-  // The state may have been dropped during a hold, and its rebuild needs the log.
+  // Never trim past the applied op. The state may have been dropped during a hold, and its rebuild needs the log.
   const op = limitedByHolds(r, Math.min(newest.header.op, r.applied));
   if (op >= newest.header.op) c.compaction = 'none';
   r.mark('log-compacted');

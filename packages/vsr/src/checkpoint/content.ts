@@ -49,7 +49,10 @@ import {
 export interface CheckpointSchedule {
   /** Op of the last regular checkpoint; 0 for none. */
   readonly op: number;
-  /** Bytes of prepare bodies applied since that op. With segments, also those of the state that they changed. */
+  /**
+   * Bytes of prepare bodies applied since `op`. With segments, an op counts as the bytes of state that it changed, if
+   * that is more.
+   */
   readonly bytes: number;
 }
 

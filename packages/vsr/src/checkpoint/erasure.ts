@@ -13,13 +13,14 @@ import { setRefs, trimTo } from './retention.ts';
 // Releases everything older than the requested erasure, so that the host can remove it from the files. Each step
 // follows from the current state alone, so the work resumes after a restart, a state sync or a view change.
 
-/** Runs after every event. */
+/** Takes the next possible step of a requested erasure. Runs after every event. */
 export function considerErasure<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   const { requested } = c.erasure;
   if (requested.op <= c.erasable.op || r.shutdown.stopped) return;
   if (r.stateSync.syncing !== null || !r.execution.stateLoaded || mayHaveDiverged(r)) return;
-  // Any replica may hold truncated prepares of earlier views in these slots. Empty ops replace them in an idle cluster.
+  // Wait until `pipelineMax` more ops are applied, because any replica may hold truncated prepares of earlier views in
+  // those slots. An idle primary overwrites them with empty ops.
   const lastSlot = requested.op + pipelineMax;
   if (r.head < lastSlot) propose(r, new Array<SystemOp>(lastSlot - r.head).fill({ type: 'nothing' }));
   if (r.applied < lastSlot || r.superblock.flushing !== null) return;
@@ -56,7 +57,7 @@ function requestSpareCheckpoint<S>(r: Replica<S>): void {
   if (propose(r, [{ type: 'checkpoint' }])) c.spareRequest = { view: r.view, after: r.checkpoint };
 }
 
-/** Returns false unless this is a serving primary that has no other system op waiting. */
+/** Proposes system ops. Returns false unless this is a serving primary that has no other system op waiting. */
 function propose<S>(r: Replica<S>, ops: readonly SystemOp[]): boolean {
   if (r.members.queue.length > 0 || r.wal.diskFull || whyNotServing(r) !== null) return false;
   r.members.queue = ops;

@@ -82,8 +82,8 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
   const c = r.checkpointing;
   // Trim only with two checkpoints. With one, recovering from damage to it would need a peer.
   const kept = r.durable.checkpoints.length < checkpointsKept ? 0 : lowestKept(r.durable.checkpoints, r.durable.stable);
-  // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need. On a
-  // nearly full disk, the log could otherwise take the space that deletes need.
+  // Stop at the last regular checkpoint, so that extra checkpoints do not remove ops that slightly lagging peers need.
+  // A nearly full disk trims further, because deletes need the log's space.
   const low = limitedByHolds(r, r.space.isLogInTheWay ? kept : Math.min(kept, c.schedule.op));
   if (low > c.trimmed || files) trimTo(r, low);
 }
@@ -112,7 +112,7 @@ function wantedRefs<S>(r: Replica<S>): readonly CheckpointRef[] {
   for (const ref of [...namedBySuperblock(r), ...refs, ...heldRefs(r), written, target]) {
     if (ref !== null) wanted.set(ref.checksum, ref);
   }
-  // The file may already have its final name although the completion event has not arrived.
+  // Keep the checkpoint that is being written. Its file may get its final name before the completion event arrives.
   if (writing !== null) wanted.set('', { header: writing.header, contentBytes: 0, checksum: writing.header.id });
   return [...wanted.values()];
 }

@@ -22,7 +22,8 @@ const marksKept = 2;
 /** Acts on a new or newly stable checkpoint once the superblock records it. */
 export function afterCheckpointDurable<S>(r: Replica<S>): void {
   recordCheckpoint(r, r.self, reportedMark(r));
-  // The file of a replaced checkpoint would keep its segments, and with them the space of deleted data.
+  // With segments, delete a replaced checkpoint's file even if no more of the log can be trimmed. The file would keep
+  // its segments on disk, including those of deleted data.
   trimLog(r, writesSegments(r, r.versions.inForce));
   considerCompaction(r);
 }

@@ -153,7 +153,7 @@ export function forgetDue<S>(c: Checkpointing<S>, { op }: CheckpointMark): void 
   c.due = c.due.filter((due) => due > op);
 }
 
-/** The log must reach back to both the oldest kept checkpoint and the stable one. */
+/** The op that the log must reach back to: that of the oldest kept checkpoint or the stable one, whichever is lower. */
 export function lowestKept(refs: readonly CheckpointRef[], stable: CheckpointMark | null): number {
   const oldest = refs.at(-1)?.header.op ?? 0;
   return Math.min(oldest, stable?.op ?? 0);

@@ -26,11 +26,11 @@ export function readClock<S>(r: Replica<S>, { monotonicUs, realtimeUs }: ClockRe
   r.clock.logTime.ignoredUs = 0;
 }
 
-/** `stepUs` is how far following the wall clock would move log time forward. */
+/** Whether to accept a step of the wall clock that would move log time forward by `stepUs`. */
 function mayFollow<S>(r: Replica<S>, stepUs: number): boolean {
   if (stepUs <= clockStepUsMax) return true;
   if (stepUs <= idleStepUsMax && nothingExpires(r)) return true;
-  // No majority shares the time from before the jump, so keeping it could only block writes.
+  // Follow a large jump only if no majority shares the time from before it. Keeping that time would block writes.
   return clocksDisagree(r);
 }
 

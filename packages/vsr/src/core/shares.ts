@@ -35,7 +35,7 @@ export class SenderHandlers<S> implements Handlers {
     return mustRest(this.r, group, this.sent);
   }
 
-  /** The clock was read at the start of the step, so the handler ended `tookMs` after `r.now`. */
+  /** Records a handler's run. The clock was read at the start of the step, so the run ended `tookMs` after `r.now`. */
   ran(group: number, tookMs: number): void {
     this.r.shares.noteHandler(group, senderKey(this.sent), tookMs, this.r.now / 1000 + tookMs);
   }

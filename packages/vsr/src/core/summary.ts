@@ -6,8 +6,8 @@ import { hasPeers } from './role.ts';
 // Describes this replica's log to its peers. recovery/old-copies.ts acts on what they send.
 
 /**
- * Whether the replica keeps a history of its log, by which old copies are recognised. A copy from before the upgrade
- * does so as soon as a peer has sent it marks.
+ * Whether the replica keeps a history of its log, by which old copies of a disk are recognised. A replica whose disk
+ * predates that feature starts a history as soon as a peer has sent it marks.
  */
 export const keepsHistory = <S>(r: Replica<S>): boolean =>
   hasPeers(r) && (isInForce('log-summaries', r.durable.versionInForce) || r.recovery.history.marks.length > 0);
@@ -20,7 +20,7 @@ function noteCommitted<S>({ recovery }: Replica<S>, header: PrepareHeader | null
   recovery.history = withSpan(recovery.history, { view, first: op, firstId: id, last: op });
 }
 
-/** Records where one view's ops end and the next one's begin. The ops in between cost one comparison. */
+/** Adds an applied op and its predecessor to the log history if they were prepared in different views. */
 export function noteViewOfApplied<S>(r: Replica<S>, header: PrepareHeader): void {
   if (header.view === r.recovery.appliedView || !keepsHistory(r)) return;
   r.recovery.appliedView = header.view;

@@ -43,7 +43,10 @@ function auditState<S>(r: Replica<S>): AuditStep | null {
 const sliceBytes = 131_072;
 const sliceSessions = 256;
 
-/** Continues after the first `done` sessions. Those that an eviction moves past the cursor wait for the next round. */
+/**
+ * Audits one slice of sessions, skipping the first `done`. A session that an eviction shifts into the skipped part
+ * waits for the next pass.
+ */
 function auditSessions<S>(r: Replica<S>, done: number): AuditStep {
   let seen = 0;
   let bytes = 0;

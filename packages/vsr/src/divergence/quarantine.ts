@@ -62,7 +62,8 @@ export function quarantineForCheckpoint<S>(r: Replica<S>, own: CheckpointRef, ma
 function quarantine<S>(r: Replica<S>, why: Omit<Quarantine, 'until' | 'isLasting'>): void {
   if (isQuarantined(r)) return;
   const { healed } = r.divergence;
-  // A rebuild that diverges identically is not retried. Memory corruption is, even in the same place.
+  // Do not rebuild again if the last rebuild diverged identically. Memory corruption always gets a rebuild, even if it
+  // recurs in the same place.
   const isLasting = why.cause !== 'memory' && healed?.op === why.op && healed.own === why.own;
   r.divergence = { ...r.divergence, quarantine: { ...why, until: r.applied, isLasting }, dispute: null };
   suspendService(r);

@@ -126,7 +126,7 @@ export function quarantinedOp<S>(r: Replica<S>): Op {
   const { refs, damaged } = r.checkpointing;
   const inDoubt = r.divergence.quarantine ?? r.divergence.dispute;
   if (inDoubt !== null) return toOp(Math.max(1, inDoubt.op));
-  // The quarantine may have ended before the superblock recorded its start.
+  // Also use the op of the last ended quarantine, which may have ended before the superblock recorded its start.
   const last = Math.max(r.durable.quarantined, r.divergence.healed?.op ?? 0);
   return toOp(refs.some(({ checksum }) => damaged.has(checksum)) ? last : 0);
 }

@@ -156,7 +156,8 @@ function applyBatch<S>(
       prefetchOp(r, header, batch.slice(progress.next, progress.isPrefetched ? progress.next + 1 : undefined), false);
       progress.isPrefetched = true;
     }
-    // The request has only raised its session's floor, which is safe to repeat.
+    // Save the progress, so that the op resumes at the interrupted request. That request has only raised its session's
+    // floor, which is safe to repeat.
     execution.partial = { ...progress, state: r.state };
     execution.appliedTimestamp = appliedTimestamp;
     r.state = state;

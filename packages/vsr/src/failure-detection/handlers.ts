@@ -156,7 +156,8 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
   // If no vote was cast long after the last progress, this primary was blocked in a slow op. It has not asked its
   // backups yet, so their silence proves nothing.
   if (!r.viewChange.voted && r.now - r.detector.progress.atUs > 2 * r.timing.forfeitMs * 1000) return false;
-  // On a congested link, answers keep arriving although each is to an old heartbeat.
+  // Count an answer's arrival time too. On a congested link, answers keep arriving although each is to an old
+  // heartbeat.
   const answeredUs = (voter: number): number =>
     Math.max(r.retransmission.answered.sentUs[voter] ?? 0, r.members.heard.get(voter)?.atUs ?? 0);
   const answering = r.group.voters.filter((voter) => voter === r.self || answeredUs(voter) > sinceUs);

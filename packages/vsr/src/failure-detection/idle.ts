@@ -10,7 +10,10 @@ import type { Replica } from '../replica.ts';
 const idleAfterMs = 2000;
 /** Stretches the heartbeat interval. The result times `heartbeatGapFactor` must stay below the timeout's floor. */
 const idleFactor = 1.5;
-/** The age at which an idle primary asks for a new answer. Several fit into the second that contact counts for. */
+/**
+ * An idle primary asks for a heartbeat reply once a member's last reply is this old. It is well below the one second
+ * for which contact counts as recent.
+ */
 const answerAgeMs = 200;
 
 /** Whether nothing waits for the backups, and no op was committed recently. */

@@ -28,7 +28,7 @@ function mayForget<S>(r: Replica<S>, op: number): boolean {
 /** Evicts old bodies and headers from memory. Only a peer that lags far behind needs them, and they remain on disk. */
 export function forgetApplied<S>(r: Replica<S>, op: number): void {
   if (op <= r.applied - bodiesKept && isDurableAt(r, op)) r.wal.bodies.delete(op);
-  // This op was read back to rebuild the state.
+  // An op below `low` is in memory only because it was read back to rebuild the state, so evict it again.
   if (op < r.wal.low && isDurableAt(r, op)) {
     r.wal.entries.delete(op);
     r.wal.slots.delete(op);

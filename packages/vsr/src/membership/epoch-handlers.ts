@@ -36,7 +36,7 @@ export function enterNextEpoch<S>(r: Replica<S>): void {
   beginEpoch(r, boundary);
   // A checkpoint may have a quorum now that the group is smaller.
   considerStable(r);
-  // A replica that had no peers has no ping timer running.
+  // Start the pings, because a replica that had no peers has no ping timer running.
   sendPings(r);
   r.out.push({ type: 'group-changed', membership: next });
   r.out.push({ type: 'broadcast', to: told.map(replicaId), message: newEpoch(r, next) });

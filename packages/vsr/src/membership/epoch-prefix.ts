@@ -9,7 +9,8 @@ export function hasEpochPrefix<S>(r: Replica<S>): boolean {
   const { members, boundary } = r;
   if (members.wholeEpoch === r.group.epoch) return true;
   if (boundary === null || r.stateSync.syncing !== null || r.durable.replaced) return false;
-  // A checkpoint covers earlier ops even while it is loading. The log below it may be permanently damaged.
+  // Check only the ops after the newest intact checkpoint, even if it is still loading. The log below it may be
+  // permanently damaged.
   const whole = r.durable.checkpoints.find(({ checksum }) => !r.checkpointing.damaged.has(checksum))?.header.op ?? 0;
   if (whole < boundary.op) {
     if (!r.execution.stateLoaded || r.applied < boundary.op) return false;

@@ -24,7 +24,10 @@ const requestHeadBytes = 16 + 8 + 8 + 8 + 16 + 4;
 const senderFlag = 2 ** 31;
 const senderHeadBytes = 4;
 
-/** What a prepare has left beside the largest request. It is several times the length of a token. */
+/**
+ * The most bytes of a request's `sender`: the space left in a prepare that holds the largest request. That is several
+ * times the length of a token.
+ */
 export const senderBytesMax =
   prepareBodyBytesMax - requestBodyBytesMax - countBytes - requestHeadBytes - senderHeadBytes;
 

@@ -12,7 +12,10 @@ export interface ErasureMarks {
   readonly deleted: number;
   /** The last extra checkpoint. Its stored replies hold nothing that was deleted up to it. */
   readonly checkpoint: ErasurePoint;
-  /** `checkpoint` at the last compaction. Earlier checkpoints and the log up to it must leave every file. */
+  /**
+   * The value of `checkpoint` at the last compaction. Earlier checkpoints, and the log up to this op, must be erased
+   * from every file.
+   */
   readonly requested: ErasurePoint;
 }
 

@@ -65,7 +65,10 @@ export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checks
   readonly caller?: Caller | undefined;
   readonly callers?: ReadonlyMap<number, Caller> | undefined;
   readonly load?: RequestLoad;
-  /** If an earlier request of the op is halted, so is this one, unless its floor is above that one's number. */
+  /**
+   * The request's number and floor. A request that follows a halted one in the op is halted too, unless its floor is
+   * above the halted request's number. See `StateMachine.isHaltedReply`.
+   */
   readonly number?: number;
   readonly floor?: number;
   readonly session?: number;
@@ -161,7 +164,7 @@ export interface Present<State> {
   readonly version?: number;
   /** The holder of the token that the query came with. */
   readonly caller?: Caller | undefined;
-  /** Identifies the query that is being answered, as `waiting` has if it listed it before. */
+  /** Identifies the query that is being answered. If `waiting` listed the query earlier, this is the same `id`. */
   readonly id?: object;
   /** The next queries to be started, in order, for a state machine that can answer several at a lower cost. */
   readonly waiting?: (countMax: number) => readonly WaitingQuery<State>[];
@@ -193,8 +196,8 @@ export interface WaitingQuery<State> {
   readonly caller?: Caller | undefined;
   readonly handlers?: Handlers;
   /**
-   * Charges its caller for work that was done before its turn. If that has started the query, its turn comes in this
-   * step.
+   * Charges this query's caller for work done on it while an earlier query was answered. With `isStarted`, the replica
+   * gives this query its first slice in the current step.
    */
   readonly workedAhead?: (entries: number, isStarted: boolean) => void;
 }
@@ -267,8 +270,9 @@ export interface StateMachine<State> {
    */
   readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
   /**
-   * Whether a `storedReply` is that of a halted request: one whose end the client must send again before anything
-   * later. The requests that the client sent meanwhile are then applied with `isHalted`, and must be halted too.
+   * Whether a `storedReply` belongs to a halted request. Such a request stopped partway, and the client must resend its
+   * remaining commands before anything later. The requests that the client sent meanwhile are applied with `isHalted`,
+   * and must be halted too.
    */
   readonly isHaltedReply?: (stored: Uint8Array) => boolean;
   /**

@@ -60,7 +60,7 @@ interface Batch<S> {
    * other queries' states in memory.
    */
   readonly dues: (DueAnswer<S> | null)[];
-  /** The indexes of those that were started ahead. Their time is spent, so they need no budget. */
+  /** The indexes of the answers that the state machine started early. Their work is done, so they need no budget. */
   readonly started: Set<number>;
   /** The entries that the current turn has examined for later queries. */
   examinedAhead: number;
@@ -86,7 +86,7 @@ export function startFresh<S>(r: Replica<S>): void {
   const { answering } = r.reading;
   if (answering.fresh.length === 0) return;
   startBatch(r, answering.fresh.splice(0), (due, fits) => {
-    // A query and its repetition can become due together.
+    // Drop a duplicate. A query and its resent copy can become due together.
     if (isUnderWay(r, due.query) || isDeferred(answering, due.query)) return false;
     if (!fits) defer(r, due);
     return fits;
@@ -246,8 +246,8 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
     const readUsBefore = readUs(r);
     const body = nextSlice(r, next);
     charge(r, due.query, before, readUsBefore);
-    // Handlers that had to wait get the time of first slices. Otherwise they would fall ever further behind a stream of
-    // mutations.
+    // A handler that completes its query extends this step's budget, up to the larger budget of first slices. Otherwise
+    // handlers that had to wait would fall ever further behind a stream of mutations.
     if (runsHandler && body !== null) end = Math.min(start + examinedAtOnceMax, end + answering.examined - before);
     if (body === null) continue;
     answering.running.remove(next);

@@ -23,7 +23,10 @@ const indexesMax = 1_024;
 /** How long a read may wait at a backup. */
 export const backupReadTimeoutUs = <S>(r: Replica<S>): number => r.timing.heartbeatTimeoutFloorMs * 1000;
 
-/** A query with a session needs a place among that session's requests, which only the primary knows. */
+/**
+ * Whether this replica may answer a linearizable query as a backup. The query must have no session, because only the
+ * primary can order it among a session's requests.
+ */
 export const isBackupRead = <S>(r: Replica<S>, { session, after }: Pick<ClientQuery, 'session' | 'after'>): boolean =>
   session === 0 && after === 0 && isNormalBackup(r) && isInForce('backup-reads', r.versions.inForce);
 
@@ -49,7 +52,10 @@ export function suspendBackupReads<S>(r: Replica<S>): void {
   queries.clear();
 }
 
-/** Runs after every event, since ops are applied in many ways. */
+/**
+ * Requests a read index if one is needed, and answers the reads whose index is applied. Runs after every event, because
+ * many handlers apply ops.
+ */
 export function advanceBackupReads<S>(r: Replica<S>): void {
   const { backup } = r.reading;
   if (backup.wanted === backup.asked && backup.indexes.length === 0) return;

@@ -3,8 +3,9 @@ import type { Replica } from '../replica.ts';
 import { type ReadState, removeDeferred, type WaitingIndex } from './state.ts';
 
 /**
- * Brings the index up to date, so that queries pay for it only while some are cancelled. It starts afresh once more
- * queries have arrived than now wait. That drops the ended ones, and costs no more than those arrivals did.
+ * Updates and returns the index of waiting queries. Only cancellations call this, so other queries pay nothing for it.
+ * The index is rebuilt once more queries have arrived since its creation than now wait, which drops the ended queries
+ * at a constant cost per arrival.
  */
 function indexWaiting<S>(reading: ReadState<S>): WaitingIndex['keys'] {
   const { queries, positionQueries, querySequence: end, waitingIndex: old } = reading;

@@ -167,8 +167,8 @@ export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
 });
 
 /**
- * Replaces the map of queries with a copy, when that costs no more than the answers did. The discarded hash tables of a
- * long-lived Map would keep answered queries in memory until a full collection.
+ * Replaces the map of queries with a copy if at least half of them were just removed, which keeps copying cheap. The
+ * discarded hash tables of a long-lived Map would keep answered queries in memory until a full collection.
  */
 export function renewQueries<S>(reading: ReadState<S>, sizeBefore: number): void {
   if (sizeBefore > 0 && 2 * reading.queries.size <= sizeBefore) reading.queries = new Map(reading.queries);

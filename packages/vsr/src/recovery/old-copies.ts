@@ -51,7 +51,8 @@ function conflictWith<S>(r: Replica<S>, their: LogSummary): number | null {
 function learn<S>({ recovery }: Replica<S>, { marks, spans }: LogSummary): void {
   recovery.history = marks.reduce(withMark, recovery.history);
   const newest = recovery.history.spans.at(-1);
-  // Logs with ops of the same view are equal up to those ops.
+  // Adopt the peer's spans only if it has ops from the view of the newest local span. Two logs with ops of the same
+  // view are equal up to those ops.
   if (newest === undefined || !spans.some(({ view }) => view === newest.view)) return;
   for (const span of spans) {
     if (span.first > newest.last) return;
@@ -76,7 +77,8 @@ function checkOwnMark<S>(r: Replica<S>): void {
 
 /** Raises this replica's mark before a ping announces it. An old copy continues its recovery instead. */
 export function advanceOwnMark<S>(r: Replica<S>): void {
-  // A fetched checkpoint's op counts as durable before the superblock names it.
+  // Do not raise the mark during state sync, when a fetched checkpoint's op counts as durable before the superblock
+  // names it.
   if (!keepsHistory(r) || r.stateSync.syncing !== null || r.status !== 'normal') return;
   if (r.recovery.history.isOldCopy) return continueRecovery(r);
   const mark = { replica: r.self, incarnation: r.members.incarnation, logView: r.logView, op: durableHead(r) };

@@ -62,7 +62,8 @@ function fetchHeaders<S>(r: Replica<S>): void {
   const lowest = idAt(r, r.wal.linkedLow);
   if (readsOwnHeaders(r) && lowest !== null) return readOwn(r, r.wal.linkedLow, lowest);
   const pending = r.repair.headerFetch;
-  // A pending request is still useful if fetched bodies have extended the links since.
+  // Wait for a pending request until it is overdue. Its answer is useful even if fetched bodies have extended the links
+  // since.
   if (pending !== null && !isOverdue(r, pending.peer, pending.sentUs)) return;
   const same = pending?.high === r.wal.linkedLow;
   const attempts = same ? pending.attempts + 1 : 0;

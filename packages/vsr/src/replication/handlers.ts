@@ -60,7 +60,7 @@ export function onPrepareOk<S>(r: Replica<S>, m: PrepareOkMessage): void {
     if (m.wantsCommit === true) r.replication.commitWanted = Math.max(r.replication.commitWanted, m.op);
     countAck(r, m.op, m.from);
     commitByAcks(r);
-    // The op may have committed before this ack.
+    // Announce the commit here too, because the op may have committed before this ack asked for the announcement.
     if (m.wantsCommit === true) announceCommit(r);
   }
   countRoundEcho(r, m.from, m.round);

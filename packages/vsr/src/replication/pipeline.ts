@@ -82,8 +82,8 @@ const mayPrepare = <S>(r: Replica<S>): boolean =>
   isNormalPrimary(r) && r.intake.serving && r.head - r.commit < pipelineMax && !checkpointsLag(r) && !epochEnds(r);
 
 /**
- * Whether a bulk op is in flight. The gap that follows a full one counts too, but there is a gap only if requests are
- * waiting.
+ * Whether a bulk op is in flight. After a full bulk op, this stays true while queued requests wait for the gap op that
+ * follows it (see requests/op-load.ts).
  */
 const isBulkInFlight = <S>(r: Replica<S>): boolean =>
   r.intake.prepared.some(({ op, bulk }) =>

@@ -8,7 +8,8 @@ import { wantRound } from '../reads/state.ts';
 
 export function onRequestReadIndex<S>(r: Replica<S>, request: RequestReadIndexMessage): void {
   if (!isNormalPrimary(r) || request.view !== r.view || !isMember(r, request.from)) return;
-  // Both replicas were in this view after the reads arrived. If they are a quorum, a round would prove nothing more.
+  // Reply at once if this primary and the requesting backup form a quorum. Both were in this view after the reads
+  // arrived, so a confirmation round would prove nothing more.
   const confirmations = isVoter(r, request.from) ? 2 : 1;
   if (confirmations >= r.quorums.replication) return sendReadIndex(r, request);
   const round = r.reading.nextRound;

@@ -39,7 +39,10 @@ export function isQueueFull(total: IntakeState, request: WeighedRequest, session
   return exceeds(session, 1) || (tenant !== undefined && exceeds(tenant, tenantMultiple));
 }
 
-/** One tenant alone leaves an eighth of the queue, which holds several of the largest requests. */
+/**
+ * A tenant may queue this many times the capacity that remains free. A lone tenant thus leaves an eighth of the queue,
+ * which holds several of the largest requests.
+ */
 const tenantMultiple = 7;
 
 export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedRequest {
@@ -67,7 +70,7 @@ function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedReq
   );
 }
 
-/** How long bulk ops stay small after requests of two tenants. */
+/** How long bulk ops stay small after two consecutive requests came from different tenants. */
 const sharedForUs = 2_000_000;
 
 function noteTenant<S>({ intake, now }: Replica<S>, tenant: number): void {

@@ -16,9 +16,11 @@ import { createDue } from './state.ts';
 
 /** The longest timer delay. Longer waits are split, because the wall clock may be stepped meanwhile. */
 const stepMs = 1000;
-/** How long a command that cannot fit the disks leaves them to the clients, whose deletes may make space for it. */
+/** How long scheduled commands pause after one did not fit the disks. Clients' deletes may make space meanwhile. */
 const withoutSpaceMs = 10_000;
-/** The same pause if the state machine postpones that work, so that the next command is a different one. */
+/**
+ * Replaces `withoutSpaceMs` if the state machine postpones the work, because the next command is then a different one.
+ */
 const afterPostponementMs = 2000;
 
 /** Queues a due command, or background work if the primary is idle. */

@@ -46,7 +46,10 @@ export function schedulerRests<S>(r: Replica<S>): boolean {
   return rests;
 }
 
-/** A query of this age holds back its client's later mutations. An older one is waiting for something else. */
+/**
+ * A query whose age is in this range holds back its client's later mutations. An older query is waiting for something
+ * other than those writes.
+ */
 const overdueUs = { min: 50_000, max: 2_000_000 } as const;
 
 /**

@@ -1,9 +1,9 @@
 import type { Replica } from '../replica.ts';
 import type { WeighedRequest } from './state.ts';
 
-// The state machine can fence a tenant, whose requests then stay in the primary's queue. A request of several tenants
-// waits for the fences of all of them. If new fences could begin meanwhile, it might never find a moment without one,
-// so they wait for it.
+// The state machine can fence a tenant, whose requests then stay in the primary's queue. A request that involves
+// several tenants waits until none of them is fenced. Later requests that would fence one of those tenants wait behind
+// it, or it could starve.
 
 /** Whether a fence holds the request at this log time. */
 export function isHeld<S>(r: Replica<S>, { load }: WeighedRequest, timestamp: number): boolean {
@@ -13,7 +13,7 @@ export function isHeld<S>(r: Replica<S>, { load }: WeighedRequest, timestamp: nu
 
 const none: ReadonlySet<WeighedRequest> = new Set();
 
-/** The queued requests that a fence holds, and those that would begin a further fence for an earlier one of them. */
+/** The queued requests that a fence holds, and the later requests that would fence a tenant of a held request. */
 export function waitingForFences<S>(
   r: Replica<S>,
   queue: readonly WeighedRequest[],

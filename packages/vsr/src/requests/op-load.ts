@@ -12,18 +12,18 @@ import type { PreparedLoad } from './state.ts';
 // op, whose commit it would delay. The exception is an expanded op of that tenant alone: it is cheap to repeat, and no
 // other tenant waits for it.
 
-/** The work of a tenant's ordinary requests in the pipeline, from which its further ones wait. */
+/** Once a tenant's ordinary requests in the pipeline add up to this much work, its further requests wait. */
 const tenantWorkMax = 2;
 /**
  * The bulk work that a tenant may add to a full op, so that it does not wait behind another tenant's large requests.
  */
 const smallWorkMax = 1 / 8;
 
-/** The bulk work from which an op is followed by a gap. */
+/** An op with at least this much bulk work counts as full, and is followed by a gap. */
 const fullWorkMin = 1 / 2;
 /**
- * The bulk work of an op while several tenants are writing. A request waits for it on the primary, and again on a
- * backup.
+ * The most bulk work in one op while several tenants are writing. It is low because other requests wait for that work
+ * twice: on the primary, and again on a backup.
  */
 const sharedWorkMax = 1 / 4;
 
@@ -31,8 +31,8 @@ const addTo = (sums: Map<number, number>, { group: tenant, work }: RequestLoad):
   sums.set(tenant, (sums.get(tenant) ?? 0) + work);
 
 /**
- * The pipeline with a system op. Timers that fell due during a bulk op follow its gap, and the next bulk op waits for
- * them too. Otherwise the two would commit together, and those timers would wait for two bulk ops.
+ * Returns the pipeline's loads after a system op is prepared. If that op follows a gap, the next bulk op must wait for
+ * it. Otherwise both would commit together, and timers that fell due during one bulk op would wait for a second.
  */
 export function withSystemOp(prepared: readonly PreparedLoad[], applied: number, op: number): readonly PreparedLoad[] {
   if (!prepared.some(({ bulk }) => bulk === 'gap')) return prepared;
@@ -82,7 +82,7 @@ export class OpLoad {
     return this.hasRoomFor(work) || (this.smallWork < 1 && (this.bulk.get(tenant) ?? 0) + work <= smallWorkMax);
   }
 
-  /** Whether `admits` would accept all of these in turn. It may say no although it would. */
+  /** Whether `admits` would accept all of these requests in turn. The test is conservative: false proves nothing. */
   admitsAll(requests: readonly { readonly load?: RequestLoad }[]): boolean {
     if (this.held.size > 0) return false;
     let work = 0;
@@ -114,12 +114,12 @@ export class OpLoad {
     return [...this.bulk].filter(([, work]) => work > smallWorkMax).map(([tenant]) => tenant);
   }
 
-  /** The pipeline with this op. */
+  /** Returns the loads of the ops in the pipeline once this batch is prepared as `op`. */
   preparedAs(op: number, isExpanded = false): readonly PreparedLoad[] {
     const { pipeline, ordinary, bulkWork } = this;
-    // The next bulk op waits for what arrived during the last. Its prepare then tells the backups that those ops are
-    // committed. Otherwise the backups would apply them together with it, and their watchers would wait for two bulk
-    // ops.
+    // Make the next bulk op wait for ordinary ops that follow a gap, so that its prepare tells the backups that they
+    // are committed. Otherwise the backups would apply those ops together with the bulk op, and their watchers would
+    // wait for two bulk ops.
     const followsGap = ordinary.size > 0 && pipeline.some(({ bulk }) => bulk === 'gap');
     const isAwaited = this.bulk.size > 0 || followsGap;
     const bulk = this.isGap

@@ -66,7 +66,7 @@ export interface IntakeState {
   queuedBytes: number;
   /** What is queued for each tenant that has requests in the queue. */
   queuedByGroup: Map<number, Readonly<Queued>>;
-  /** The tenant of the latest request, and until when the cluster counts as shared because that tenant has changed. */
+  /** The tenant of the latest request. A change of tenant extends `sharedUntilUs`, until which bulk ops stay small. */
   lastGroup: number;
   sharedUntilUs: number;
   /** The ops with weighed requests. Those that have been applied are dropped with the next batch. */

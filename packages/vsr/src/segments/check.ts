@@ -1,7 +1,8 @@
 import type { Replica } from '../replica.ts';
 import { beginWalk, requestSegments } from './fetch.ts';
 
-// Finds out whether the disk has every segment of the base. The walk that does so also fetches what is missing.
+// Checks that the disk has every segment of the base, the checkpoint from which the state reads unchanged data. The
+// check walks the base's segments, and fetches those that are missing.
 
 /** The pause before segments that no peer has supplied are requested again. A peer may have returned. */
 const recheckUs = 10_000_000;
@@ -23,7 +24,7 @@ export function requestSegmentCheck<S>({ segments, checkpointing }: Replica<S>):
   if (checkpointing.writing !== null || segments.adoptable !== null) segments.fetch.checksNextBase = true;
 }
 
-/** Runs after every event. */
+/** Starts a walk of the base if a check is due and no other walk is running. Runs after every event. */
 export function considerSegmentCheck<S>(r: Replica<S>): void {
   const { fetch: f, base } = r.segments;
   const isDue = f.check === 'due' || (f.loss === 'unobtainable' && r.now - f.walkedUs >= recheckUs);

@@ -5,9 +5,9 @@ import { advanceApply } from '../replication/commit.ts';
 import { beginSync, isPassedBy } from '../state-sync/fetch.ts';
 import { armSegmentTimer } from './retention.ts';
 
-// Loading segments rebuilds nothing, so a checkpoint keeps any corruption of the memory that it was written from.
-// Replay could then fail an assertion after every boot, before the peers' checksums have shown the damage. It therefore
-// waits for them.
+// After loading a checkpoint in segments, replay waits for the peers to confirm its checksum. Loading rebuilds nothing,
+// so the state keeps any memory corruption that the checkpoint was written with. Without the wait, replay could fail an
+// assertion after every boot, before the peers' checksums have shown the damage.
 
 export function awaitConfirmation<S>(r: Replica<S>): void {
   const { base } = r.segments;
@@ -16,7 +16,10 @@ export function awaitConfirmation<S>(r: Replica<S>): void {
   armSegmentTimer(r);
 }
 
-/** Runs after every event. A checkpoint that differs from the majority's leads to a quarantine instead. */
+/**
+ * Resumes replay once the peers have confirmed the loaded checkpoint, or the wait has ended. Runs after every event. A
+ * checkpoint that differs from the majority's leads to a quarantine instead.
+ */
 export function considerConfirmation<S>(r: Replica<S>): void {
   const { base, unconfirmed } = r.segments;
   if (unconfirmed === null || base === null || !r.execution.stateLoaded || r.shutdown.stopped) return;

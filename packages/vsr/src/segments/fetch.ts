@@ -16,7 +16,8 @@ const requestsUsual = 4;
 /** No commit waits for a replica during state sync, so it may add this many to fill a link with long round trips. */
 const extraRequestsMax = 28;
 /**
- * What a prompt answer adds. The window then grows by a quarter per round trip, too slowly to overshoot into timeouts.
+ * How much each prompt answer widens the window of requests in flight. The window then grows by a quarter per round
+ * trip, too slowly to overshoot into timeouts.
  */
 const extraPerAnswer = 1 / 4;
 /** The delay that the extra requests may add to a link: half of the shortest failure timeout. */
@@ -79,7 +80,7 @@ export function noteIncomplete<S>(r: Replica<S>, { ref, root }: Rooted): void {
 const isInUse = <S>(r: Replica<S>, { ref, root }: Rooted): boolean =>
   root === r.segments.base?.root || isKept(r, ref.checksum);
 
-/** Replaces any other walk. */
+/** Starts a walk through a checkpoint's segments, and abandons any other walk. */
 export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading: boolean): void {
   const f = r.segments.fetch;
   if (f.walk !== null) abandonWalk(r);
@@ -203,13 +204,14 @@ export function takeUnobtainable<S>(r: Replica<S>): readonly Checksum[] {
   const peers = otherReplicas(r);
   // Each failed checkpoint lengthens the wait, because on a slow link one answer may take longer.
   const longAgoUs = r.now - timeoutsUs(r, silenceTimeouts * 2 ** f.incomplete.length);
-  // A peer whose disk hangs still answers pings.
+  // A peer also counts as silent if it ignores only segment requests, because one whose disk hangs still answers pings.
   const ignoresRequests = (peer: number): boolean =>
     (f.answered[peer] ?? 0) < Math.min(longAgoUs, f.unanswered[peer] ?? 0);
   const isSilent = (peer: number): boolean => ignoresRequests(peer) || !isPastDelivery(r, peer, Math.max(1, longAgoUs));
   const names: Checksum[] = [];
   for (const [name, { phase, lacking, sinceUs }] of f.wanted) {
-    // Without any answer, this replica may be the one that is cut off.
+    // Give up on silent peers only if some peer has answered, or this is a sole voter. Without any answer, this replica
+    // may be the one that is cut off.
     const hasWaited = sinceUs < longAgoUs && (lacking !== 0 || isSoleVoter(r));
     const isHopeless = (peer: number): boolean => hasReplica(lacking, peer) || (hasWaited && isSilent(peer));
     if (phase === 'queued' && peers.every(isHopeless)) names.push(name);

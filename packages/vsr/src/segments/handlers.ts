@@ -187,7 +187,8 @@ function giveUp<S>(r: Replica<S>, names: readonly Checksum[]): void {
 function reloadState<S>(r: Replica<S>, name: Checksum): void {
   const s = r.segments;
   r.mark('state-dropped-for-segment');
-  // The last attempt found the checkpoint complete, so the segment is stored but invalid.
+  // Mark the checkpoint as damaged if the same segment fails twice. The last reload found the checkpoint complete, so
+  // the segment is stored but invalid.
   if (s.unobtainable === name && s.base !== null) noteCheckpointDamage(r, s.base.ref);
   s.unobtainable = name;
   s.droppedAt = Math.max(s.droppedAt, r.applied);

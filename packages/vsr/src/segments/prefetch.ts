@@ -11,7 +11,7 @@ import type { Prefetch, PrefetchOwner } from './state.ts';
 /** One slice: a few milliseconds of work, or of blocking reads. */
 const sliceStepsMax = 256;
 const sliceReadUsMax = 2_000;
-/** What a slice of a search counts for. */
+/** One step of a search uses this many of a slice's steps. */
 const searchSliceSteps = 64;
 /** Steps of one prefetch that wait at once: enough to keep the host's reads busy. */
 const waitingMax = 16;
@@ -110,8 +110,8 @@ function runStep<S>(r: Replica<S>, prefetch: Prefetch<S>, step: PrefetchStep<S>,
     for (let i = next.length - 1; i >= 0; i--) prefetch.steps.push(next[i] as PrefetchStep<S>);
     if (readUs(r) > beforeUs) noteMiss(r);
   } catch (error) {
-    // The log may reject a command before it gets as far as its rehearsal, so no error here may stop the replica.
-    // Applying the request meets a lost segment again, and waits for it.
+    // Retry a step that waits for a slow read, and ignore every other error: when the command is applied, it may be
+    // rejected before it reaches the code that failed here. If it does need a lost segment, it waits for it then.
     if (!(error instanceof SegmentUnavailable) || error.reason === 'lost' || attempts === attemptsMax) return;
     prefetch.waiting.push({ step, segment: error.segment, attempts: attempts + 1, sinceUs: r.now });
     noteMiss(r);
@@ -166,7 +166,7 @@ export function continuePrefetches<S>(r: Replica<S>): boolean {
     const { stepsLeft } = slice;
     advance(r, prefetch, slice);
     if (!isFinished(prefetch)) prefetches.set(owner, prefetch);
-    // This counts as progress, so that a new primary does not forfeit meanwhile.
+    // Prefetching for the next op counts as progress, so that a new primary does not forfeit meanwhile.
     if (owner === r.applied + 1 && !r.intake.serving && slice.stepsLeft < stepsLeft)
       r.detector.progress = { applied: r.applied, atUs: r.now };
   }

@@ -41,7 +41,7 @@ export function readAheadFor<S>(r: Replica<S>, prepare: Prepare): void {
   if (!batch.ok || prefetches.has(header.op)) return;
   if (alertRows > 0 && !r.intake.serving && states?.prefetch !== undefined)
     return prefetchOp(r, header, batch.value, true);
-  // These ops will not wait, so they get only the reads that can start at once.
+  // This op will not wait for a prefetch, so start only the reads that can begin at once.
   for (const { client, body } of batch.value)
     if (client !== systemClient && body.length > 0) states?.readAhead(r.state, body);
 }

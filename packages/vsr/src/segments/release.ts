@@ -23,7 +23,10 @@ function refuseQueriesUpTo<S>(r: Replica<S>, lastGeneration: number): void {
   }
 }
 
-/** Starts over for an unrelated state. It has a cache of its own, because the old one may hold corrupt pages. */
+/**
+ * Resets the segment state when the replica's state is replaced. The new state gets its own cache, because the old
+ * cache may hold corrupt pages.
+ */
 export function replaceBase<S>(r: Replica<S>, opened: (Rooted & { readonly states: SegmentedStates<S> }) | null): void {
   const s = r.segments;
   if (s.port === null) return;

@@ -69,7 +69,7 @@ export interface SegmentFetch {
   readonly needs: Map<Checksum, Need>;
   readonly wanted: Map<Checksum, Wanted>;
   requests: readonly SegmentRequest[];
-  /** How many more than usual may be in flight during state sync. It changes by fractions. */
+  /** How many requests beyond the usual limit may be in flight during state sync. It may be fractional. */
   extraRequests: number;
   /** Each peer's shortest time from a request to its answer in this walk. */
   readonly fastestUs: Map<number, number>;

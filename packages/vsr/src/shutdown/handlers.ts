@@ -32,7 +32,10 @@ export function handOver<S>(r: Replica<S>): void {
   voteToLeave(r);
 }
 
-/** After a commit: a primary that hands over refuses writes, so it votes without waiting for its timer. */
+/**
+ * Runs after a commit. A primary that is handing over votes as soon as its last op commits, because it refuses writes
+ * and waiting for its timer would prolong that.
+ */
 export function handOverIfDrained<S>(r: Replica<S>): void {
   if (!r.shutdown.stopping && r.shutdown.transfer !== 'draining') return;
   if (!isNormalPrimary(r) || isSoleVoter(r) || r.head > r.commit) return;

@@ -31,7 +31,8 @@ export function hasAmpleSpace<S>(
   limitBytes = r.space.limitBytes,
 ): boolean {
   if (limitBytes === Number.POSITIVE_INFINITY || !writesSegments(r, r.versions.inForce)) return true;
-  // An op in flight may end a checkpoint interval, and the next may then change every leaf again.
+  // Count the state twice if ops are in flight. One of them may end a checkpoint interval, and the next op may then
+  // change every leaf again.
   const stateBytes = wholeStateBytes(r) * (opsInFlight === 0 ? 1 : 2);
   return checkpointBytes(r) + Math.min(stateBytes, opBytesMax * (opsInFlight + 1)) <= limitBytes;
 }

@@ -75,7 +75,7 @@ export function countCapture<S>(r: Replica<S>, op: number): void {
   const stored = { op: 0, bytes: storedCheckpointBytes(r) };
   space.capturedBytes = checkpointBytes(r);
   space.openBytes = 0;
-  // After a rebuild, replay captures earlier ops again.
+  // Drop the entries from `op` on, because after a rebuild replay captures those ops again.
   const earlier = space.captures.filter((capture) => capture.op > 0 && capture.op < op).slice(-capturesMax);
   space.captures = [stored, ...earlier, { op, bytes: space.capturedBytes }];
 }

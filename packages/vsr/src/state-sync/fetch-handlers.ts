@@ -183,7 +183,7 @@ export function onContentLoaded<S>(r: Replica<S>, ref: CheckpointRef, content: C
 /** Ends state sync once the superblock names the checkpoint, so that the replica sends acks again. */
 export function onSyncDurable<S>(r: Replica<S>): void {
   const s = r.stateSync.syncing;
-  // The same write may also name a newer local checkpoint.
+  // Compare ops rather than checksums, because the superblock write may also name a newer local checkpoint.
   if (s === null || s.target === null || s.phase !== 'installing') return;
   if (r.durable.checkpoint < s.target.header.op) return;
   trimTo(r, Math.max(r.checkpointing.trimmed, s.target.header.op));

@@ -36,7 +36,7 @@ export function followHeldPeer<S>(r: Replica<S>, { from, checkpoint, reports }: 
   });
 }
 
-/** Runs after every event. */
+/** Ends the holds of peers that have made no progress for `idleUs`. Runs after every event. */
 export function releaseIdleHolds<S>(r: Replica<S>): void {
   if (r.checkpointing.holds.length > 0) release(r, ({ atUs }) => r.now - atUs >= idleUs);
 }

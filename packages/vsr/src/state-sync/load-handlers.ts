@@ -25,7 +25,7 @@ const sliceBytes = 32_768;
 const entriesAtOnceMax = 2_048;
 /** Entries settled per slice. Settling only puts them in place, so it is cheaper than decoding. */
 const settledAtOnceMax = 4 * entriesAtOnceMax;
-/** Incomplete checkpoints that are remembered: two peers' offers. */
+/** How many checkpoints that could not be completed are remembered: enough for the offers of two peers. */
 const incompleteMax = 4;
 
 export function onCheckpointPartRead<S>(

@@ -19,7 +19,7 @@ export function onSuperblockWritten<S>(r: Replica<S>, sequence: number): void {
   if (r.superblock.flushWanted) flush(r);
   writeWaiting(r);
   if (r.durable.checkpoint > checkpoint || r.durable.stable !== stable) afterCheckpointDurable(r);
-  // A checkpoint may have been rewritten at the same op.
+  // Record the local checkpoint even if its op is unchanged, because it may have been rewritten at that op.
   else recordCheckpoint(r, r.self, reportedMark(r));
   finishCompaction(r);
   onSyncDurable(r);

@@ -76,7 +76,8 @@ export function heldBy(d: DoViewChangeMessage, entry: SelectedEntry): boolean {
 export function select(input: SelectionInput): Selection {
   const { dvcs, replicaCount, quorums, pipelineMax, mark } = input;
   const intact = dvcs.filter((d) => !input.oldCopies?.includes(d.from));
-  // Once every voter has reported, waiting cannot bring a better log. This lets an operator roll all replicas back.
+  // Old copies count towards the quorum only once every voter has reported, when waiting cannot bring a better log.
+  // This lets an operator roll all replicas back.
   const counted = dvcs.length === replicaCount ? dvcs : intact;
   if (counted.length < quorums.viewChange) return { type: 'wait', reason: 'quorum', alarm: false };
   const logView = Math.max(...dvcs.map((d) => d.logView));
@@ -92,7 +93,8 @@ export function select(input: SelectionInput): Selection {
     const entry = entries.get(op);
     assert(entry !== undefined, 'every op up to the head has an entry');
     const isHeld = dvcs.some((d) => heldBy(d, entry));
-    // A restart lowers the commit number, but the spans still show that the op was committed.
+    // Keep an op that some replica holds and that the log summaries show as committed. A restart may have lowered the
+    // commit numbers below it.
     if (isHeld && op <= remembered) continue;
     const nacks = (isHeld ? intact : counted).filter((d) => nackedBy(d, entry)).length;
     if (nacks >= quorums.nack) {

@@ -24,8 +24,8 @@ export function sendRequestStartView<S>(r: Replica<S>): void {
   if (r.viewChange.askingView === null) return;
   const { requestStartViewMs } = r.timing;
   const primary = primaryOf(r, r.viewChange.askingView);
-  // A replica with an uncertain head does not vote. If it was removed meanwhile, it learns of later views only by
-  // asking.
+  // With an uncertain head, ask every node if the primary does not answer. Such a replica does not vote, and if it was
+  // removed meanwhile, it learns of later views only by asking.
   if (r.status === 'recovering-head' && (primary === r.self || r.viewChange.askingAttempts >= primaryAttemptsMax)) {
     askAllMembers(r);
     askNonMembers(r);

@@ -4,7 +4,8 @@ import type { RunningQuery } from '../../protocol/state-machine.ts';
 import type { DueAnswer } from '../state.ts';
 
 /**
- * One caller's queries that take turns in a queue. Later ones wait, which bounds the memory that a burst of them needs.
+ * The most queries of one caller that get slices in a queue. The caller's later queries wait, which bounds the memory
+ * that a burst needs.
  */
 const activePerCallerMax = 8;
 /**
@@ -76,7 +77,8 @@ export class RunningAnswers<S> {
   add(answer: RunningAnswer<S>): void {
     const { client, query } = answer.due.query;
     const own = this.queue.open(queuedAs(answer)).work;
-    // A query that has to wait starts afresh, so that it holds no memory meanwhile. That can throw, so it comes first.
+    // Restart a query that has to wait, so that it holds no memory meanwhile. Do so before recording the query, because
+    // a restart can throw.
     if (own.length >= activePerCallerMax) restart(answer);
     this.places.add({ tenant: answer.run.group, caller: answer.caller }, 1);
     this.byClient.set(client, (this.byClient.get(client) ?? new Map()).set(query, answer));
@@ -105,8 +107,8 @@ export class RunningAnswers<S> {
   /** The query whose slice is next, among those that `isReady` accepts. */
   next(isReady: (answer: RunningAnswer<S>) => boolean = () => true): RunningAnswer<S> | undefined {
     const { largest, bytes } = this.memory();
-    // Small queries normally advance despite the memory limit. They add up over many callers, so at twice the limit
-    // only those that hold nothing do.
+    // Small queries normally advance despite the memory limit. Their memory adds up over many callers, so above twice
+    // the limit a query counts as small only if it holds no memory.
     const smallBytes = bytes > 2 * queryMemory.sharedBytes ? 1 : queryMemory.smallBytes;
     const mayAdvance = (answer: RunningAnswer<S>): boolean =>
       (bytes <= queryMemory.sharedBytes || answer === largest || answer.run.memoryBytes < smallBytes) &&
