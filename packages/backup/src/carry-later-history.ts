@@ -14,7 +14,10 @@ export interface Carried {
   readonly laterRevocations?: number | null;
 }
 
-/** `versionMax` is that of a restore's nodes. A fork or an export has none, because this release reads its state. */
+/**
+ * Adds later ids and revocations to a replayed state. `versionMax` is the newest protocol version that the restored
+ * nodes allow. A fork or an export omits it, because this release reads the result.
+ */
 type Carry = (replay: Replay, versionMax?: number) => Carried;
 
 /** Items that a warning names. */

@@ -62,7 +62,8 @@ export async function replayMostAdvanced(paths: readonly string[], options: Repl
     best = { source: survivor.path, replay: await replayBackup(survivor.path, options) };
   }
   if (best === undefined) throw fail('NoSource', 'No backup was given.', 'Pass a backup or a data directory.');
-  // An archive that continues the quorum's log shows that the directories are old copies.
+  // The result is proven complete only if it ends where a quorum's log ends. An archive that goes further shows that
+  // the directories are old copies.
   const isComplete = options.until === undefined && formQuorum(survivors) && best.replay.op() === survivor?.head;
   return { ...best, candidates, isComplete };
 }

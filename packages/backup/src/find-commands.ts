@@ -64,7 +64,7 @@ class Matches {
   count = 0;
   private found: FoundCommand[] = [];
   private readonly options: FindOptions;
-  /** A replay that starts again repeats the positions up to this one. */
+  /** The last position seen. A replay that starts again repeats earlier positions, which are skipped. */
   private position = 0;
 
   constructor(options: FindOptions) {
@@ -89,7 +89,7 @@ class Matches {
 
   private collect({ op, timestamp, body }: AppliedRequest, reply: Uint8Array): void {
     const { type, tenant, since, last } = this.options;
-    // A time stands for its whole millisecond.
+    // Skip requests from before `since`.
     if (since?.type === 'timestamp' && timestamp < since.timestamp) return;
     const commands = decodeCommands(body);
     const outcomes = decodeOutcomes(reply);
@@ -97,7 +97,7 @@ class Matches {
     for (const [i, outcome] of outcomes.value.entries()) {
       const command = commands.value[i];
       const { position } = outcome;
-      // A command that repeats an idempotency key has the position of the original.
+      // Skip a command that repeats an idempotency key, because its outcome has the position of the original command.
       if (!isRecord(command) || position <= this.position || (outcome.ok && outcome.isReplay)) continue;
       this.position = position;
       if (type !== undefined && !hasType(command, type.toLowerCase())) continue;

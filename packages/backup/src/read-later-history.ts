@@ -57,7 +57,8 @@ export class LaterHistoryReader {
   private readonly options: ReplayOptions;
 
   constructor({ reporter, access, ...options }: ReplayOptions) {
-    // The replay to the target gives the warnings and the checks. A machine's code does not affect revocations.
+    // Suppress warnings and state checks here, because the separate replay to the target covers both. Changes to a
+    // custom machine's code do not affect revocations.
     const quiet = { reporter: { ...reporter, note: () => {} }, access: access && { ...access, warn: () => {} } };
     this.options = { ...options, ...quiet, unchecked: true };
   }
@@ -80,7 +81,10 @@ export class LaterHistoryReader {
     }
   }
 
-  /** Replays from an older base only if the next one may lack something: after a removal, or after a gap. */
+  /**
+   * Replays the log between the target and the newest base. It skips the log between two bases unless the later base
+   * may lack something, because a table or tenant may have been removed or a gap precedes it.
+   */
   private readonly readEarlier = async (archive: Archive): Promise<void> => {
     const ranges = archive.catalog.ranges.filter(hasBase);
     const start = ranges.flatMap((range) => basesFor(range, this.options.until).slice(0, 1)).at(-1);

@@ -8,7 +8,7 @@ import { fetchMissingOps, type MissingOps } from './network/missing-ops.ts';
 import { type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
 
 export interface RehearsalOptions extends Pick<RestoreOptions, 'access' | 'machine' | 'reporter'> {
-  /** The cluster that the archive is of. */
+  /** The cluster whose archive is restored. */
   readonly endpoints: Endpoints;
   readonly signal: AbortSignal;
 }
@@ -73,7 +73,7 @@ export async function rehearseRestore(
   };
   const restored = await restoreNodes([location], configs, {
     isRehearsal: true,
-    // The timers of a custom state machine cannot reach outside.
+    // Hold due work only for the table kernel. A custom state machine's timers have no effects outside the cluster.
     hold: !options.machine,
     // Fetch the ops that the archive lacks before the replay. By the end of a long restore, the nodes may have trimmed
     // them.

@@ -53,7 +53,7 @@ async function restore(
     replay,
     Math.min(...configs.map((each) => each.protocolVersionMax ?? Infinity)),
   );
-  // The record of a move would send a rehearsal's clients to a real cluster.
+  // A rehearsal drops the records of tenant moves, which would redirect its clients to a real cluster.
   const kept = (kernel: KernelState): KernelState => (options.isRehearsal === true ? withoutMoves(kernel) : kernel);
   const due = options.machine ? null : prepareWork(kept(state as KernelState), version, options.hold);
   const foundation = replay.foundation(first.clusterId, 'new', due?.state ?? state, due?.version ?? version);

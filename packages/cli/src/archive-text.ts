@@ -4,7 +4,8 @@ import { secondsText } from './restore-drill/seconds-text.ts';
 const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
 /**
- * A line for each archive. A node that was down has missed reports, so the one that knows most archivers is believed.
+ * A line for each archive. It uses the status of the node that knows the most archivers, because a node that was down
+ * has missed reports.
  */
 export function describeArchives({ replicas }: StatusDocument): readonly string[] {
   const bestLast = replicas

@@ -3,7 +3,10 @@ import { newestOf, pause } from '@kimberlite/operations';
 import { type Endpoints, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { currentTolerance, type Tolerance } from './tolerance.ts';
 
-/** An epoch starts with a view change, and its backups count as caught up only after the next heartbeats. */
+/**
+ * How long to wait for the cluster to settle. An epoch starts with a view change, and its backups count as caught up
+ * only after the next heartbeats.
+ */
 const settleMsMax = 5000;
 const pollMs = 100;
 

@@ -57,7 +57,8 @@ export async function backupLocation(
   given: string | undefined,
   flags: BackupFlags,
 ): Promise<BackupLocation> {
-  // Loaded on demand, so that a command that only may read a backup starts without the replica.
+  // Import the backup package on demand, so that a command that does not read a backup starts without the replica's
+  // code.
   const { isUrl, parseS3Url, readKeyFile, s3Url } = await import('@kimberlite/backup');
   const { env, directory, terminal } = context;
   const own = flags.cluster === undefined ? undefined : await archiveOf(context, flags.cluster);

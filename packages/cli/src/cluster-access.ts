@@ -4,7 +4,7 @@ import type { ClusterDirectory, LoginContext, LoginOptions } from '@kimberlite/o
 import type { Endpoints } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 
-/** What the token may do that a command signs for itself. */
+/** The rights of the token that a command signs for itself. */
 export type Rights = 'admin' | 'deploy';
 
 /** The `--cluster` of a command that connects. `logInBefore` acts on it. */
@@ -43,7 +43,7 @@ type Login = (context: LoginContext, flags: LoginOptions & { readonly cluster: s
 const adminEndpoints: Login = async (context, flags) =>
   logIn(context, await openDirectory(context, flags.cluster), flags);
 
-/** The token also has the right to deploy. */
+/** Logs in with a token that also has the right to deploy. */
 export const deployEndpoints: Login = async (context, flags) =>
   logIn(context, await openDirectory(context, flags.cluster), flags, 'deploy');
 

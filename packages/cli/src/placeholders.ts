@@ -15,7 +15,7 @@ export const placeholderIn = (value: string): string | undefined =>
 export function checkPlaceholders(file: string): readonly ConfigProblem[] {
   let text: string;
   try {
-    // A pipe cannot be read a second time.
+    // Skip a pipe, which cannot be read a second time.
     if (!statSync(file).isFile()) return [];
     text = decodeTextFile(readFileSync(file));
   } catch {

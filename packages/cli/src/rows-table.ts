@@ -11,7 +11,8 @@ type Row = Readonly<Record<string, unknown>>;
 export const withIsoTimestamps = (row: Row, types: ColumnTypes): Row =>
   Object.fromEntries(
     Object.entries(row).map(([name, value]) => {
-      // The types come from a separate query, so the column may have been replaced since.
+      // Check the value as well as the type. The types come from a separate query, so the column may have been replaced
+      // since.
       const isTime = types.get(name) === 'timestamp' && /^-?\d+$/.test(String(value));
       return [name, isTime ? timestampText(String(value)) : value];
     }),

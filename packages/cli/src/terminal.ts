@@ -45,7 +45,9 @@ export function processTerminal(): Terminal {
   });
 }
 
-/** Node's stream reports success for a write to a file that a full disk cut short. */
+/**
+ * Writes directly to a file descriptor, because Node's stream reports success for a write that a full disk cut short.
+ */
 function fileWriter(fd: number, lose: (error: NodeJS.ErrnoException) => void): (text: string) => void {
   return (text) => {
     const bytes = Buffer.from(text);

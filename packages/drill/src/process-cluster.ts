@@ -280,7 +280,8 @@ export class ProcessCluster implements StruckCluster {
           const idle = compareHashes(last);
           const normal = last.flatMap((row) => (row?.status === 'normal' ? [row] : []));
           if (idle !== undefined || this.options.isolated === undefined || normal.length < last.length) return idle;
-          // An application's users and timers may never leave the cluster idle.
+          // Compare hashes without waiting for the cluster to be idle, which an application's users and timers may
+          // prevent.
           return (seen ??= new SeenHashes(Math.max(...normal.map(({ op }) => op)))).add(normal);
         },
         this.waitOptions(timeoutMs),

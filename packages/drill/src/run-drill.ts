@@ -81,7 +81,7 @@ export async function runDrill(
       keep = out !== undefined;
       throw error;
     }
-    // A workload module may fail before any node exists.
+    // There is nothing to keep if the workload module failed before any node existed.
     const isEmpty = error instanceof WorkloadError && (!existsSync(directory) || readdirSync(directory).length === 0);
     keep = out !== undefined || !isEmpty;
     const logs = isEmpty ? '' : `\nData and node logs: ${directory}`;

@@ -71,7 +71,8 @@ export class RunningCluster implements StruckCluster {
 
   async signal(replica: number, signal: FaultSignal): Promise<void> {
     const node = this.node(replica);
-    // Something else may have killed the node, and it may have restarted since.
+    // Refresh an outdated pid. Something other than the drill may have killed the node, and it may have restarted
+    // since.
     if (!isNode(node)) node.pid = (await askStatus(node.adminUrl, this.access))?.pid ?? node.pid;
     const { pid } = node;
     if (!isNode(node)) throw new Error(`node ${replica} is no longer running as process ${pid}`);

@@ -143,7 +143,7 @@ export async function runScenario(
 ): Promise<DrillReport> {
   options.signal?.throwIfAborted();
   const setup = typeof chosen === 'string' ? scenarios[chosen].setup : {};
-  // The nodes need the addresses of the application's mocks.
+  // Open the application first, because the nodes need the addresses of its mocks.
   const users = await openApplication(options, true);
   let rig: Rig | undefined;
   try {

@@ -20,7 +20,8 @@ const originalUrls = (repository: string, outdir: string): Plugin => ({
 });
 
 /**
- * Importing `node:http` reads all its exports, and its `WebSocket` loads undici, which a node does not need to start.
+ * Loads `node:http` with `require`. An `import` would read all its exports, including `WebSocket`, which loads undici
+ * and so slows a node's start.
  */
 const requiredHttp: Plugin = {
   name: 'required-http',
@@ -33,7 +34,10 @@ const requiredHttp: Plugin = {
   },
 };
 
-/** For the CommonJS libraries. It avoids `import.meta`, so that an application can still bundle the SDK as CommonJS. */
+/**
+ * Defines `require` for the bundled CommonJS libraries. It avoids `import.meta`, so that an application can still
+ * bundle the SDK as CommonJS.
+ */
 const requireBuiltin = `const require = (id) => {
   const builtin = process.getBuiltinModule(id);
   if (builtin === undefined) throw new Error(id + ' is not part of the bundle');

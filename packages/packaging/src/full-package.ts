@@ -31,7 +31,7 @@ export function vendorFullPackage(repository: string, root: string = repository)
     ({ name, source, path }) => forBrowsers.has(source) || (besideBundle[name] ?? notices).test(path),
   );
   completeLicences(repository, copies);
-  // The simulator finds its worker by the name of its package.
+  // The simulator looks for its worker in its own package, so write a file there that loads the bundled worker.
   const worker = join(root, 'dist/node_modules/@kimberlite/sim/dist/front-end/worker.js');
   mkdirSync(dirname(worker), { recursive: true });
   writeFileSync(worker, "import '@kimberlite/cli/bundle/sim-worker.js';\n");

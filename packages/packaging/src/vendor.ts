@@ -73,7 +73,10 @@ function dependenciesOf(source: string): [name: string, directory: string][] {
   return Object.keys(readManifest(source).dependencies ?? {}).map((name) => [name, locate(name, source)]);
 }
 
-/** `require.resolve` cannot do this, because a package's `exports` may hide its manifest. */
+/**
+ * Finds the directory of a dependency. `require.resolve` cannot do this, because a package's `exports` may hide its
+ * manifest.
+ */
 export function locate(name: string, dependent: string): string {
   for (let directory = dependent; directory !== dirname(directory); directory = dirname(directory)) {
     const candidate = join(directory, 'node_modules', name);
@@ -98,7 +101,10 @@ function copyPackage(source: string, target: string, ships: FileFilter): void {
   if (isOwn) writeManifest(target, { ...manifest, main: './dist/index.js', types: './dist/index.d.ts' });
 }
 
-/** The compiler keeps the output of a source file that was moved or deleted. Bundles have no declaration file. */
+/**
+ * Whether the file is compiler output whose source was moved or deleted. Bundles do not count, and are recognised by
+ * having no declaration file.
+ */
 function isStaleOutput(packageDirectory: string, file: string): boolean {
   const [, name] = /^dist\/(.+)\.(?:js|d\.ts)(?:\.map)?$/.exec(file) ?? [];
   if (name === undefined) return false;

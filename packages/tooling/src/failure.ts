@@ -24,8 +24,8 @@ export class CliFailure extends Error {
   constructor(report: ErrorReport, fix?: string) {
     super(fix === undefined ? report.message : `${report.message}\n${fix}`);
     this.report = { ...report, message: this.message };
-    // A report with an outcome comes from the SDK. A newline in it is part of a value, except in a refused migration's
-    // list.
+    // Escape the newlines in an SDK error, which is a report with an `outcome`, because they come from a user's value.
+    // The exception is a refused migration, whose message is a list.
     const hasLines = report.outcome === undefined || Array.isArray(report['refused']);
     const problem = hasLines ? printableLines(report.message) : escapeControls(report.message);
     this.printable = fix === undefined ? problem : `${problem}\n${printableLines(fix)}`;

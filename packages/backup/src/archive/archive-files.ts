@@ -101,7 +101,10 @@ export async function* readPrepares(
   }
 }
 
-/** The bytes of `readPrepares` in chunks that are worth a write. Yields all intact ones before it throws. */
+/**
+ * Joins the bytes of `readPrepares` into large chunks, to save writes. On damage, it first yields every intact prepare
+ * and then throws.
+ */
 export async function* readIntactBytes(files: ArchiveFiles, log: LogFile, start = 0): AsyncGenerator<Uint8Array> {
   const queue = new ByteQueue();
   const take = (): Uint8Array => {

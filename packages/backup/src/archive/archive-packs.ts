@@ -27,7 +27,10 @@ export class ArchivePacks {
     workspace.onClose(() => this.segments.close());
   }
 
-  /** Checks every byte of the packs, and records their damage. Those in a store are copied to the workspace. */
+  /**
+   * Checks every byte of the packs, and records their damage. Packs that are in an object store are copied to the
+   * workspace.
+   */
   async open(files: ArchiveFiles, packs: readonly Pack[], onProgress: () => void = () => {}): Promise<this> {
     const { segments } = this;
     for (const pack of packs) {

@@ -23,13 +23,13 @@ const { opMark, checkpointName, origin, firstOp } = backupProtocol;
 const count = z.number().int().nonnegative();
 const state = z.object({ op: count, position: count, stateHash: z.string() });
 
-/** A file of segments. Branches are apart from leaves, because they are replaced sooner. */
+/** A file of segments. Branches and leaves go into separate packs, because branches are replaced sooner. */
 const pack = z.object({ id: z.string().regex(/^[\da-f]{16}$/), holds: z.enum(['branches', 'leaves']), bytes: count });
 const segments = z.object({
   root: checkpointName.shape.checksum,
   /** The size of the records under the root. */
   bytes: count,
-  /** Bases share packs. */
+  /** The packs that hold this base's segments. Other bases may list the same packs. */
   packs: z.array(pack),
   /** Changes with each erasure. Bases with different values share only packs that are fully used. */
   erasureId: z.string(),
@@ -53,7 +53,7 @@ const verification = z.object({
   scheduledAtMs: count,
   /** The last pass that has ended. */
   last: z.object({ atMs: count, problems }).nullable(),
-  /** The pass under way. It has yet to check the bases before `beforeOp`, or all of them. */
+  /** The pass under way. It has yet to check the bases before `beforeOp`, or every base if that is null. */
   pass: z.object({ beforeOp: count.nullable(), problems, followsRepair: z.boolean() }).nullable(),
 });
 export const catalogSchema = z.object({

@@ -156,8 +156,8 @@ export class LocalFiles implements ArchiveFiles {
   }
 
   /**
-   * Encrypts a new log file, or a plain one of release 0.3.0. Its temporary name is not that of `create`, which may be
-   * running.
+   * Encrypts a new log file, or a plain log file that release 0.3.0 wrote. It uses a different temporary file from
+   * `create`, which may be running at the same time.
    */
   private encrypt(path: string, bytes: number): FileCipher {
     const cipher = newCipher(this.keys);

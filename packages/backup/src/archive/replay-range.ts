@@ -107,7 +107,8 @@ export async function replayLogs(
       let applied = replay.apply(prepare);
       if (applied.ok) applied = await runInSlices(replay.settle(), () => onProgress?.(replay.op()));
       if (!applied.ok) throw new ArchiveDamage(logFileName(log), offset, applied.error);
-      // At the target position, the rest of the op was left out.
+      // Skip the comparison at the target position. The replay may have stopped in the middle of an op, while the
+      // recorded state follows the whole op.
       if (!isAtPosition()) expectState(options, replay, log.state, logFileName(log));
       onProgress?.(replay.op());
       if (isDone()) return 'done';

@@ -68,7 +68,8 @@ export async function sizeProblems({ files, catalog }: Pick<Archive, 'files' | '
 }
 
 /**
- * Loads each base and replays to the next, so that damage hides nothing after that. Returns the last replay's state.
+ * Loads each base and replays up to the next, so that damage after one base does not keep later bases from being
+ * checked. Returns the last replay's state.
  */
 async function replayBases(
   shared: Omit<Replaying, 'workspace'> & Pick<VerifyOptions, 'spoolDir'>,

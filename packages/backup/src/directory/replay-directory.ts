@@ -24,7 +24,7 @@ export interface ReplayOptions {
   readonly onDamage?: ((replay: Replay) => void) | undefined;
   /** Receives the description of a gap that keeps the replay from the archive's last ops. */
   readonly onGap?: ((gap: string) => void) | undefined;
-  /** The result is one copy that lives beside its cluster, and is then thrown away. */
+  /** Set for a temporary restore that runs while the original cluster does, and is then thrown away. */
   readonly isRehearsal?: boolean | undefined;
   readonly reporter: Reporter;
   /** Needed for a backup that is encrypted or in a bucket. */

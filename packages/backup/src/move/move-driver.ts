@@ -159,7 +159,7 @@ export class MoveDriver {
       figures.pausedMs = Math.max(figures.pausedMs, Math.round(performance.now() - this.fencedAtMs));
       this.fencedAtMs = null;
     }
-    // An erasure can remove the result from a reply that is sent again.
+    // Treat a missing result as an unknown outcome. An erasure can remove the result from a reply that is sent again.
     const record = (result as { readonly move?: MoveStatus | null } | undefined)?.move;
     return record === undefined ? { type: 'unknown' } : { type: 'applied', record };
   }

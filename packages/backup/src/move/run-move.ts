@@ -131,7 +131,8 @@ async function openTarget(
     if (restored?.move === record.move && restored.phase === 'arrived')
       throw fail('TenantMoved', `A restore of the target serves tenant ${record.tenantId}.`, fixes.undecided);
   } catch (error) {
-    // A target that refuses the token is not lost.
+    // Go on without an optional target only if it is unreachable or the source has not yet released the tenant. A
+    // target that refuses the token, for example, is still running.
     const { code, message } = reportOf(error);
     if (!isOptional || (code !== 'ConnectFailed' && record.phase !== 'leaving')) throw error;
     options.reporter.note(message);

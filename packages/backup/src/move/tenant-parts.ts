@@ -29,7 +29,7 @@ export class TenantParts {
     this.sources = new Sources({ endpoints, archived: () => ({ cluster, op: 0 }), onStuck });
   }
 
-  /** Rejects with `Unavailable` if no node can serve it now. */
+  /** Reads the part at `cursor`. Rejects with `Unavailable` if no node can serve that part now. */
   async read(cursor: string | null, needsPrimary: boolean, signal: AbortSignal): Promise<PartRead> {
     if (!this.knowsNodes) await this.sources.refresh();
     this.knowsNodes = true;

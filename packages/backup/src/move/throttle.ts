@@ -19,7 +19,10 @@ const firstSteps = 16;
 /** The copy rests for this many times a step's delay. The limit keeps a failover from causing a long rest. */
 const restFactor = 2;
 const restMsMax = 1000;
-/** A copy that has sent this many times the tenant's size is chasing its writes, and needs its full speed. */
+/**
+ * Throttling ends once the copy has sent this many times the tenant's size. By then it is catching up with new writes,
+ * and needs its full speed.
+ */
 const tenantSizesMax = 2;
 
 /** Slows a copy down while either cluster is busy, so that their clients come first. */

@@ -42,7 +42,8 @@ async function fetchStream({ writer, signal }: Fetching, node: SourceNode, event
       if (progress !== null || ops.bytes >= unsyncedBytesMax) store();
     }
   } catch (error) {
-    // After a failed write, nothing more may be appended.
+    // Store the ops received so far only if the node failed. Any other error may be a failed write, after which nothing
+    // may be appended.
     if (!(error instanceof SourceError)) throw error;
     store();
     if (error.code === 'OtherHistory') writer.noteHistory('other');

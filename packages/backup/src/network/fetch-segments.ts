@@ -43,8 +43,8 @@ async function fetchBatch(
 }
 
 /**
- * Stores the segments under a root that `packs` lacks, and returns the number that the nodes have dropped. It continues
- * after those, because the next checkpoint shares most of the others.
+ * Stores the segments under a root that `packs` lacks, and returns how many the nodes have dropped. A dropped segment
+ * does not end the download, because the next checkpoint shares most of the remaining segments.
  */
 export async function fetchSegments(fetching: Fetching, packs: ArchivePacks, root: Checksum): Promise<number> {
   const download = { packs, root, ...fetching };

@@ -62,7 +62,7 @@ export interface FollowOptions extends BackupOptions {
   readonly verifyEveryMs?: number | undefined;
   /** Names this archiver in the nodes' status. @default the host's name */
   readonly name?: string | undefined;
-  /** Set if it holds the store's lease. */
+  /** Set if this archiver holds the store's lease. */
   readonly turn?: Turn | undefined;
   readonly onEvent: (event: FollowEvent) => void;
 }
@@ -181,7 +181,7 @@ async function applyRetention(following: Following): Promise<void> {
 
 /**
  * Takes a base when one is due, prunes and verifies. One task does all three, so that no file is pruned while it is
- * verified. Ends with a damaged log file.
+ * verified. Returns only when it finds a damaged log file.
  */
 async function maintain(following: Following, waitMs: number): Promise<LogFile> {
   const { writer, signal, baseEveryMs } = following;
@@ -269,7 +269,8 @@ async function extend(following: Following): Promise<never> {
     const message = `${logFileName(damaged)} is damaged. Fetching the log after op ${writer.log.end.op} again, if the cluster still has it.`;
     onEvent({ event: 'problem', message });
     if (writer.range !== range) onGap(lastLog(range).end, writer.log.end, 'damaged');
-    // A disk that keeps damaging files must not cause one download after another.
+    // If the last rewind was recent, wait before taking the next base. A disk that keeps damaging files would otherwise
+    // cause one download after another.
     waitMs = performance.now() - rewoundAtMs < baseRetryMsMax ? baseRetryMs(following) : 0;
     rewoundAtMs = performance.now();
   }

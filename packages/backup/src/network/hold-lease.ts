@@ -12,7 +12,10 @@ const pollMs = 100;
  */
 const resignMsMax = 2000;
 
-/** Renews the lease beside the uploads, which can take minutes, but only while a node sends its log. */
+/**
+ * Renews the lease for as long as a node keeps sending its log. This task is separate from the uploads, which can take
+ * minutes.
+ */
 export async function holdLease(writer: ArchiveWriter, spool: Spool, turn: Turn, signal: AbortSignal): Promise<never> {
   for (let receipts = 0; ; ) {
     while (writer.receipts === receipts) await sleep(pollMs, undefined, { signal });

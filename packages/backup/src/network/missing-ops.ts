@@ -78,7 +78,8 @@ export async function fetchMissingOps(
       if (error instanceof Trimmed) return { prepares: [], state: null };
       throw error;
     });
-  // The log's time can be ahead of a node's clock.
+  // Also estimate the time from the last op, and use the later estimate, because the log's timestamps can be ahead of a
+  // node's clock.
   const byLogMs = (fetched.prepares.at(-1)?.header ?? end).timestamp / 1000 - (performance.now() - startedAt);
   return { askedAtMs: Math.max(byNodeMs, byLogMs), ...fetched };
 }

@@ -22,7 +22,7 @@ import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.
  * and the search for another node after one has gone silent.
  */
 const takeoverMsDefault = 20_000;
-/** The wait after a failed turn doubles up to this. */
+/** The longest that a failed archiver waits before it tries to take over again. The wait doubles with each failure. */
 const setbackMsMax = 300_000;
 
 /** `path` may be an `s3://` URL. */
@@ -90,7 +90,7 @@ async function claimStore(
     },
     isUsable: () => (isFollowing ? hasCatalog(path) : spool?.isEmptied === true),
     async release(error, signal) {
-      // A spool that this process has not opened may hold ops that the store lacks.
+      // Never remove a spool that this process has not opened, because it may hold ops that the store lacks.
       const isSpent = spool !== undefined && (!isFollowing || spool.isEmptied || !hasCatalog(path));
       try {
         released.abort();
@@ -148,7 +148,7 @@ export async function archiveCluster(options: Requested<FollowOptions>): Promise
 
 export interface TurnOptions {
   readonly access: StoreAccess;
-  /** How long the others wait for this archiver when it falls silent. @default 20 seconds */
+  /** How long the standbys wait for this archiver when it falls silent. @default 20 seconds */
   readonly takeoverMs: number | undefined;
 }
 

@@ -43,9 +43,11 @@ async function copyTail(
 }
 
 /**
- * Checks the packs that a base does not share with the oldest one, since keeping older bases is no remedy for damage to
- * the others. The signal ends only requests to a store, because an archiver that starts on a full disk must finish this
- * before it can delete.
+ * Checks a base's packs before older bases are pruned. It skips packs that the oldest base shares, since keeping the
+ * older bases would not help if such a pack were damaged.
+ *
+ * The signal aborts only requests to a store, because an archiver that starts on a full disk must finish this check
+ * before it can delete anything.
  */
 async function checkNewerPacks(
   { catalog, spool, local }: ArchiveWriter,

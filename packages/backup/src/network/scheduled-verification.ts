@@ -38,7 +38,7 @@ export function isVerificationDue(catalog: Catalog, nowMs: number): boolean {
   // Take the absolute difference, because the clock may have been set back.
   if (last === null || pass !== null || Math.abs(nowMs - last.atMs) >= everyMs) return true;
   if (last.problems.length === 0) return false;
-  // The warning should end once the damaged files are pruned.
+  // Verify again early once the damaged files have been pruned, so that the warning about them ends.
   const logs = catalog.ranges.flatMap((range) => range.logs.map(logFileName));
   const listed = new Set([
     catalogObject,
@@ -62,7 +62,7 @@ export function verificationReport({ verification }: Catalog, nowMs: number): ba
   };
 }
 
-/** What a restore would read, which excludes the spool. */
+/** Opens the archive as a restore would read it, without the data that is only in the spool. */
 async function openDurable(writer: ArchiveWriter, signal: AbortSignal): Promise<Pick<Archive, 'catalog' | 'files'>> {
   const { catalog, spool, local } = writer;
   if (spool === undefined) return { catalog: structuredClone(catalog), files: local };
@@ -79,7 +79,7 @@ interface Verifying {
   readonly signal: AbortSignal;
 }
 
-/** Returns the problems of the pass's next base, and its op if there is an older one. */
+/** Verifies the pass's next base. Returns its problems and its op, or null for the op if no older base remains. */
 async function checkNext({ writer, machine, signal }: Verifying, { beforeOp }: Pass) {
   try {
     const archive = await openDurable(writer, signal);

@@ -142,8 +142,8 @@ export class Sources {
   }
 
   /**
-   * Runs `work` on one node after another until it succeeds. `progress` counts what the work has achieved: failures
-   * from before it changed say nothing about what is needed next.
+   * Runs `work` on one node after another until it succeeds. `progress` counts what the work has achieved. When that
+   * count changes, earlier failures are forgotten, because they concerned data that is no longer being requested.
    */
   async use<T>(signal: AbortSignal, work: (node: SourceNode) => Promise<T>, progress = (): number => 0): Promise<T> {
     let stuckAtMs: number | null = null;

@@ -18,7 +18,10 @@ const pollMsMax = 2000;
 const pollsPerTimeout = 10;
 const firstReadPollMs = 50;
 
-/** Why this archiver's last turn failed, and how long it therefore leaves the store to the others. */
+/**
+ * Why this archiver last failed as the store's writer, and how long it therefore waits for another archiver to take
+ * over.
+ */
 export interface Setback {
   readonly problem: string;
   readonly waitMs: number;
@@ -36,7 +39,7 @@ export class Standby {
   private readonly options: StandbyOptions;
   private readonly sources: Sources;
   private readonly pollMs: number;
-  /** What keeps it from taking over. */
+  /** What keeps this archiver from taking over. */
   private problem: string | undefined;
   private hasRead = false;
   private warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -74,7 +77,8 @@ export class Standby {
       const head = await this.read(signal);
       if (head === undefined) continue;
       const [pulse, atMs, limitMs] = [pulseOf(head), performance.now(), timeoutOf(head)];
-      // An outage of the store does not count, because the holder could not write either.
+      // Count at most two poll intervals of silence per read. A longer gap suggests an outage of the store, during
+      // which the lease's holder could not write either.
       const silentMs = pulse === last.pulse ? last.silentMs + Math.min(atMs - last.atMs, 2 * this.pollMs) : 0;
       last = { pulse, atMs, silentMs };
       const isOwn = this.noteWriter(head);

@@ -23,7 +23,10 @@ import { nameOf, type Request, retrying, statusOf } from './s3-requests.ts';
 
 /** The unit of a transfer, which bounds its memory and what a retry repeats. S3's smallest part is 5 MiB. */
 const partBytes = 8_388_608;
-/** S3 allows 10,000 parts. The rest is for an object that is larger than expected. */
+/**
+ * The most parts that an upload plans for. S3 allows 10,000, which leaves a margin for an object that is larger than
+ * expected.
+ */
 const partsPlanned = 9000;
 /** How long to try to abort a failed upload. If the store does not answer, `abortWrites` cleans up later. */
 const abortMsMax = 2000;

@@ -7,7 +7,9 @@ export interface ScratchOptions {
   /** Supplies the segments of the checkpoint that the replay starts from, or null. */
   readonly find: (name: Checksum) => Uint8Array | null;
   readonly createPack: () => PackFile;
-  /** Unused segments are dropped once the packs exceed twice their size after the last time, plus this. */
+  /**
+   * Unused segments are dropped once the packs exceed twice the size that the last cleanup left, plus this many bytes.
+   */
   readonly slackBytes: number;
 }
 

@@ -17,7 +17,8 @@ const sought = new Uint32Array(nameWords);
 const soughtBytes = Buffer.from(sought.buffer);
 
 /**
- * Maps the names of segments to places, in 35 to 53 bytes each. A `Map` takes several times that, and holds too few.
+ * Maps the names of segments to places, in 35 to 53 bytes each. A `Map` takes several times that memory, and its limit
+ * on entries is too low.
  */
 export class SegmentIndex {
   private words = new Uint32Array(64 * slotWords);

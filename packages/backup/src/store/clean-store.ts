@@ -18,7 +18,10 @@ export async function tryToClean(work: () => Promise<void>, warn: (text: string)
   }
 }
 
-/** Deletes unused objects beside the uploads, so that pruning thousands does not delay the log. */
+/**
+ * Deletes unused objects. This task is separate from the uploads, so that pruning thousands of objects does not delay
+ * the log.
+ */
 export async function cleanStore(spool: Spool, signal: AbortSignal): Promise<never> {
   let sweepAtMs = 0;
   const clean = async (): Promise<void> => {

@@ -46,8 +46,8 @@ export function withinDiskShare<T>(
 }
 
 /**
- * Runs `fetch`, but not while the log that awaits its upload crowds a shared disk. The nodes hold the later log
- * meanwhile.
+ * Runs `fetch`. On a disk shared with a node, it pauses while the log that awaits upload exceeds `usableBytes`. The
+ * nodes hold the later log meanwhile.
  */
 export async function whileDiskAllows(
   disk: Disk | undefined,

@@ -14,11 +14,14 @@ const firstBeatFactor = 3;
 export interface Turn {
   readonly holder: string;
   readonly timeoutMs: number;
-  /** The `pulseOf` the catalog that it found abandoned. */
+  /** What `pulseOf` returned for the catalog when the standby found it abandoned. */
   readonly pulse: string | null;
 }
 
-/** Changes while the writer works. Null if there is none. A writer without a lease shows itself only by its uploads. */
+/**
+ * A value that keeps changing while the store's writer works, or null if there is no writer. Without a lease, it
+ * changes only with uploads.
+ */
 export const pulseOf = (head: Head | null): string | null =>
   head === null || head.activeAtMs === null ? null : `${head.writer} ${head.lease?.beat ?? head.sequence}`;
 

@@ -48,7 +48,10 @@ export interface ResolvedStore {
   readonly key: { readonly id: string; readonly secret: string; readonly isTemporary: boolean } | null;
 }
 
-/** What the variables and their AWS profile amount to. It never asks a metadata service by itself. */
+/**
+ * Resolves the region, endpoint and access key from the `AWS_` variables and their profile. It never asks a metadata
+ * service by itself.
+ */
 export async function resolveStore(env: StoreAccess['env'], needsKey: boolean): Promise<ResolvedStore> {
   const { client, endpoint } = await (await import('../objects/s3-client.ts')).connectToS3(env, !needsKey);
   const region = await client.config.region();

@@ -25,8 +25,8 @@ import {
 // hash chain give both again.
 
 /**
- * A rebuilt catalog skips this many generations. It must exceed that of every earlier writer, and one that uploaded
- * nothing has left no trace of its own.
+ * A rebuilt catalog skips this many generations. Its generation must exceed every earlier writer's, and the objects'
+ * names do not reveal a writer that uploaded nothing.
  */
 const generationsSkipped = 1000;
 
@@ -149,7 +149,10 @@ async function rebuildCopy(
   return 'superblock' in files ? { content: { type: 'directory', files }, catalog: null, files, reach } : null;
 }
 
-/** A command opens its backup several times, and a rebuild downloads up to a whole log file. */
+/**
+ * Caches each store's rebuilt catalog, because a command opens its backup several times, and a rebuild downloads up to
+ * a whole log file.
+ */
 const rebuilds = new WeakMap<ObjectStore, { readonly listing: string; readonly contents: Contents | null }>();
 
 /** Null unless the objects are those of one complete backup. */

@@ -9,7 +9,10 @@ import { bytesOf, type Piece } from './stored-catalog.ts';
  */
 const piecesPerLevel = 32;
 
-/** The pieces that stay when a file gets another, which takes in the rest, and the level of that piece. */
+/**
+ * Plans a log file's next piece. Returns the new piece's level and the existing pieces to keep. All other pieces are
+ * merged into the new piece.
+ */
 export function planPiece(pieces: readonly Piece[]): { readonly kept: readonly Piece[]; readonly level: number } {
   let [kept, level] = [pieces, 0];
   for (; kept.filter((piece) => piece.level === level).length >= piecesPerLevel - 1; level++)

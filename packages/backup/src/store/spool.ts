@@ -62,7 +62,10 @@ export class Spool {
   private readonly outdated = new Set<string>();
   /** The bases and packs that `storeAhead` is uploading or has uploaded, until `ship` lists them in the catalog. */
   private readonly ahead = new Map<string, { readonly piece: Piece; isStored: boolean }>();
-  /** Bases and packs that are here although they are stored. Other local ones are being verified. */
+  /**
+   * Bases and packs that have been uploaded but still have a local copy. Any other local base or pack is still being
+   * verified.
+   */
   private readonly storedBases = new Set<string>();
   private index: { readonly text: string; readonly object: string } | null = null;
   private warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -214,7 +217,7 @@ export class Spool {
       this.storedBases.add(file);
       ahead.delete(file);
     }
-    // No catalog will list a file that was deleted here.
+    // Forget the early uploads of files that have since been deleted from the spool, because no catalog will list them.
     for (const file of ahead.keys()) if (!existsSync(join(this.path, file))) ahead.delete(file);
     // A base can be missing from `pieces` if an archiver ended between uploading it and uploading the catalog.
     for (const file of bases.filter((each) => pieces[each] === undefined)) {

@@ -62,9 +62,10 @@ async function replaceHead(store: ObjectStore, { writer, accept, lease }: Claim,
 }
 
 /**
- * The one process that may change a stored backup. A later writer fences it by replacing the catalog. After that it can
- * do no harm: it writes only new names, and deletes only what a catalog of its own has dropped or never named, and
- * nothing of a later generation.
+ * The one process that may change a stored backup. A later writer fences it by replacing the catalog.
+ *
+ * A fenced writer can do no harm. It writes only objects with new names. It deletes only objects that its own catalog
+ * has dropped or never named, and never those of a later generation.
  */
 export class StoreWriter {
   readonly store: ObjectStore;

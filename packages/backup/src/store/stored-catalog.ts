@@ -43,7 +43,7 @@ const head = z.object({
   /** Identifies the process that wrote this, and its spool. */
   writer: z.string(),
   spool: z.string(),
-  /** Makes each write differ, and so its version. */
+  /** Makes the content of each write unique, so that the store gives each a new version. */
   sequence: count,
   /** Null once the writer has ended. */
   activeAtMs: count.nullable(),

@@ -93,8 +93,8 @@ export interface Lead {
 }
 
 /**
- * Finds the newest stored base before a range of the spool, or else the oldest within it. Null if none adds to its
- * reach.
+ * Finds the newest stored base before a range of the spool, or else the oldest within the range. Null if no stored base
+ * makes more of the range restorable.
  */
 export async function findLead(spool: Contents, range: Range, { ranges }: Catalog): Promise<Lead | null> {
   const { after } = firstLog(range);

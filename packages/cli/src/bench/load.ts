@@ -58,7 +58,9 @@ export async function runBench(options: BenchOptions): Promise<BenchDocument> {
   }
 }
 
-/** Has a timeout, because a cluster without a quorum cannot delete the tenant. */
+/**
+ * Deletes the benchmark's tenant. The call has a timeout, because it cannot finish while the cluster lacks a quorum.
+ */
 async function deleteTenant(client: Database, tenantId: number, onTrouble: (text: string) => void): Promise<void> {
   try {
     await client.deleteTenant(tenantId, { signal: AbortSignal.timeout(deleteMsMax) });
@@ -105,7 +107,9 @@ async function loadTenant(
   return measure.document({ mode, clients: options.clients, connections, valueBytes: workload.valueBytes, elapsedMs });
 }
 
-/** Has a timeout of its own, because it also runs after an interrupt. */
+/**
+ * Checks the benchmark's data. It uses a timeout instead of the run's signal, because it also runs after an interrupt.
+ */
 async function checkData(workload: Workload, onTrouble: (text: string) => void): Promise<void> {
   const problem = await workload
     .check?.(AbortSignal.timeout(checkMsMax))

@@ -236,14 +236,20 @@ async function act(
   return failed.length === 0 && isWritten ? 0 : 1;
 }
 
-/** Unlike other commands, a drill needs a script's consent too, because real users may notice it. */
+/**
+ * Asks the operator to confirm the drill. Unlike other commands, it requires `--yes` when there is no terminal, because
+ * real users may notice a drill.
+ */
 async function requireConsent(context: Context, { yes }: DrillFlags): Promise<void> {
   if (yes === true) return;
   if (!canAsk(context)) throw new UsageFailure('There is no terminal to ask on. Add --yes to start this drill.');
   if (!(await confirm(context, 'Start the drill?'))) throw fail('Interrupted', 'The drill was not started.');
 }
 
-/** A signal aborts the drill. When the operator causes the faults, the first one, or Enter, ends it with a verdict. */
+/**
+ * Makes a signal abort the drill. If the operator causes the faults by hand, the first signal or Enter instead ends the
+ * drill with a verdict.
+ */
 function listenForStop({ terminal }: Context, names: readonly DrillName[], { command, duration }: DrillFlags) {
   const abort = new AbortController();
   const finish = new AbortController();

@@ -101,7 +101,7 @@ function addSidecar(group: Command, context: Context): void {
     .option('--zone <name>', 'put the node in this zone, unless the name is empty')
     .option('--host <name>', 'otherwise take the zone from the labels of this Kubernetes node')
     .action(async (from: string[], { replica, to, permits, settings, account, zone: given, host }: SidecarFlags) => {
-      // The first process of a container ignores a signal that it does not handle.
+      // Handle SIGTERM explicitly, because the first process of a container ignores a signal that has no handler.
       process.once('SIGTERM', () => process.exit(0));
       const { out, err } = context.terminal;
       const messages: Messages = { info: (text) => line(out, text), warn: (text) => line(err, text) };
@@ -135,7 +135,7 @@ function addPrepare(group: Command, context: Context): void {
     .requiredOption('--record <name>', 'record the volumes in this ConfigMap')
     .requiredOption('--configs <dir>', 'wait for every replica that has a configuration in this directory')
     .action(async (restore: string[], { account, permits, namespace, record: name, configs }: PrepareFlags) => {
-      // The first process of a container ignores a signal that it does not handle.
+      // Handle SIGTERM explicitly, because the first process of a container ignores a signal that has no handler.
       process.once('SIGTERM', () => process.exit(1));
       const { config } = configFrom(context, {});
       const { clusterId, replica } = config;

@@ -71,7 +71,10 @@ function noMajority(nodes: number): Error {
   );
 }
 
-/** Call it before changing the cluster, which would otherwise count on a node whose directory cannot be created. */
+/**
+ * Prepares an empty data directory. Call this before changing the cluster, which would otherwise count on a node whose
+ * directory cannot be created.
+ */
 export async function makeEmpty(config: NodeConfig): Promise<void> {
   expectEmpty(config);
   try {
@@ -93,7 +96,8 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
       `The nodes at ${endpoints.urls.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
     );
   }
-  // A node's configuration lists only the members that existed when it joined.
+  // Take the voters from the cluster, because a node's configuration lists only the members that existed when it
+  // joined.
   const { voters } = newestOf(rows);
   if (voters.includes(replica) && voters.length < 3) throw noMajority(voters.length);
   const running = rows.find((row) => row.replica === replica);

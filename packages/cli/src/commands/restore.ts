@@ -64,7 +64,8 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
     until: targetOf(flags),
     hold,
     unchecked,
-    // Only a location in the cluster's bucket has that bucket's endpoint and credentials.
+    // Prefer the access settings of a source in a bucket, because a local path's lack the bucket's endpoint and
+    // credentials.
     access: (located.find(({ location }) => isUrl(location)) ?? located[0])?.access,
     reporter: terminalReporter(context.terminal),
   };
@@ -104,7 +105,8 @@ async function restoreOneNode(
   if (config.authKeys !== undefined) {
     line(err, 'Tokens for the old cluster id, such as admin.token, are refused; see `kimberlite token create`.');
   }
-  // Backups of several nodes differ, and nodes that begin differently refuse each other.
+  // Every node must be restored from the same backup. Backups of different nodes differ, and nodes that start from
+  // different states refuse each other.
   const same = options.until === undefined ? 'this same backup' : 'this same backup and target';
   if (config.replicas.length > 1) line(out, `Restore the other nodes with ${same}.`);
 }

@@ -68,7 +68,7 @@ async function readSources(context: Context, options: SysdumpOptions): Promise<S
   if (hasEndpoints || loaded === undefined) {
     return { endpoints: endpointsOf(context, options), config, configProblems, logs };
   }
-  // An invalid configuration names no node, and the default dev cluster would be an unrelated one.
+  // With an invalid configuration, contact no cluster. The default endpoints would lead to an unrelated dev cluster.
   return { endpoints: config && endpointsOfNode(context, options, config), config, configProblems, logs };
 }
 
@@ -80,7 +80,10 @@ function endpointsOfNode(context: Context, options: SysdumpOptions, config: Node
   return ca && options.ca === undefined ? withPublicAuthorities(resolved, config) : resolved;
 }
 
-/** A bad CA file must not prevent the dump, because it may be the problem to report. */
+/**
+ * The path of the node's CA file, or undefined if it is unusable. A bad CA file must not prevent the dump, because it
+ * may be the problem to report.
+ */
 function usableCa({ tlsCa }: NodeConfig): string | undefined {
   try {
     return tlsCa && readAuthorities({ source: 'tlsCa', path: tlsCa }) && tlsCa;

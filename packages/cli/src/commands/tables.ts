@@ -114,7 +114,10 @@ export async function describe(client: Reader, table: string, tenantId: number |
   };
 }
 
-/** Points to the projection's table, whose description includes it. */
+/**
+ * Throws if the name is a projection's. The error points to the source table, whose description includes the
+ * projection.
+ */
 async function refuseProjection(client: Reader, tenantId: number, projection: string): Promise<void> {
   const { rows } = await ask(client, { tenantId, table: '$projections', where: { projection } });
   const [found] = rows;

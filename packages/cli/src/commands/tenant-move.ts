@@ -52,7 +52,8 @@ export async function destinationOf(context: Context, flags: DestinationFlags): 
   if (path === undefined)
     return { to: flags.to, loginAt: (urls) => endpointsOf(context, { ...flags, ...own, endpoints: urls.join() }) };
   const directory = await openDirectory(context, path, '--to-cluster');
-  // The source's directory serves for a target of the same fleet, which shares its CA and signing key.
+  // Without `--to-cluster`, log in to the target with the source's directory. Clusters of one fleet share their CA and
+  // signing key.
   const options = toCluster === undefined ? { ...flags, ...own, isForFleet: true } : own;
   const login = await logIn(context, directory, options);
   const to = flags.to ?? (toCluster === undefined ? undefined : login.urls);

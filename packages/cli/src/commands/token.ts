@@ -150,7 +150,10 @@ function revocationsOf(context: Context, { id, subject, file, tenant }: RevokeFl
   );
 }
 
-/** A node sends nothing more to a revoked token, not even the reply to its revocation. */
+/**
+ * Adds advice to an `Unauthenticated` error. An operator who revokes their own token gets that error, because the node
+ * no longer sends even the reply to the revocation.
+ */
 function explainLogout(error: unknown): never {
   const report = reportOf(error);
   if (report.code !== 'Unauthenticated') throw error;

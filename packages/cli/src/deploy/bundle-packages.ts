@@ -51,14 +51,16 @@ export async function bundlePackages(
     ([name, { kind, file }]) => `export const ${name} = () => ${kind}(${JSON.stringify(file)});`,
   );
   const setup: Plugin['setup'] = (build) => {
-    // For a file with this ending, esbuild gives CommonJS packages the default export that Node gives them.
+    // Give the entry file the ending .mjs, so that esbuild gives CommonJS packages the same default export as Node
+    // does.
     build.onResolve({ filter: /^kimberlite-packages$/ }, () => ({ path: join(directory, 'kimberlite-packages.mjs') }));
     build.onLoad({ filter: /kimberlite-packages\.mjs$/ }, () => ({ contents: lines.join('\n') }));
     findReaders(build, directory, readers);
     build.onResolve({ filter: /^[^./#]/ }, async ({ path, pluginData, importer, resolveDir, kind }) => {
       if (pluginData === onHosts || isBuiltin(path)) return undefined;
       const found = await build.resolve(path, { importer, resolveDir, kind, pluginData: onHosts });
-      // A missing package is usually optional. If it is not, the trial fails.
+      // Leave a missing package out of the bundle, because it is usually optional. If it is required, the nodes' trial
+      // load of the release fails.
       return onHosts.takes(path, found.path) || found.errors.length > 0 ? { external: true } : undefined;
     });
   };

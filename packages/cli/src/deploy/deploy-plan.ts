@@ -17,9 +17,12 @@ export interface PlanOptions {
   readonly outgoing: Exports | null;
   readonly hasFormerNames: boolean;
   readonly isRollback: boolean;
-  /** Whether a conflict stops the command, as it does in the edition without `--force`. */
+  /** Whether a conflict stops the command. It does if the module declares an edition and `--force` is not given. */
   readonly stopsAtConflict: boolean;
-  /** Whether a tenant that runs out of space gets its drops before the switch, as it does without the edition. */
+  /**
+   * Whether a tenant that runs out of space may run its drops before the switch. It may if the module declares no
+   * edition.
+   */
   readonly mayDropEarly?: boolean;
 }
 
@@ -33,8 +36,8 @@ const moduleSchema = (exports: Exports): ModuleSchema =>
   schemaOf({ exports: { ...exports, tables: exports['tables'] ?? [] } });
 
 /**
- * A module that was never migrated may export anything under these names, and that must not block its replacement or
- * its return.
+ * A module's definitions, or undefined if they are invalid. A module that was never migrated may export anything as
+ * `tables` and `migration`, which must not block replacing it or rolling back to it.
  */
 function tryDefined(exports: Exports): Defined | undefined {
   try {
@@ -124,7 +127,8 @@ export class DeployPlan {
     };
     const run = async (phase: number): Promise<void> => {
       for (const [i, tenant] of this.tenants.filter((each) => each.phases.has(phase)).entries()) {
-        // A rollback may begin at any time after the switch, and needs the columns that are left.
+        // After the switch, confirm before every tenant. A rollback may begin at any time, and needs the columns that
+        // have not been dropped yet.
         if (i === 0 || phase === phases.afterSwitch) await confirm();
         const { changes, kept = [] } = await tenant.run(phase, confirm).catch((error: unknown) => {
           const mayRetry = this.options.mayDropEarly === true && phase < phases.afterSwitch && lacksSpace(error);

@@ -69,18 +69,20 @@ export function findReaders(build: PluginBuild, directory: string, readers: Read
     const source = readFileSync(file, 'utf8');
     if (!mayRead.test(source)) return undefined;
     const root = rootOf(file);
-    // Kimberlite's files serve only its commands.
+    // Skip Kimberlite's own packages, which read files only for the CLI's commands.
     if (/^kimberlite$|^@kimberlite\//.test(nameOf(root))) return undefined;
     const variable = `__location_${createHash('sha256').update(nameIn(directory, file)).digest('hex').slice(0, 16)}`;
     // The build reports a syntax error, with its file.
     const code = await withLocation(build, source, variable).catch(() => '');
     const isLocated = code.includes(variable);
     if (!isLocated && !computedImport.test(code)) return undefined;
-    // esbuild does not follow a `require` that the file has created itself.
+    // Remove the imports that esbuild bundles. Keep calls of a `require` that the file has created itself, which
+    // esbuild does not follow.
     const unbundled = code.replace(bundledImports, (text) =>
       text.startsWith('require') && /\brequire = /.test(code) ? text : '',
     );
-    // A file has no reason to compute the name of a package that it imports anyway.
+    // If the file only has computed imports, leave out the packages that it also imports statically. It has no reason
+    // to compute their names.
     const dependencies = dependenciesNamed(unbundled, file, root).filter(
       (name) => isLocated || !code.includes(` from "${name}";`),
     );

@@ -114,7 +114,10 @@ class Rehearsal {
     return this.tables.shapes.get(table)?.columns.has(column) === true;
   }
 
-  /** Where the nodes cannot lead a release to the columns that these later steps have renamed. */
+  /**
+   * Finds the columns that these later steps rename, and that the release could then no longer reach by their former
+   * names.
+   */
   *misdirected(release: Defined, steps: readonly Step[]): Iterable<Misfit> {
     if (!this.releases.hasFormerNames) return;
     for (const { table, rename = {} } of steps) {
@@ -134,7 +137,10 @@ class Rehearsal {
     }
   }
 
-  /** A release without a version that has removed the steps of a swap looks like one from before the swap. */
+  /**
+   * Finds conflicts where the nodes would take the release for an older one. Without `migration.version`, a release
+   * that has removed the steps which swapped two columns looks like a release from before the swap.
+   */
   *takenForOlder(release: Defined): Iterable<Misfit> {
     if (release.version !== undefined) return;
     for (const table of release.wanted.keys())
@@ -150,7 +156,10 @@ class Rehearsal {
   }
 }
 
-/** A backfill passes each row once, and the outgoing release goes on writing. */
+/**
+ * Finds conflicts between a backfill and the outgoing release. The backfill visits each row once, so it misses what
+ * that release writes afterwards.
+ */
 function* missedWrites(timed: TimedStage, later: readonly TimedStage[], binding: Binding): Iterable<Misfit> {
   const { table, backfill = {}, overwrite } = timed.step ?? {};
   const known = new Set(binding.values());

@@ -29,8 +29,9 @@ function passOf(work: Backfill, texts: string[], onceAs: string, conditions: rea
 }
 
 /**
- * A backfill adds and fills its columns early, so that its failure, or that of a unique index on them, costs nothing.
- * The step itself runs late, fills the rows that were written meanwhile, and only then makes the columns required.
+ * The part of a step that can run early. A backfill adds and fills its columns early, so that the release in force is
+ * unaffected if the backfill or a unique index on those columns fails. The step itself runs late, fills the rows that
+ * were written meanwhile, and only then makes the columns required.
  */
 function headStart(
   step: Step,
@@ -44,7 +45,8 @@ function headStart(
       { stage: { texts: [text], works: [work] }, step, isHeadStart: true, ...commandTiming(commandOf(work), tables) },
     ];
   if (work.kind === 'require' || step.overwrite === true) return [];
-  // The backfill's function may read columns that earlier steps make required, and that new rows still lack.
+  // The early pass skips rows that still lack a column which an earlier step makes required, because the backfill's
+  // function may read that column.
   const required = earlier
     .flatMap(({ stage }) => stage.works)
     .flatMap((each) => (each.kind === 'require' && each.table.name === step.table ? each.column : []))

@@ -49,7 +49,8 @@ function* columnMisfits(name: string, defined: ColumnShape, stored: ColumnShape,
   const types = `${defined.type} ${stored.type}`;
   if (defined.type !== stored.type && !(role === 'outgoing' && widenings.includes(types)))
     yield (tolerated.includes(types) ? warning : conflict)(`expects ${defined.type} in ${name}, not ${stored.type}`);
-  // A deploy applies a stricter rule only if all rows that the outgoing code has written obey it.
+  // For outgoing code, a stricter rule is only a warning. A deploy applies the rule only if all rows that this code has
+  // written obey it.
   const stricter = role === 'outgoing' ? warning : conflict;
   if (defined.nullable && !stored.nullable) yield stricter(`cannot write null to ${name}`);
   if (defined.default !== null && needsValue(stored)) yield conflict(`relies on a default for ${name}`);
@@ -101,7 +102,8 @@ function* indexMisfits({ create, indexes }: WantedTable, binding: Binding, table
     const omitted = columns.flatMap((name) =>
       known.has(name) ? [] : (tables.shapes.get(create.table)?.columns.get(name) ?? []),
     );
-    // Rows with a null never collide.
+    // The index cannot reject the release's new rows if it has a column that they leave null, because rows with a null
+    // never collide.
     if (omitted.some((column) => column.default === null)) continue;
     yield omitted.length === columns.length
       ? conflict(`gives all new rows the same default in the unique index ${index}`)

@@ -58,7 +58,8 @@ function changeTiming(table: string, column: ColumnShape, change: ColumnChange):
     return { phase: phases.convert, changes, needs: [...own, ...aspects(table, 'steps', 'rules', 'indexes')] };
   const { nullable, values } = change;
   const needs = [...own, ...aspects(table, 'steps')];
-  // The release in force may rely on the default, and the new one always gives a value.
+  // Remove a required column's default as late as possible. The release in force may rely on the default, while the new
+  // release always gives a value.
   if (change.default === null && !(nullable ?? column.nullable)) {
     if (nullable === undefined && values === undefined) return { phase: phases.afterSwitch, changes: [], needs };
     return { phase: phases.convert, changes, needs };

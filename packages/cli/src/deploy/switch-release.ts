@@ -12,8 +12,8 @@ export interface SwitchOptions {
   /** Null rolls back. */
   readonly release: (PackedRelease & { readonly guessedEdition?: string | undefined }) | null;
   /**
-   * Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. Its result runs
-   * after the switch.
+   * Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. The function
+   * that it returns runs after the switch.
    */
   readonly migrate: (trial: Loaded, confirm: () => Promise<void>) => Promise<() => Promise<void>>;
   readonly report: (text: string) => void;
@@ -100,7 +100,7 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
       await awaitLoaded(endpoints, id, position);
       outcome = 'The release is not in force. What its migration has done stays, and the next deploy continues it.';
     });
-    // A node may have started during the migration.
+    // Wait for the nodes again, because a node may have started during the migration.
     await awaitLoaded(endpoints, id, position);
     outcome = '`kimberlite status` shows which release is in force.';
     await store.writeHead(headWith(id, before, release === null));

@@ -51,8 +51,8 @@ const confirming =
   };
 
 /**
- * Whether a byte quota or the budget caused a problem. One from background work has no code, but its text is replicated
- * state.
+ * Whether a byte quota or the budget caused a problem. It matches the text, because a failure of background work has no
+ * code. That text is stable, since it is part of the replicated state.
  */
 export const lacksSpace = (problem: unknown): boolean =>
   /the (tenant|cluster) uses \d+ of \d+ bytes/.test(String(problem));
@@ -106,8 +106,8 @@ export async function planDeploy(
     tenantId,
     texts: { before: listed(false), after: listed(true), kept, refused },
     misfits: forecast(releases, survey.catalogue, ordered),
-    // The first phase waits for the indexes of an interrupted deploy. The last before the switch takes whatever
-    // remains.
+    // `add` always runs, to wait for the indexes of an interrupted deploy. If there are any stages, `handOver` runs
+    // too, to finish whatever remains before the switch.
     phases: new Set([phases.add, ...ordered.flatMap(({ phase }) => [phase, phases.handOver])]),
     run: (now, confirm) =>
       migration.run((current) => {

@@ -61,7 +61,7 @@ export async function traceModule(
         { importer, specifier, kind: kind.startsWith('require') ? 'require' : 'import' },
         dirname(entry),
       );
-      // The code may expect any other import to fail.
+      // Only a missing static import is an error. The code may expect a `require` or a dynamic import to fail.
       if (found === 'missing' && kind === 'import-statement')
         return { errors: [{ text: `"${specifier}" is neither a file nor an installed package` }] };
       if (found !== 'missing' && found !== null && !(found.isPackage && onHosts.takes(specifier, found.file)))

@@ -86,7 +86,8 @@ async function correctionsOf(comparison: Comparison): Promise<Correction[] | nul
     return [{ text: `drop table ${table}, which had no rows`, commands: [{ type: 'DropTable', tenantId, table }] }];
   }
   for (const column of wrong) if (await holdsData(comparison, column)) return null;
-  // No command adds a required column without a default, even to an empty table.
+  // Add each column as nullable and then make it required. No single command adds a required column without a default,
+  // even to an empty table.
   const additions = required.map((column) => ({
     text: `add column ${table}.${column.name} ${column.type}`,
     commands: [
@@ -107,14 +108,15 @@ async function planCorrections(
   { tables }: ModuleSchema,
   { changes, refused }: Migration,
 ): Promise<Correction[]> {
-  // A pending step may need the columns, and a module that lacks a step or a version is an older one.
+  // Correct nothing if a step is pending, because it may need the columns. Nor if the module lacks an applied step or
+  // version, because it is then older than the tables.
   const isOlder = refused.some((text) => /which is not in steps|version \d+ has migrated/.test(text));
   if (isOlder || changes.some((text) => text.startsWith('step "'))) return [];
   const open = new Set(refused);
   const settle = (start: string): boolean => [...open].some((text) => text.startsWith(start) && open.delete(text));
   const rowsOf = async (table: string) => (await askWhole(client, { tenantId, table })).rows;
   const [allTables, allIndexes] = [await rowsOf('$tables'), await rowsOf('$indexes')];
-  // A reference may name a table that the module does not define.
+  // Leave out the references, because they may name a table that the module does not define.
   const definitions = (typeof Reflect.get(tables, 'name') === 'string' ? [tables] : Object.values(tables)).map(
     (each) => ({ ...each, references: {} }),
   );

@@ -16,7 +16,7 @@ interface EnvFile {
 }
 
 export function parseEnvFile(text: string, isWanted: (name: string) => boolean): EnvFile {
-  // Node's own `parseEnv` cuts a value at its second quote, and may join two lines.
+  // Avoid Node's own `parseEnv`, which cuts a value at its second quote and may join two lines.
   const variables = parse(text);
   const isUsed = (name: string): boolean => !isReserved(name) && isWanted(name);
   const used = Object.entries(variables).filter(([name]) => isUsed(name));
@@ -33,7 +33,7 @@ export function parseEnvFile(text: string, isWanted: (name: string) => boolean):
 export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): string | null {
   let text: string;
   try {
-    // Python's tools create a directory of this name.
+    // Ignore anything but a file, because `.env` is also a common name for a Python virtual environment.
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null;
     text = decodeTextFile(readFileSync(path));
   } catch (error) {

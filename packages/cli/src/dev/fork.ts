@@ -88,7 +88,7 @@ export async function runFork(context: Context, from: BackupLocation, flags: For
   }
 }
 
-/** Retries, because a file may just be being created in it. */
+/** Removes a directory. It retries, because a file may be created there during the removal. */
 const remove = (directory: string): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
 
 async function prepare(

@@ -104,7 +104,7 @@ function ownsCredentials(directory: string): boolean {
   try {
     return readCluster(directory)?.secure !== undefined;
   } catch {
-    // --fresh is the remedy for a damaged description.
+    // If cluster.json is damaged, go by a node's configuration file, so that --fresh can still clear the cluster.
     return existsSync(join(directory, 'node-0.json'));
   }
 }
@@ -143,7 +143,7 @@ export function wipe(directory: string): void {
     );
   }
   if (!existsSync(directory)) return;
-  // Nodes with a configuration of their own may have directories of the same names.
+  // Refuse node directories without a cluster.json. They may belong to nodes that an operator has configured.
   if (nodesIn(directory).length > 0 && !existsSync(clusterFile(directory))) throw nodesOfOthers(directory);
   // Delete cluster.json last, because it proves that the rest belongs to a dev cluster.
   const names = readdirSync(directory).filter((name) => name !== 'dev.lock' && name !== 'cluster.json');

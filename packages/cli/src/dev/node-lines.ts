@@ -20,7 +20,8 @@ interface LogLine {
 }
 
 function viewFields(view: unknown, epoch: unknown): object {
-  // A line that announces the next epoch is still written in a view of the previous one.
+  // Omit the view if it is not of the line's epoch. A line that announces the next epoch is still logged in a view of
+  // the previous epoch.
   if (typeof view !== 'number' || (epoch !== undefined && epoch !== epochOf(view))) return {};
   return epochOf(view) === 0 ? { view } : { epoch: epochOf(view), view: viewInEpoch(view) };
 }

@@ -30,7 +30,10 @@ export async function reloadOnSave({ files, readMs, reload, report, hasEnded }: 
   const stamps = (): Map<string, string> => new Map(files.map((file) => [file, stampOf(file).text]));
   const differ = (a: Map<string, string>, b: Map<string, string>): boolean =>
     files.some((file) => a.get(file) !== b.get(file));
-  /** A file that was not yet watched may have been saved again since it was read. */
+  /**
+   * The first stamp of a newly watched file. If the file was saved after it was read at `sinceMs`, the stamp forces
+   * another reload.
+   */
   const stampUnwatched = (file: string, sinceMs: number): string => {
     const { text, changedMs } = stampOf(file);
     return changedMs >= sinceMs ? 'changed' : text;

@@ -73,7 +73,7 @@ export class Supervisor {
     );
   }
 
-  /** A node that is still starting rereads its files within a second anyway. */
+  /** Sends SIGHUP to the nodes that are up. A node that is still starting rereads its files within a second anyway. */
   reload(): void {
     for (const slot of this.slots) if (slot.isUp) slot.child?.kill('SIGHUP');
   }
@@ -114,7 +114,7 @@ export class Supervisor {
     });
     child.once('exit', (code, signal) => {
       const died = (): void => this.died(slot, code, signal);
-      // Its last message may not have been read yet.
+      // Wait for the IPC channel to close, because the node's last message may not have been read yet.
       if (child.connected) child.once('disconnect', died);
       else died();
     });
@@ -125,7 +125,7 @@ export class Supervisor {
     if (this.stopping) return;
     const { restart, warn } = this.options;
     if (slot.isRemoved) {
-      // The node has logged its removal.
+      // Print no warning, because the node has already logged its removal.
       if (this.running === 0) this.options.onAllDown();
       return;
     }
@@ -167,7 +167,7 @@ function childEnvironment(): NodeJS.ProcessEnv {
   for (const [name, value] of Object.entries(process.env)) {
     if (!name.startsWith('KIMBERLITE_') || forEveryNode.has(name)) env[name] = value;
   }
-  // `dev` would show the colours of a handler's log as escapes.
+  // Do not force colours in the nodes, because `dev` would print a handler's colour codes as escaped text.
   delete env['FORCE_COLOR'];
   return env;
 }

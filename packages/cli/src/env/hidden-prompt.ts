@@ -26,7 +26,7 @@ export async function promptHidden(
       input.on('end', cancel).on('error', cancel);
       input.on('data', (text: string) => {
         clearTimeout(timer);
-        // An arrow key would become an invisible part of the value.
+        // Strip control sequences, or an arrow key would become an invisible part of the value.
         for (const key of stripVTControlCharacters(text)) {
           if (key === keys.interrupt) return cancel();
           if (key === keys.end) return resolve();

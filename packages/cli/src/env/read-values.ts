@@ -54,7 +54,7 @@ async function readInput(context: Context, name: string): Promise<string> {
   // `echo` and Enter end a single line. Longer text, such as a PEM key, keeps its last line break.
   const value = /^([^\r\n]*)\r?\n$/.exec(text)?.[1] ?? text;
   if (value !== '') return value;
-  // The command before a pipe may have failed.
+  // Refuse an empty value, because it may mean that the command before a pipe has failed.
   throw new UsageFailure('The value is empty. If that is intended, pass --file /dev/null.');
 }
 

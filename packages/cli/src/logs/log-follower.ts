@@ -81,7 +81,7 @@ export class LogFollower {
         token: endpoints.token?.(),
         ca: endpoints.tls?.ca?.(),
       };
-      // All the output of a node that appears later is new to the reader.
+      // For a node that appears after the start, ask for all of its output, since none of it has been printed.
       const from = this.cursors.get(replica) ?? (earlier === undefined ? Number.MAX_SAFE_INTEGER : recent);
       for await (const answer of readLogs(request, from, signal)) {
         if (!answer.ok) {

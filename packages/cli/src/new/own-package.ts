@@ -28,7 +28,7 @@ function run(command: string, args: readonly string[], cwd: string): void {
  * the registry, and a link would neither find the project's React nor work on another machine.
  */
 export function pack(root: string): { readonly name: string; readonly bytes: Uint8Array } {
-  // npm would run the `prepare` script, which needs the sources.
+  // Drop the scripts, or npm would run `prepare`, which needs the sources.
   const { scripts, ...manifest } = manifestIn(root);
   const copy = mkdtempSync(join(tmpdir(), 'kimberlite-pack-'));
   try {

@@ -27,14 +27,14 @@ export function writeProject(directory: string): void {
   requireEmpty(directory);
   const root = ownPackage();
   const template = join(root, 'docs/examples/starter');
-  // The container image has no manual.
+  // The template is part of the manual, which the container image lacks.
   if (!existsSync(template))
     throw fail('CannotPack', `${template} is missing.`, 'Run this from the npm package or a clone.');
   const tarball = pack(root);
   const manifest = JSON.parse(readFileSync(join(template, 'package.json'), 'utf8')) as { dependencies: object };
   const dependencies = { kimberlite: `file:vendor/${tarball.name}`, ...manifest.dependencies };
   const named = { ...manifest, name: packageNameOf(directory), dependencies };
-  // Packing takes seconds, in which another program may have written there.
+  // Check again, because another program may have written to the directory during the seconds that packing takes.
   requireEmpty(directory);
   try {
     mkdirSync(join(directory, 'vendor'), { recursive: true });

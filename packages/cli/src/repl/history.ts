@@ -30,6 +30,6 @@ export function writeHistory(file: string, newestFirst: readonly string[]): void
     const lines = newestFirst.slice(0, historyLinesMax).reverse();
     writeFileSync(file, lines.map((text) => `${text}\n`).join(''), { mode: 0o600 });
   } catch {
-    // The REPL also works with a read-only home directory.
+    // Ignore the error, so that the REPL also works with a read-only home directory.
   }
 }

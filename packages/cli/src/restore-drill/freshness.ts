@@ -23,7 +23,7 @@ export interface Freshness {
 export function judgeFreshness({ loss, end, sinceMs, maxLossMs }: Freshness): 'fresh' | 'stale' | 'undecided' {
   if (loss.firstOp === null) return 'fresh';
   if (end.archiver === 'none') return maxLossMs !== undefined && loss.ms <= maxLossMs ? 'fresh' : 'stale';
-  // An operator who uploads less often can allow an older archive through the recovery objective.
+  // A recovery objective (`maxLossMs`) can raise the limit, for an operator whose archiver uploads less often.
   const allowedMs = Math.max(staleMs, maxLossMs ?? 0);
   if (loss.ms > allowedMs) return 'stale';
   if (end.op >= loss.firstOp) return 'fresh';

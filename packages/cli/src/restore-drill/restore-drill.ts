@@ -107,7 +107,10 @@ export class RestoreDrill {
     return this.withArchive(async (open) => endOfArchive(await open()));
   }
 
-  /** A cluster that is down is reported later, because its operator needs the rest of the drill all the more. */
+  /**
+   * Throws if the live nodes belong to another cluster than the archive. An unreachable cluster is only reported later,
+   * because its operator still needs to know whether the restore works.
+   */
   private async expectCluster({ cluster }: ArchiveEnd): Promise<void> {
     this.findings.measured.cluster = cluster;
     const live = await statusOf(this.options.endpoints).catch(() => null);

@@ -34,7 +34,8 @@ export async function withScratchDirectory<T>(parent: string, work: (path: strin
     return await work(path);
   } finally {
     process.off('exit', remove);
-    // Removing a large copy takes time, in which the drill can still be killed.
+    // Keep the cleanup shell until the removal has finished, because the drill can be killed while it removes a large
+    // copy.
     try {
       remove();
     } finally {

@@ -61,7 +61,7 @@ function planOf(context: Context, flags: ClusterFlags & NodeFlags, old: OldClust
   const given = flagSettings(context, flags);
   const warn = (text: string): void => line(context.terminal.err, `warning: ${text}`);
   const layout = layoutOf({ ...flags, dataDir: flags['dataDir']?.toString() }, old?.nodes ?? [], warn);
-  // The restore may be a rehearsal, which must not alarm anybody.
+  // Do not keep the webhook, because the restore may be a rehearsal, which must not send alerts.
   if (old?.nodes.some(({ values }) => 'webhookFile' in values) && !('webhookFile' in given))
     warn('the restored cluster sends no warnings. If it replaces the old one, set webhookFile again.');
   const { primaryZones = [], webhookFile: _, ...others } = old?.settings ?? {};

@@ -1,7 +1,10 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
 
-/** A browser also lists the files of subdirectories, and the files of different nodes have the same names. */
+/**
+ * Whether the file is in a subdirectory. A browser lists such files too, but they are ignored, because the files of
+ * different nodes have the same names.
+ */
 const isBelow = (file: File): boolean => file.webkitRelativePath.split('/').length > 2;
 
 /** A read-only disk over the files of a directory that the user chose in a browser. */

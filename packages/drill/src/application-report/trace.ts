@@ -38,8 +38,8 @@ function valuesOf(text: string): Set<string> {
 }
 
 /**
- * The values of a message's first finding. Beside an id, another number is usually a count, and matches only with its
- * key.
+ * The values to look for, from a message's first finding. If the finding has an id, its other numbers are usually
+ * counts, so they match only together with their JSON keys.
  */
 function cluesOf(message: string): Set<string> {
   const [first = ''] = message.split(/(?<=[}\]]); /);
@@ -49,8 +49,8 @@ function cluesOf(message: string): Set<string> {
 }
 
 /**
- * The items that share the most with `clue`. The fewer items have a value, the more it counts. Of many, the first and
- * last stay.
+ * The items that share the most values with `clue`. The fewer items have a value, the more it counts. If more than
+ * `relatedMax` items match, only the earliest and the latest are kept.
  */
 function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => string): T[] {
   const wanted = cluesOf(clue);
@@ -85,7 +85,8 @@ export function traceOf(
   { callsBefore, isFinal }: InvariantRecord,
   allRepeats: readonly ForcedRepeat[],
 ): Trace {
-  // A final invariant is checked once, so its position says nothing of the cause.
+  // Ignore the position of a final invariant's violation. Such an invariant is checked only once, so the position says
+  // nothing about the cause.
   const reached = isFinal ? [] : callsBefore.filter((call) => (call.position ?? -1) >= position);
   const failedBy = reached.reduce((first, { endedAt }) => Math.min(first, endedAt), at);
   const before = callsBefore.filter(({ startedAt }) => startedAt <= failedBy);
@@ -94,7 +95,7 @@ export function traceOf(
     atViolation.some((other) => other.input === call.input && overlap(other, call)),
   );
   const related = new Set([...relatedTo(message, before, textOf), ...races.slice(-relatedMax)]);
-  // What the same user did just before is often the check that the write relied on.
+  // Include each of these users' previous call, which is often the check that the write relied on.
   const checks = [...atViolation, ...races.slice(-latestMax)].flatMap(
     ({ user, startedAt }) => before.findLast((call) => call.user === user && call.endedAt <= startedAt) ?? [],
   );
@@ -106,7 +107,8 @@ export function traceOf(
 
   const earlier = allRepeats.filter((repeat) => repeat.at <= failedBy);
   const relatedRepeats = relatedTo(message, earlier, ({ input, runId }) => `${input} ${runId}`);
-  // Unrelated repeats would only distract from a call that is known to have caused it.
+  // Show unrelated repeats only if no related repeat or call at the violation was found. They would distract from a
+  // known cause.
   const repeats = relatedRepeats.length + atViolation.length > 0 ? relatedRepeats : earlier.slice(-latestMax);
   return {
     failedBy,

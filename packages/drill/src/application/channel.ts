@@ -84,7 +84,7 @@ export function openChannel<Other extends Methods>(port: Port, own: Methods): As
   const send = (message: object): unknown => port.send(message, () => {});
   let lastId = 0;
   port.on('message', async (message) => {
-    // A library may announce itself to any parent, as in `process.send('ready')`.
+    // Ignore other messages. A library may announce itself to any parent, as in `process.send('ready')`.
     if (typeof message?.id !== 'number') return;
     const { id } = message;
     if ('name' in message) {

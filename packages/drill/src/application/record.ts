@@ -32,7 +32,7 @@ export interface UserCall {
   readonly code?: string;
   readonly startedAt: number;
   readonly endedAt: number;
-  /** Only mutations and actions have one. */
+  /** The call's position in the log. Only mutations and actions have a position. */
   readonly position?: number;
 }
 
@@ -114,6 +114,6 @@ export interface ApplicationRecord {
   readonly moduleError: string | null;
   /** All that fails the drill, including `moduleError`, the violations and the problems of `work`. */
   readonly problems: readonly string[];
-  /** These fail nothing, such as a function that refused every call. */
+  /** Findings that do not fail the drill, such as a function that refused every call. */
   readonly warnings: readonly string[];
 }

@@ -36,7 +36,7 @@ export interface ServedModule {
 export interface DrillProject {
   /** Where `kimberlite deploy` runs for a scratch cluster. */
   readonly directory: string;
-  /** Its arguments, such as the module and `--include`. */
+  /** The arguments of `kimberlite deploy`, such as the module and `--include`. */
   readonly deployArguments: readonly string[];
   /** Set for a running cluster. */
   readonly served?: ServedModule;

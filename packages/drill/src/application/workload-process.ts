@@ -35,7 +35,7 @@ export interface TenantAccess extends Partial<Pick<ApplicationStage, 'headers' |
   readonly tenantId: number;
 }
 
-/** Holds the million rows that an invariant may read. */
+/** The heap limit of the workload's process, which fits the million rows that an invariant may read. */
 const heapMibMax = 2048;
 /**
  * How long to wait for the module's error after its process has ended. A process that the module has started may keep

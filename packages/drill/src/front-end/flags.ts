@@ -236,7 +236,7 @@ function checkObserve(flags: DrillFlags): void {
  * reads, and a drill that waits two minutes for them counts as stalled.
  */
 const acknowledgedPerRateMax = 20;
-/** The lower limit for a drill on real hosts, which end a fault by themselves after a minute. */
+/** Like `acknowledgedPerRateMax`, but smaller, because real hosts end a fault by themselves after a minute. */
 const acknowledgedPerRateOnHostsMax = 8;
 
 function checkRate(rate: number | undefined, { acknowledged = 0, hostsDirectory }: DrillFlags): void {

@@ -56,7 +56,7 @@ export function allowedScenarios(
   });
 }
 
-/** The lines before the question. */
+/** The plan that the operator sees before being asked to confirm the drill. */
 export function describeHostPlan(
   names: readonly DrillName[],
   flags: DrillFlags,

@@ -80,7 +80,7 @@ export async function runDrills(plan: DrillPlan, controls: DrillControls): Promi
       const { section, failure, isModuleFaulty } = await attempt(controls, name, run, testedBy(name));
       sections.push(section);
       reports.push({ ...documentOf(section), tested: testedBy(name) });
-      // After each scenario, so that a run that is killed leaves the results so far.
+      // Write the page after each scenario, so that a run that is killed leaves the results so far.
       unwritten = file?.write([...sections, ...names.slice(sections.length).map(notRun)]) ?? null;
       if (failure !== null && (flags.all !== true || signal.aborted)) throw failure;
       if (failure !== null) reporter.note(reportOf(failure).message);

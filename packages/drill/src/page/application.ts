@@ -11,7 +11,7 @@ import {
 } from '../application-report/tables.ts';
 import { type Content, flagged, type Html, html, milliseconds, pairs, table, whole } from './html.ts';
 
-/** Further entries are folded away. */
+/** The number of rows shown at first. Further rows are folded away. */
 const rowsOpenMax = 15;
 const explanationsOpenMax = 3;
 

@@ -58,7 +58,8 @@ export class Recorder {
     const { maxGapMs, record } = this.options;
     const { history, spans } = stage.load;
     const failovers = (watch?.views ?? []).map(({ at, primary }) => ({ at, primary }));
-    // The trace of a violation shares the time axis of the plots.
+    // Count the application's times from the start of the load, so that a violation's trace shares the plots' time
+    // axis.
     const application = given.application && {
       ...given.application,
       failovers,

@@ -33,7 +33,8 @@ export function disturbancesIn({ from, to }: Span, { changes, views, writtenAt }
   const found: Disturbance[] = [];
   for (const { at, to: end, replica, state, isRestart } of stateSpans(changes, to)) {
     if (isRestart) found.push({ from: at, to: at, replica, text: `node ${replica} restarted` });
-    // Every node passes through these two states in a view change, so the new view stands for all of them.
+    // Ignore a short time in either of these states. Every node passes through them in a view change, which is reported
+    // once, as the new view.
     const isPassing = (state === 'view-change' || state === 'no-quorum') && end - at < stallMsMin;
     if (isHealthy(state) || isPassing) continue;
     const length = end >= to ? 'until the end' : `for ${((end - at) / 1000).toFixed(1)} s`;

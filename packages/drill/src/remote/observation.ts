@@ -141,7 +141,7 @@ export class Observation {
       await runShellCommand(command, { name: 'the repair command', variables });
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
-      // An aborted drill has no report to show it in.
+      // Print the problem now too, because an aborted drill has no report.
       this.say(problem);
       this.problems.push(problem);
     }

@@ -34,7 +34,7 @@ export async function createCredentials(
   const flags = ['--hosts', '127.0.0.1,127.0.0.1,127.0.0.1', '--cluster-id', clusterId, '--out', out];
   await runCli(bin, ['init', ...flags, ...(fleet === null ? [] : ['--fleet', fleet.directory])]);
   const file = (name: string): string => resolve(out, name);
-  // The token of `init` names one cluster, so its clients could not follow a tenant to another.
+  // Replace the token from `init`. It names one cluster, so its clients could not follow a tenant to another cluster.
   const token = await createToken(bin, out, ['--role', 'admin', '--subject', 'admin']);
   writeFileSync(file('admin.token'), token);
   return {

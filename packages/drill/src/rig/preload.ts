@@ -59,7 +59,7 @@ function preload(fs: typeof FileSystem, files: PreloadFiles): void {
     const original = Reflect.get(fs, name) as (...args: unknown[]) => void;
     const real: Call = (args, done) => original(...args, done);
     const wrapped = (...args: unknown[]): void => around(args.slice(0, -1), args.at(-1) as Callback, real);
-    // `promisify` reads a symbol of the original.
+    // Copy the original function's properties, because `promisify` reads a symbol among them.
     Reflect.set(fs, name, Object.defineProperties(wrapped, Object.getOwnPropertyDescriptors(original)));
   };
   const sync = (args: readonly unknown[], done: Callback, real: Call): void => {

@@ -92,7 +92,7 @@ export class Rig {
     this.bin = bin;
     this.from = from;
     this.dataBytes = dataBytes;
-    // Each of hundreds of clients listens while it connects.
+    // Lift the limit on listeners, because each of hundreds of clients listens to this signal while it connects.
     setMaxListeners(0, this.halting.signal);
   }
 
@@ -131,7 +131,7 @@ export class Rig {
         ...(setup.proxies && { routes: routes[setup.proxies] }),
         environment: (replica, started) => ({
           ...(setup.preload && machines.environment(replica)),
-          // An older build may not know the key.
+          // Set the cache size only for the current build, because an older build may not know the key.
           ...(cacheBytes !== undefined && started !== from && { KIMBERLITE_CACHE_BYTES: String(cacheBytes) }),
         }),
         settings,

@@ -1,6 +1,9 @@
 import { execFile } from 'node:child_process';
 
-/** Nodes are configured by files only: a variable meant for one node would apply to all of them. */
+/**
+ * The environment without Kimberlite's variables. Nodes are configured by files only, because a variable meant for one
+ * node would apply to all of them.
+ */
 export function nodeEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KIMBERLITE_')));
 }
@@ -12,7 +15,7 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
 export function runCli(bin: string, args: readonly string[], signal?: AbortSignal, cwd?: string): Promise<string> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    // The `signal` option of execFile always sends SIGTERM.
+    // Kill the child directly, because the `signal` option of execFile always sends SIGTERM.
     const kill = (): void => void child.kill('SIGKILL');
     const child = execFile(
       process.execPath,

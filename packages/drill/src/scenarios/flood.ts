@@ -58,7 +58,10 @@ export class Flooder {
     stage.rig.halted.addEventListener('abort', this.hangUp);
   }
 
-  /** Encodes the window, and returns the function that sends it. Encoding takes longer than the node needs to read. */
+  /**
+   * Encodes a window of requests in advance, and returns the function that sends it. Encoding is slower than the node's
+   * reading, so encoding while sending would not overload the node.
+   */
   prepare(): () => void {
     const { rig, tenantId } = this.stage;
     const ids = Array.from({ length: sessionWindowMax }, () => rig.nextRowId());

@@ -50,7 +50,7 @@ export const lostQuorum: RiggedInject = async (stage) => {
   const survivors = backups.splice(0, backups.length >> 1);
   const latest = survivors.at(-1) ?? primary;
   const held = (await answering(stage)).find(({ replica }) => replica === latest)?.stateHashOp ?? 0;
-  // The other survivor, if any, falls behind, so that `restore` has to choose.
+  // If there are two survivors, stop one early. It falls behind, so that `restore` has to choose between them.
   for (const replica of survivors.slice(0, -1)) await cluster.signal(replica, 'SIGKILL');
   await acknowledgedMore(stage, 100);
   const replicas = [primary, ...backups];

@@ -36,7 +36,8 @@ const isolatePrimary =
   (pathsOf: (stage: RiggedStage, primary: number) => Path[]): RiggedInject =>
   async (stage) => {
     const { rig } = stage;
-    // The load's calls may all be reads at the moment of the cut. This client is idle, so it still uses the primary.
+    // Connect an extra client to write to the isolated primary, because the load's calls may all be reads at that
+    // moment. This client is idle, so it stays with the old primary.
     const db = await rig.connect();
     await insertRecorded(stage, db);
     const before = await answering(stage);

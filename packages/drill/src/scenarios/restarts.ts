@@ -41,7 +41,8 @@ export const coldStart: RiggedInject = async (stage) => {
   await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
   const startedAt = performance.now();
   cluster.startAll();
-  // A call from before the start may be answered by a reply that was already on its way.
+  // Count only a write that began after the restart. An earlier call may be answered by a reply that was already on its
+  // way.
   const first = await awaitSign(stage, 'a write after the restart', async () =>
     history.find(({ kind, outcome, invokedAt }) => invokedAt > startedAt && kind !== 'read' && outcome === 'ok'),
   );

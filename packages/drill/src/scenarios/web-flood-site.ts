@@ -63,10 +63,11 @@ export const webSite: Setup = {
   functions: async (bin) => moduleOf(0, await signInOf(bin)),
   settings: {
     cacheBytes: 32 * mebibyte,
-    // A third of it is for better-auth, which hashes two passwords at once in 32 MiB each.
+    // A third of this memory is for better-auth, which hashes two passwords at once in 32 MiB each.
     actionMemoryBytes: 384 * mebibyte,
     publicTenants: [tenants[0]],
-    // A deploy starts a process for each node at once, on cores that all nodes and visitors share.
+    // Use a long failure timeout, because a deploy starts a process for each node at once, on cores that all nodes and
+    // visitors share.
     failureTimeoutMs: 1000,
   },
 };

@@ -16,7 +16,7 @@ export function confineNetwork(net: typeof Net, hosts: readonly string[]): void 
     if (local.test(name) || hosts.includes(name)) return Reflect.apply(connect, this, args);
     const fix = "use a mock, or allow the host by putting its URL into the workload's env";
     const error = new Error(`a drill repeats actions, so it does not connect to ${name}; ${fix}`);
-    // Writes then wait for the error, as they do for a refused connection.
+    // Mark the socket as connecting, so that writes wait for the error as they do for a refused connection.
     Object.assign(this, { connecting: true });
     setImmediate(() => this.destroy(error));
     return this;

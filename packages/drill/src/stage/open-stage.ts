@@ -50,7 +50,8 @@ async function deploy({ project, onProgress }: StageOptions, rig: Rig): Promise<
   const { cluster, bin, halted } = rig;
   const { directory, signingKeyFile } = cluster;
   const signingKey = signingKeyFile && readFileSync(signingKeyFile, 'utf8');
-  // Nodes look for native packages above their data directories.
+  // Link the project's packages into the cluster's directory, because nodes look for native packages above their data
+  // directories.
   const packages = createRequire(join(project.directory, 'package.json')).resolve.paths('any')?.find(existsSync);
   if (packages !== undefined) symlinkSync(packages, join(directory, 'node_modules'), 'junction');
   onProgress?.('deploying the application');

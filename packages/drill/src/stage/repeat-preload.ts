@@ -81,7 +81,8 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
   const mutationsMax = 6;
   const inputLengthMax = 500;
   const attempts = new Map<number, { job: Job; send: Send; points: (string | null)[] }>();
-  // Like a lost lease, this uses up none of the action's attempts. It saves the wait for the lease to expire.
+  // Returns a run to the node as not run. Like a lost lease, this uses up none of the action's attempts, but it saves
+  // the wait for the lease to expire.
   const giveBack = (run: number): void =>
     node({ type: 'ended', run, end: { type: 'notRun', message: 'a drill repeats it' } });
 
@@ -97,7 +98,7 @@ export function repeater(log: RunLog, { node, own, second }: Ports): { fromNode:
     // Run a repeat in the second process, so that it cannot find the first attempt's variables.
     const send = points.length === 0 ? own : other;
     if (send === null) return giveBack(run);
-    // The cluster does not count an attempt that was given back.
+    // Add the interrupted attempts to the attempt number, because the cluster does not count them.
     const job = { ...given, attempt: given.attempt + points.length };
     attempts.set(run, { job, send, points });
     send({ ...message, job });
@@ -141,7 +142,7 @@ function interpose(pipe: Stream.Duplex, { spawn, Duplex, Channel, route }: Parts
     const channel = new Channel(stream, receive);
     return (message) => {
       channel.send(message);
-      // The sender may have flushed because its process is about to block or exit.
+      // Flush at once, because the sender's process may be about to block or exit.
       channel.flush();
     };
   };

@@ -47,7 +47,10 @@ export interface Insight {
   readonly mayCancel: Readonly<Record<Kind, boolean>>;
 }
 
-/** A finished timer's row expires after an hour, which a jump of the clock can pass between two polls. */
+/**
+ * How long a finished timer's row is kept. A timer that is missing this long after its due time counts as done, because
+ * the clock may have jumped between two polls.
+ */
 const doneKeptUs = 3_600_000_000;
 /** Further names of timers are counted together. */
 const namesMax = 100;

@@ -15,7 +15,7 @@ const soonUs = 5_000_000;
  * The wait ends once no work has ended for this long. It covers a lost lease and five retries with the default backoff.
  */
 const stuckMsDefault = 60_000;
-/** How long the drill also waits for the work that follows from that work. Such a chain may never end. */
+/** How long the drill also waits for further work that the due work has started. Such a chain may never end. */
 const chainsMsMax = 20_000;
 
 const actionColumns: (keyof ActionRow)[] = ['runId', 'action', 'state', 'startedAt', 'dueAt', 'lastError'];

@@ -7,7 +7,10 @@ import { constraintConflict, withoutExisting } from './definition-conflict.ts';
 type Row = Readonly<Record<string, unknown>>;
 
 const pollMs = 50;
-/** Each attempt removes a constraint from the command, or follows another client's alteration. */
+/**
+ * The most attempts at one AlterTable. Each retry removes a constraint from the command, or follows another client's
+ * alteration.
+ */
 const attemptsMax = 100;
 
 /** Whether a command is an AlterTable that checks the existing rows, which may happen in the background. */

@@ -44,7 +44,10 @@ export class CarryOverImport {
     return null;
   }
 
-  /** A table that exists ignores the `lastId` in its CreateTable. Returns null if there is nothing to raise. */
+  /**
+   * Raises an existing table's id counter to the `lastId` of its CreateTable, which was skipped. Returns null if there
+   * is nothing to raise.
+   */
   async raiseCounter(client: Database, given: unknown, options: Options): Promise<ExecRow | null> {
     const valid = validate(given);
     if (!valid.ok || valid.value.type !== 'CreateTable') return null;
@@ -53,7 +56,10 @@ export class CarryOverImport {
     return lastId ? this.send(client, { type: 'CarryOver', tenantId, lastIds: [[table, lastId]] }, options) : null;
   }
 
-  /** Clusters often share subjects such as `admin`, and an import must not lock out its operator. */
+  /**
+   * Leaves out the revocations that cover the import's own token. Clusters often share subjects such as `admin`, and an
+   * import must not lock out its operator.
+   */
   private sparingOwnToken(command: CarryOver): CarryOver {
     const { caller } = this;
     if (caller === null) return command;

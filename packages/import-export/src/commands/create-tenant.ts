@@ -7,7 +7,8 @@ type Options = { readonly signal: AbortSignal };
 
 /** Marks the tenant as imported if the cluster can do so. The file lacks the mark, so that any release can read it. */
 async function createMarked(client: Database, command: unknown, options: Options): Promise<ExecRow> {
-  // An export has no idempotency ids, and a command with one must stay as it was first sent.
+  // Do not mark a command that has an idempotency id, because it must stay as it was first sent. An exported
+  // CreateTenant has no such id.
   const mayMark = isObject(command) && !('idempotencyId' in command);
   const row = mayMark ? await executeOne(client, { imported: true, ...command }, options) : null;
   return row !== null && (row.ok || row.error.code !== 'InvalidCommand') ? row : executeOne(client, command, options);

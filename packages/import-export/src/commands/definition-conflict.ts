@@ -21,7 +21,8 @@ const catalogues = { table: '$tables', index: '$indexes', projection: '$projecti
 
 function definitionOf(command: Command): Definition | null {
   if (command.type === 'CreateTable') {
-    // The other columns may differ after an AlterTable. The cluster rejects a row that does not fit them.
+    // Compare only the primary key. The other columns may differ after an AlterTable, and the cluster rejects a row
+    // that does not fit them.
     const { tenantId, table, primaryKey } = command;
     return { tenantId, kind: 'table', name: table, fields: { primaryKey } };
   }
@@ -70,7 +71,8 @@ function namedConflict(existing: Row, kind: 'reference' | 'check', wanted: Row, 
 /** A rule of a column that the existing one lacks. The cluster would accept the rows without it. */
 function lackedRule({ type, values, generated }: Column, found: ColumnShape): string | null {
   const foundType = found.type.replace('?', '');
-  // Text and bytes would take each other's values, as base64.
+  // A bytes column must match in both directions. Bytes are written as base64, so text and bytes columns would silently
+  // accept each other's values.
   const mustMatch = type === 'decimal' || type === 'uuid' || type === 'bytes' || foundType === 'bytes';
   if (mustMatch && foundType !== type) return `has the type ${foundType}, not ${type}`;
   if (generated === 'uuid' && found.generated !== generated) return 'does not generate uuids';

@@ -181,8 +181,8 @@ class Import {
   private partOfLine: string[] = [];
   private keptAt = 0;
   /**
-   * The last line whose commands have results. `done` stays behind it while rows wait for their parents, or timers for
-   * later ones.
+   * The last line whose commands have results. `done` lags behind it while rows wait for their parents, or timers that
+   * are due soon wait for the remaining timers.
    */
   private settled = 0;
   /** Whether a row that may have to wait was submitted since the waiting rows were last written. */
@@ -222,7 +222,7 @@ class Import {
       hold: flags.hold === true,
     };
     this.orphans = orphans;
-    // With --hold, the holds of an earlier run become the operator's.
+    // With --hold, forget the holds that an earlier run has placed, so that they stay until the operator releases them.
     if (session.hold) this.pause.tenants.clear();
     try {
       for await (const { number, bytes } of this.source.lines()) {
@@ -243,12 +243,13 @@ class Import {
       await this.setDueTimers(session);
       await this.pause.release(session);
     } catch (error) {
-      // The import may never be resumed, and the tenant may be in use.
+      // Release the holds after a failure too, because the import may never be resumed, and the tenant may be in use.
       await this.pause.release(session).catch(() => this.reporter.note(stillHeld));
       throw error;
     } finally {
       this.timers?.close();
-      // Also after an unreadable line: a resume must know which of the commands before it were applied.
+      // Wait for the commands in flight even after an unreadable line, because a resume must know which of them were
+      // applied.
       await this.settle(0).finally(() => orphans.close());
     }
   }
@@ -267,7 +268,7 @@ class Import {
     if (isTimerBatch(command)) return this.setTimers(session, item, command);
     if (this.isAmongTimers && command !== undefined) await this.setDueTimers(session);
     if (this.tables.needsLoading(command)) await this.tables.load(session.catalogue);
-    // Other commands may depend on the rows before them.
+    // Write the waiting rows before any command other than an Upsert or a definition, because it may depend on them.
     if (this.mayHaveOrphans && command !== undefined && !isOfType(command, ['Upsert', ...definitions]))
       await this.writeOrphans(session);
     this.mayHaveOrphans ||= this.tables.mayWait(command);
@@ -276,12 +277,13 @@ class Import {
     const isLeftOut = command === undefined || this.isOfTenantThere(command);
     const isDefinition = tenantOf(command, definitions) !== undefined;
     const makes = tenantOf(command, ['CreateTenant']);
-    // An older cluster may refuse the first form of a CreateTenant, and with it the other commands of its request.
+    // Send a CreateTenant in a request of its own. An older cluster may refuse its `imported` flag, and with it the
+    // whole request.
     if (makes !== undefined) await this.settle(0);
     const send = makes !== undefined ? createTenant : isDefinition ? this.define : executeOne;
     const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
     this.waiting.push({ item, row, makes });
-    // Rows must not reach a table before it is known to be the right one.
+    // Wait for a definition's result, so that no row reaches an existing table before it is known to be compatible.
     await this.settle(isDefinition || makes !== undefined ? 0 : inFlightMax - 1);
   }
 
@@ -311,7 +313,7 @@ class Import {
     await this.settle(0);
     const [tenantId, table] = [Number(command['tenantId']), String(command['table'])];
     const onWait = (): void => this.reporter.progress(() => `${this.done} lines; checking the rows of ${table}`);
-    // An export of some tables names parents that it does not hold.
+    // Leave out a reference to a missing table, because an export of selected tables may lack their parents.
     const leavesOut = (references: readonly string[], parent: string): boolean => {
       if (!this.tables.defines(command)) return false;
       for (const reference of references) {
@@ -345,7 +347,8 @@ class Import {
   private async setTimers(session: Session, item: Item, batch: TimerBatch): Promise<void> {
     const { client, options, signal } = session;
     if (!this.isAmongTimers) {
-      // A timer may run at once. It needs all rows and indexes, and a resume must not write the rows over its changes.
+      // Finish all rows and indexes and save the progress first, because a timer may run at once. It needs the data,
+      // and a resume must not overwrite its changes.
       await this.writeOrphans(session);
       await this.awaitBuilds(client, signal, 'the lines before the timers');
       this.keep();
@@ -477,7 +480,7 @@ class Import {
   /** Whether the import goes on after this rejection. */
   private accepts(command: unknown, code: string): boolean {
     if (code === 'ReferenceViolation') return this.tables.mayWait(command);
-    // The row has been deleted with a parent that expired.
+    // Accept a missing row when only its expiry is set. The row was deleted along with a parent that expired.
     if (code === 'RowNotFound') return setsOnlyExpiry(command) && this.tables.defines(command);
     return alreadyThere.has(code);
   }
@@ -491,7 +494,7 @@ class Import {
   }
 
   private noteBuilding({ command }: Item, row: ExecRow): void {
-    // One that already existed may still be building, or may have failed.
+    // Also track an index or projection that already existed, because it may still be building or may have failed.
     const derived = row.ok && !isBuilding(row.result) ? null : derivedOf(command);
     if (derived !== null) this.building.push(derived);
   }

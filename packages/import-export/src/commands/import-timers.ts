@@ -112,8 +112,8 @@ export class TimerImport {
    */
   private async requireFunctions(line: number, tenantId: number): Promise<void> {
     if (this.hasFunctions) return;
-    // Nodes do not list the mutations that only timers may call. No query has this name, and the refusal says if there
-    // is no module.
+    // Probe with a query that cannot exist: the refusal says whether the node has a module. The list of functions would
+    // not do, because it omits the mutations that only timers may call.
     const probe = { tenantId, name: '_schedule', input: null };
     const report = await callFunction(this.client, probe, { consistency: 'local', ...this.options });
     this.hasFunctions = report.ok || !report.error.message.includes('has no functions');
@@ -144,8 +144,8 @@ export class TimerImport {
   }
 
   /**
-   * The cluster also remembers a rejection under its key, and would repeat it after the cause is gone. So every import
-   * tries the same series of keys, until one has a success or is new.
+   * Sends a batch. The cluster remembers a rejection under its idempotency key, and would repeat it after the cause is
+   * gone. So every import tries the same series of keys, until it finds a key that has succeeded or is unused.
    */
   private async send(batch: Prepared): Promise<ExecRow> {
     const row = await this.sendHeld(batch).catch((error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }));
@@ -190,8 +190,8 @@ export class TimerImport {
   }
 
   /**
-   * Falls back to the batch as it is, for an older cluster, and to recognise a batch that an earlier release has
-   * imported.
+   * Sends a batch, adding `impliedOrigin` to the timers that need an origin. It sends the batch unchanged if the
+   * cluster is too old for origins, or an earlier release has already used the batch's key.
    */
   private async sendWithOrigins(batch: Prepared): Promise<ExecRow> {
     const lacksOrigin = (part: Part): boolean => !('origin' in part || 'scheduledAt' in part) && mayStartActions(part);

@@ -40,10 +40,11 @@ export async function rebuildWithPartialFolding(
   const { table, columns } = row;
   const settings = { unique: true, ignoreCase: true, partialFolding: true };
   const create = { type: 'CreateIndex', tenantId, table, index, columns, ...settings };
-  // Only a cluster that accepts the command reports the name as taken.
+  // Before dropping the index, check that the cluster accepts the new command. Only then does it answer
+  // `IndexAlreadyExists`.
   const probe = await executeOne(client, create, options);
   if (probe.ok || probe.error.code !== 'IndexAlreadyExists') return false;
-  // They are sent together, so that an import which is killed leaves an index for its resume to check.
+  // Send the drop and the create together, so that an import which is killed leaves an index for its resume to check.
   const sent = [{ type: 'DropIndex', tenantId, index }, create].map((each) => executeOne(client, each, options));
   return (await Promise.all(sent)).every(({ ok }) => ok);
 }

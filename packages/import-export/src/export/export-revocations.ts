@@ -6,7 +6,7 @@ type Row = Readonly<Record<string, unknown>>;
 
 interface Scope {
   readonly tenantIds: readonly number[];
-  /** Whether those are all tenants of the cluster. */
+  /** Whether `tenantIds` lists every tenant of the cluster. */
   readonly isCluster: boolean;
   readonly isBackup: boolean;
   readonly grant: Grant | null;
@@ -70,7 +70,8 @@ async function* allCommands(
   if (grant !== null && (grant.role !== 'admin' || grant.tenantId !== 'all')) return reporter.note(needsAdmin);
   for await (const page of pagesOf(reader, 0, '$revocations', ['kind', 'value', 'revokedAt', 'expiresAt'])) {
     for (const tenantId of isCluster ? [0] : tenantIds) {
-      // As in a move, one tenant's file must not name the users of others.
+      // Restrict the revocations to the tenant, as a move does, because one tenant's file must not name other tenants'
+      // users.
       const revocations = (page as CarryOver['revocations'])
         .map((cells) => (isCluster ? cells : revocationForTenant(cells, tenantId, true)))
         .filter((cells) => cells !== undefined);
@@ -91,8 +92,8 @@ async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise
 }
 
 /**
- * A cluster that holds an older version must be able to run its own export, also after going back to that version's
- * release.
+ * Yields the CarryOver commands, unless the source is a live cluster before protocol version 6. Such a cluster must be
+ * able to import its own export, even after a rollback to the older release.
  */
 export async function* carryOverCommands(reader: Reader, scope: Scope, reporter: Reporter): AsyncGenerator<Row> {
   let mayWrite = scope.isBackup;
@@ -106,7 +107,8 @@ export async function* carryOverCommands(reader: Reader, scope: Scope, reporter:
       yield command;
     }
   } catch (error) {
-    // Only the nodes know the rights of an identity provider's token.
+    // Treat a refusal as a warning. An identity provider's token cannot be checked in advance, because only the nodes
+    // know its rights.
     if (reportOf(error).code !== 'PermissionDenied') throw error;
     reporter.note(needsAdmin);
   }

@@ -36,7 +36,10 @@ export interface ExportFlags {
   readonly tenant?: number;
   readonly format?: 'jsonl' | 'csv';
   readonly bom?: boolean;
-  /** True fails if the snapshot is lost, and false reads none. By default, only CSV fails. */
+  /**
+   * If true, the export fails when its snapshot is lost. If false, it uses no snapshot. By default it uses a snapshot,
+   * and only a CSV export fails on losing it.
+   */
   readonly snapshot?: boolean;
 }
 
@@ -116,7 +119,8 @@ async function begin(
     { tenantId: flags.tenant, tables: names },
     (schema) =>
       spoolTimers(reader, schema, sink.spool, {
-        // Timers belong to the whole tenant. One table that is imported again must not restart them.
+        // Export timers only with the whole tenant, to which they belong. Importing a single table again must not
+        // restart them.
         extent: isCsv || (grant?.tables ?? null) !== null ? 'none' : names.length > 0 ? 'count' : 'all',
         snapshot: flags.snapshot,
       }),
@@ -152,7 +156,7 @@ async function begin(
   const held = { from: timers.bytes, table: timers.bytes, to: timers.bytes };
   const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv, timers, held };
   const begun = flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot };
-  // Without tables nothing else would mark the file as unfinished.
+  // Save the progress now if there are only timers, because nothing else would mark the file as unfinished.
   if (tables.length === 0 && timers.bytes > 0) sink.keep(begun);
   return tables.length === 0 && timers.bytes > 0 ? { ...begun, from: position, to: position } : begun;
 }
@@ -169,7 +173,8 @@ async function exportRows(
       if (mayLeaveSnapshot !== true || reportOf(error).code !== 'SnapshotLost') throw error;
       reporter.note(`Warning: the snapshot at position ${at} has left the retained history. ${snapshotLeft}`);
       if ((now.timers?.bytes ?? 0) > 0) reporter.note(timersOlder);
-      // The cursor belongs to the snapshot. Rows are written as upserts, so the table can start over.
+      // Start the table again, because the cursor belongs to the lost snapshot. Repeated rows do no harm, since they
+      // are written as upserts.
       return { ...rest, cursor: null, ...(rest.held && { held: { ...rest.held, to: rest.held.table } }) };
     });
     sink.keep(now);

@@ -236,7 +236,7 @@ class TimerExport {
       cursor = page.cursor;
       const schedules: Promise<Row>[] = [];
       for (const row of page.rows) {
-        // A timer that is being retried keeps its due time, so its run is exported.
+        // A timer that is being retried needs no warning. It keeps its due time, so its run is exported.
         const isRetried = row['dueAt'] !== null && Number(row['lastRunAt']) >= Number(row['dueAt']);
         if (row['lastError'] === 'FunctionNotFound' && !isRetried) this.withoutFunction.add(tenantId, row['timer']);
         if (workOf(row) === null) continue;
@@ -249,7 +249,10 @@ class TimerExport {
     } while (cursor !== undefined);
   }
 
-  /** A version that the row no longer has must not match by chance in another cluster. */
+  /**
+   * Translates a row version that a timer requires: to `{ ofRow }` if the row still has that version, and otherwise to
+   * `noVersion`, which cannot match by chance in another cluster.
+   */
   private async portableVersion(tenantId: number, version: unknown, { table, key, row }: Row): Promise<unknown> {
     if (version === 0) return version;
     const given = (key ?? row) as Row;
@@ -260,7 +263,7 @@ class TimerExport {
       const { rows } = await this.read({ tenantId, table, where: ofRow, select: ['$version'] });
       return rows[0]?.['$version'] === version ? { ofRow } : noVersion;
     } catch (error) {
-      // A timer's columns are checked only when it fires.
+      // An invalid key matches no row. A timer can hold such a key, because its columns are checked only when it fires.
       if (['TypeMismatch', 'InvalidCommand'].includes(reportOf(error).code)) return noVersion;
       throw error;
     }

@@ -175,7 +175,7 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
 interface Derived {
   /** The commands that create the indexes and projections of a tenant. */
   readonly commands: readonly Row[];
-  /** The rows of `$indexes` that those leave out. */
+  /** The rows of `$indexes` for unique indexes that failed to build, which `commands` leaves out. */
   readonly failed: readonly Row[];
 }
 

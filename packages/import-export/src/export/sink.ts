@@ -138,7 +138,7 @@ export function fileSink(file: string, resume: boolean): Sink {
     close: () => {
       closeSync(handle);
       spool.close();
-      // Without a progress file it cannot be resumed, and it would block the next attempt.
+      // Remove an unfinished export that has no progress file. It cannot be resumed, and would block the next attempt.
       if (!isWorthKeeping) for (const each of [file, spoolFile]) rmSync(each, { force: true });
     },
   };

@@ -59,7 +59,10 @@ const twoHeaders = (upper: CsvLine, lower: CsvLine): CliFailure =>
     `Pass --header-line ${upper.line} or --header-line ${lower.line}.`,
   );
 
-/** Weighs the first lines of a file as its header. A line that may be a row is never taken without a sign. */
+/**
+ * Decides which of a file's first lines is its header. A line that may be a row is chosen only with evidence that it is
+ * a header.
+ */
 class HeaderSearch {
   /** The lines that are not empty. */
   private readonly lines: readonly CsvLine[];

@@ -86,7 +86,7 @@ function bestShape(shapes: readonly Shape[]): Shape | undefined {
 }
 
 function checkedHeader(shape: Shape, { headerLine, escapes = 'none' }: CsvFlags, columns: readonly string[]): CsvLine {
-  // A dump has no title.
+  // In a database dump the header is the first line, because a dump has no title.
   const isFirst = headerLine !== undefined || escapes !== 'none';
   const header = isFirst ? shape.lines[0] : findHeader(shape.lines, shape.width, columns);
   if (header === undefined || filled(header) === 0) {

@@ -94,7 +94,8 @@ function withQuoting(line: number, record: readonly string[], raw: string, diale
     const isQuoted = raw.slice(close + 1, at - 1).trim() === '';
     quoted.push(isQuoted);
     if (isQuoted) return raw.slice(start + 1, close).replaceAll('""', '"');
-    // `"Weird" Al` is plain text. Across lines, such a value has swallowed other rows.
+    // A value with text after its closing quote, such as `"Weird" Al`, is plain text. If it spans lines, an unclosed
+    // quote has swallowed other rows.
     if (/[\r\n]/.test(value)) throw unclosedQuote(line);
     padded[i] = withSpaces(raw.slice(from, at - 1), raw.slice(start, at - 1));
     return raw.slice(start, at - 1).trimEnd();

@@ -25,7 +25,10 @@ function rowOf({ line, value }: JsonItem, isFirst: boolean): Readonly<Record<str
   return value;
 }
 
-/** An API response such as `{"rows":[…]}` would otherwise become one row. */
+/**
+ * Refuses a single object that wraps a list of rows, such as the API response `{"rows":[…]}`. It would otherwise be
+ * imported as one row.
+ */
 function refuseWrapper(only: Readonly<Record<string, unknown>>): void {
   const key = Object.keys(only).find((name) => Array.isArray(only[name]) && isObject(only[name][0]));
   if (key === undefined || 'id' in only || '_id' in only) return;

@@ -30,7 +30,10 @@ async function sampleOf(text: AsyncIterable<string>): Promise<string> {
   return sample;
 }
 
-/** The content decides, because pipes have no name and `.txt` says nothing. The name only selects the error message. */
+/**
+ * Whether to read the file as JSON. Without flags the content decides, because pipes have no name and `.txt` says
+ * nothing. A JSON file name counts too, so that invalid content gets a JSON error.
+ */
 function isJson(sample: string, path: string | null, { format, delimiter, escapes }: FileFlags): boolean {
   if (format !== undefined) return format.startsWith('json');
   if (delimiter !== undefined || escapes !== undefined) return false;

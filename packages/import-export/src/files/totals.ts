@@ -72,7 +72,8 @@ export async function checkTotals(
     const label = values[place];
     if (label === undefined) continue;
     const isFirst = place === values.findIndex((value) => value !== '');
-    // An export quotes such text, and must import without flags.
+    // Never refuse a label whose quotes mark it as text. Kimberlite's own CSV export quotes such labels, and must
+    // import without flags.
     const mayRefuse = isFirst && !(quotesMarkText && row.quoted?.[place] === true);
     const isPlain = row === last.at(-1) && onlyWord.test(label) && values.some(looksLikeData);
     const skip = `--last-line ${line - 1} to skip it`;

@@ -79,7 +79,7 @@ export class WaitingRows {
     }
     const from = this.spooled;
     this.spooled = this.spool.write(JSON.stringify(command), from);
-    // No row can refer to one whose key the cluster generates.
+    // A row whose key the cluster generates gets a placeholder key, since no other row can refer to it.
     this.byKey.set(this.keyOf(command) ?? `#${from}`, { line, from, to: this.spooled });
   }
 
@@ -88,7 +88,10 @@ export class WaitingRows {
     return this.size > 0 && this.byKey.delete(this.keyOf(command) ?? '');
   }
 
-  /** Makes the row with the key of `command` replace the row that `command` has stored. */
+  /**
+   * Turns the waiting row with the key of `command` into an Upsert, so that it replaces the row that `command` has
+   * stored.
+   */
   overrule(command: RowCommand): void {
     const entry = this.byKey.get(this.keyOf(command) ?? '');
     if (entry === undefined) return;
@@ -184,7 +187,8 @@ export class WaitingRows {
     let isThrottled = false;
     for (const [i, step] of steps.entries()) {
       let result = results[i] as ExecRow;
-      // After a rate quota has rejected a row, its children fail too, and an Upsert may have overtaken it.
+      // Once a rate quota has rejected a row, resend the later failures and Upserts. The failures may be that row's
+      // children, and an Upsert may have overtaken it.
       if (isThrottled && (!result.ok || step.commands[0]?.type === 'Upsert')) result = await this.send(step);
       while (!result.ok && typeof result.error['retryAfterMs'] === 'number') {
         isThrottled = true;

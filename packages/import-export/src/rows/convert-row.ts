@@ -38,7 +38,8 @@ function emptyValue(column: ColumnPlan, { line, fields }: FileRecord): JsonValue
   const field = fields[column.place];
   if (column.nullable) return field === undefined ? undefined : null;
   if (column.hasDefault) return undefined;
-  // A spreadsheet saves empty text and no text alike.
+  // In a required text column, read an empty CSV value as empty text, because a spreadsheet saves empty text and no
+  // text alike.
   if (column.reading.type === 'text' && column.reading.isCsv && !column.isKey) return '';
   throw valueFailure(column.header || column.name, { line, field: null }, column.isKey ? requiredInKey : required);
 }

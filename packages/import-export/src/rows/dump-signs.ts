@@ -21,7 +21,7 @@ export class DumpSigns {
       if (typeof text !== 'string' || !text.includes('\\')) continue;
       if (text === '\\N') this.hasNull = true;
       else if (!isEscaped(text)) this.isRuledOut = true;
-      // JSON text has escapes of its own.
+      // JSON text has escapes of its own, so it counts as a sign of a dump only if it has a doubled backslash.
       else if (!/^[[{]/.test(text) || text.includes('\\\\')) this.escape ??= { line, field: text };
     }
   }

@@ -79,7 +79,8 @@ export class NumberForms {
 
   private notePadding(whole: string, fraction: string, field: Field, line: number): void {
     const needed = withoutEndZeros(fraction);
-    // Zero is a filler in any form, and JSON writers differ over `1` and `1.0`.
+    // Ignore an all-zero fraction on zero, which is often a filler, and in JSON, whose writers differ over `1` and
+    // `1.0`.
     if (needed === '' && (whole === '0' || !(field instanceof Bare))) return;
     if (needed !== fraction) this.padded ??= { line, field };
     this.paddings.observe(`${whole}.${needed}`, needed.length, fraction.length, field, line);

@@ -19,7 +19,10 @@ export interface ResumePoint extends Stored {
   readonly seed?: string;
 }
 
-/** Rows without a key cannot be told from those of an earlier import. */
+/**
+ * Refuses to add rows with generated uuid keys to a table that has rows, unless --append is given. Such rows cannot be
+ * told from those of an earlier import.
+ */
 function checkUuidKey({ table, schema }: Target, [key]: readonly string[], { append, resume }: RowFlags): void {
   if (key === undefined || (schema?.rows ?? 0) === 0) return;
   if (resume === true) {
@@ -38,7 +41,7 @@ function checkUuidKey({ table, schema }: Target, [key]: readonly string[], { app
 async function firstKeyOf(reader: Reader, target: Target, key: string | null, flags: RowFlags): Promise<number> {
   const { tenantId, table, schema } = target;
   if (key === null || schema === null) return 1;
-  // A generated id column must not get the ids of deleted rows.
+  // Start after `lastId`, so that a generated id column does not reuse the ids of deleted rows.
   const lastId = schema.columns.find(({ name }) => name === key)?.lastId ?? 0;
   if (schema.rows === 0) return lastId + 1;
   const keyAt = async (direction: 'asc' | 'desc'): Promise<number> => {

@@ -58,7 +58,7 @@ function magnitudeOf(text: string): string {
 export const fitsFloat = (text: string): boolean =>
   (text.length <= 15 && !/[eE]/.test(text)) || magnitudeOf(text) === magnitudeOf(String(Number(text)));
 
-/** Tables store it as 0. */
+/** Whether the text is a negative zero, which tables store as 0. */
 export const isNegativeZero = (text: string): boolean => /^-0+(\.0+)?([eE]|$)/.test(text);
 
 const int64Max = 2n ** 63n - 1n;

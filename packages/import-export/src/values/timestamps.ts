@@ -188,7 +188,7 @@ export function readTimestamp(text: string, order: DateOrder, flags: TimeFlags):
   if (flags.dateOrder === 'ymd' && /^\d{8}$/.test(text)) {
     return readDate(text.replace(/(....)(..)(..)/, '$1-$2-$3'), order, flags);
   }
-  // With 15 to 17 digits, every other unit gives a year after 5000 or before 1974.
+  // Assume microseconds for 15 to 17 digits, because every other unit gives a year after 5000 or before 1974.
   const isMicros = /^-?\d{15,17}$/.test(text) && flags.epochUnit === undefined;
   const unit = suffix !== undefined || isMicros ? 'us' : flags.epochUnit;
   if (unit === undefined) return noUnit;
@@ -204,7 +204,8 @@ export function isRoundedTime(text: string, { epochUnit }: TimeFlags): boolean {
   if (whole === undefined) return /:\d\d[.,]\d{6}0*[1-9]/.test(text);
   const unit = suffix === undefined ? (epochUnit ?? 'us') : 'us';
   if (unit !== 'excel') return /[1-9]/.test((whole + fraction).slice(Math.max(0, whole.length + unitExponents[unit])));
-  // A serial is itself rounded, to its last digit or to what a float holds, which is about a microsecond.
+  // Ignore a difference within the precision of a spreadsheet's serial date. That number is itself rounded, to its last
+  // digit or to what a float holds, which is about a microsecond.
   const ms = Number(`0.${fraction}`) * 86_400_000;
   return Math.abs(ms - Math.round(ms)) > Math.max(86_400_000 / 10 ** fraction.length, 0.01);
 }

@@ -9,7 +9,7 @@ const [mib, gib] = [2 ** 20, 2 ** 30];
  * it is sold with.
  */
 const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
-/** With less, a node cannot keep its first log files and checkpoints. */
+/** The least free disk space with which a node can keep its first log files and checkpoints. */
 const freeBytesMin = 128 * mib;
 /** A sync that takes longer counts as slow. An SSD is several times faster, even over a cloud's network. */
 const slowSyncMs = 20;
@@ -58,7 +58,7 @@ function machineChecks({ machine, state, syncMs }: Measured, dataBytes: number):
   ];
 }
 
-/** How far two clocks differ at least. */
+/** The smallest difference between two clocks that their measured ranges allow. */
 const gapMs = (a: ClockRange, b: ClockRange): number => Math.max(0, a.minMs - b.maxMs, b.minMs - a.maxMs);
 
 /** How far a clock is from the majority of these hosts: the median of its differences from theirs. */

@@ -7,7 +7,8 @@ import { type ClockRange, dialTimeoutMs, type Machine, Probe } from './probe.ts'
 export interface Listener extends Address {
   readonly key: 'peer' | 'client' | 'admin' | 'http' | 'https';
   /**
-   * Whether it belongs to an installed node. A probe must never take such a port, even if the node is just restarting.
+   * Whether the port belongs to an installed node. A probe must never take such a port, even if the node is just
+   * restarting.
    */
   readonly isTaken: boolean;
 }
@@ -27,7 +28,7 @@ export interface Measured extends Candidate {
   /** Undefined if the probe has failed. */
   readonly machine: Machine | undefined;
   readonly clock: ClockRange;
-  /** A text is the code of an error. Measured only on a fresh host. */
+  /** The median time of a durable write, or an error code. Measured only on a fresh host. */
   readonly syncMs: number | string | undefined;
   /** The ports that the probe holds, and those that it could not open. */
   readonly opened: readonly Listener[];

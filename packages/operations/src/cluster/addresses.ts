@@ -22,7 +22,7 @@ export async function resolveAddresses(file: SpecFile, entries: readonly NodeEnt
   for (const [index, host] of file.spec.hosts.entries()) {
     if (host.address !== undefined || entries.some(({ address }) => address === addressOf(host))) continue;
     const address = canonicalHost(await ports.hostName(host.ssh));
-    // A loopback address is a forwarded port, which leads nowhere on another host.
+    // Do not record a loopback address. It stands for a forwarded port, which the other hosts cannot use.
     if (address !== null && address !== addressOf(host) && !isLoopback(address))
       file.set(['hosts', index, 'address'], address);
   }

@@ -62,7 +62,8 @@ export function archiveAccessOf(directory: Directory, to: string, clusterId: str
   const names = { location: archiveLocation(to, clusterId), keyFile: directory.file(archiveFiles.key) };
   if (!directory.has(archiveFiles.store)) return { env, ...names };
   const saved = readStoreVariables(directory);
-  // A profile of this machine could name another endpoint, which must not receive these credentials.
+  // With saved credentials, ignore this machine's AWS profiles. A profile could name another endpoint, which must not
+  // receive the credentials.
   const own =
     saved.AWS_ACCESS_KEY_ID === undefined
       ? { ...env, AWS_ENDPOINT_URL: undefined, AWS_ENDPOINT_URL_S3: undefined }

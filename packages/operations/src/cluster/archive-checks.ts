@@ -55,7 +55,8 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
       throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
     // Probe outside the cluster's own prefix. Some stores keep an emptied prefix, which would look like an archive.
     if (!usesRole && requests.dryRun !== true) await probeStore(backup.to, access);
-    // If the key is new, any archives in the bucket cannot be from this directory's earlier clusters.
+    // Warn of other archives in the bucket only if the backup key is new. They then cannot be from this directory's
+    // earlier clusters.
     const clusters =
       cluster.isNew && directory.changed.includes(archiveFiles.key) ? await clustersBelow(backup.to, access) : [];
     // Some stores list this cluster's empty folder after the probe.
@@ -97,8 +98,8 @@ const knowsArchivers = (status: StatusDocument | null): boolean =>
   rowsOf(status).some(({ hasBackup }) => hasBackup !== undefined);
 
 /**
- * Whether the archive can be restored and is being extended. If neither the nodes nor the store can tell, it counts as
- * so.
+ * Whether the archive can be restored and is being extended. If the nodes do not report on archivers and this machine
+ * cannot read the store, the answer is true only for `host-role` credentials.
  */
 export async function isArchiving(cluster: Cluster, backup: BackupSpec, status: StatusDocument): Promise<boolean> {
   const wanted = archiveLocation(backup.to, cluster.clusterId);
@@ -108,7 +109,10 @@ export async function isArchiving(cluster: Cluster, backup: BackupSpec, status: 
   return state === null ? backup.credentials === 'host-role' : state.cluster !== null && state.hasWriter;
 }
 
-/** Waits until the archive is being extended, and each of `started` does that or could take over. */
+/**
+ * Waits until the archive is being extended, and the archiver of each member in `started` is either working or standing
+ * by.
+ */
 export async function awaitArchiving(
   run: Run,
   observation: Observation,

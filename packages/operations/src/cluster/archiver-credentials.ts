@@ -64,7 +64,10 @@ async function variablesOfWorkstation(env: Cluster['env'], needsKey: boolean): P
   };
 }
 
-/** Takes the store's settings from this machine only at first and on request, so that another shell changes nothing. */
+/**
+ * Saves the store's settings from this machine's environment, but only if they are missing or a renewal is requested.
+ * Running `up` from a shell with other variables thus changes nothing.
+ */
 export async function prepareStore({ directory, spec, requests, env }: Cluster): Promise<void> {
   const needsKey = spec.backup?.credentials !== 'host-role';
   const keep = (name: string, text: string): void => {

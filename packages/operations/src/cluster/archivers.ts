@@ -68,7 +68,7 @@ answer=$("$@") || case $answer in *'"Unavailable"'*) ;; *) printf '%s\\n' "$answ
 
 /**
  * The steps that make the nodes forget this cluster's earlier archive locations. The nodes hold their log for those
- * until the new one has a backup. An operator's own archives are left alone.
+ * locations until the new location has a backup. An operator's own archives are left alone.
  */
 function retirementSteps(observation: Observation): readonly Step[] {
   const { status, spec, clusterId, directory, reached } = observation;

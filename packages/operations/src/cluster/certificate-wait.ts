@@ -33,7 +33,10 @@ function failure(certificate: PublicCertificateStatus | undefined, nowMs: number
   );
 }
 
-/** Follows the nodes' order to its end. If an earlier one has failed, or `renews` is set, it first asks for another. */
+/**
+ * Waits until the nodes' certificate order ends. It first requests a new order if an earlier order has failed or
+ * `renews` is set.
+ */
 export async function awaitCertificate(ports: CertificateWaitPorts, renews: boolean): Promise<void> {
   const { messages, nowMs } = ports;
   let certificate: PublicCertificateStatus | undefined;
@@ -43,7 +46,8 @@ export async function awaitCertificate(ports: CertificateWaitPorts, renews: bool
     certificate = await ports.certificate();
     if (certificate === undefined) continue;
     const { problem, fingerprint, isOrdering, isRequested, nextAttemptInMs } = certificate;
-    // Failures under an earlier list of names can postpone even the first attempt.
+    // Ordering can be paused without a reported problem: failures for an earlier list of domains can postpone even the
+    // first attempt.
     const isPaused = (problem !== null || fingerprint === null) && !isOrdering && nextAttemptInMs > minuteMs;
     if (mayAsk && (isPaused || (renews && fingerprint !== null))) {
       const { ok, again, reason } = await ports.renew();

@@ -9,7 +9,7 @@ import { awaitSecrets } from './secrets-wait.ts';
 const { unit } = layout.node;
 
 const pollMs = 250;
-/** How often a wait looks whether the service has ended. */
+/** While waiting for a node, check once in this many polls whether its service has ended. */
 const pollsPerLook = 4;
 /**
  * How long to wait until writes could go on without the node. It covers a view change, and another node that an
@@ -187,7 +187,10 @@ export class MemberChanges {
     }
   }
 
-  /** Refuses to stop a node that would start with files that it has refused, because no revert could bring it back. */
+  /**
+   * Refuses to stop a node whose last reload failed, unless this change repairs the cause. The node might not start
+   * with the files on its disk, and reverting this change would not help.
+   */
   private requireStartable(status: StatusDocument | null): void {
     const { name, replica, facts, config, node } = this.member;
     // An interrupted restart has passed this check, and has already installed its files.

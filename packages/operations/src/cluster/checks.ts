@@ -26,7 +26,8 @@ function listenersOf(values: ConfigValues | null): readonly Omit<Listener, 'isTa
 function candidateOf({ isNew, status }: Observation, member: MemberState): Candidate {
   const { host, address, facts, config, node, replica } = member;
   const isFresh = !node.isActive && (isNew || (!facts.hasData && facts.record === null));
-  // After an interrupted change, the file does not say which ports the running node has.
+  // Treat the node's ports as unknown (null) after an interrupted change, because its configuration file may not match
+  // the running process.
   const taken = isFresh ? [] : node.pending === null ? listenersOf(facts.config) : null;
   return {
     host,

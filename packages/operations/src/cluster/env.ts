@@ -35,7 +35,7 @@ export interface EnvResult {
 
 function open(path: string): DraftDirectory {
   const directory = new DraftDirectory(path);
-  // Without the file, only the hosts know their secrets, and a new file would replace those.
+  // Require the secrets file too. Without it, only the hosts have the secrets, and a new file would overwrite them.
   const missing = [specName, secretsName].find((name) => !directory.has(name));
   if (missing === undefined) return directory;
   const fix =

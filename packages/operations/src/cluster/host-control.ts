@@ -156,7 +156,8 @@ export function controlOf(host: remote.Host): HostControl {
     service: (action, unit) => remote.controlService(host, action, unit),
     failure: (unit, problem) => remote.serviceFailure(host, unit, problem),
     async createData(dataDir, fill) {
-      // No node runs on the staged directory, so one that an interrupted run has left holds nothing of value.
+      // Build the data in a staging directory. No node ever runs on it, so a leftover from an interrupted run can be
+      // deleted.
       const staged = `${dataDir}.new`;
       await remote.ensureDirectory(host, stateDirectory, { owner: user, group: user, mode: 0o700 });
       await run('remove an unfinished data directory', ['rm', '-rf', '--', staged]);

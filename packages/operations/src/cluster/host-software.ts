@@ -49,7 +49,10 @@ export async function unitTextOf(cluster: Cluster, unit: string): Promise<string
 /** The id of the build that was installed before a takeover. */
 export const adoptedId = (version: string): string => `${version}-manual`;
 
-/** Whether the host has this build now, if need be as a copy of the installation that its node runs. */
+/**
+ * Whether the host has this build. If the id names the manual installation that the host's node runs, that installation
+ * is first copied to make the build.
+ */
 async function hasOrAdopts(host: Host, id: string): Promise<boolean> {
   if ((await installedBuilds(host)).includes(id)) return true;
   const running = await runningInstallation(host, layout.node.unit);

@@ -14,11 +14,11 @@ export interface Requests {
   readonly renewBackupCredentials?: boolean;
   /** The absolute path of a file whose URL becomes the webhook's. */
   readonly webhookFile?: string | undefined;
-  /** Lets the new protocol version come into force, which ends the way back. */
+  /** Lets the new protocol version come into force, after which the upgrade cannot be rolled back. */
   readonly confirmUpgrade?: boolean;
   /** Applies this directory although another copy of it has changed the hosts. */
   readonly overwrite?: boolean;
-  /** Sets this host's data aside, so that it copies the others'. */
+  /** The host whose data is set aside, so that its node copies the state from the other nodes. */
   readonly rebuild?: string | undefined;
 }
 
@@ -145,7 +145,7 @@ export interface Step {
   readonly stage: (typeof stages)[number];
   /** A line of the plan, such as "db-1: restart the node". It must hold no secret. */
   readonly title: string;
-  /** May run beside its neighbours of the same stage that say so too. */
+  /** Whether the step may run concurrently with adjacent steps of its stage that also set this flag. */
   readonly isParallel?: boolean;
   /** Drops the rest of the plan after this step, to read the directory, observe and plan again. */
   readonly replans?: boolean;
@@ -177,9 +177,9 @@ export interface Run {
   restartNode(member: MemberState): Promise<void>;
   reloadNode(member: MemberState, files: readonly DesiredFile[]): Promise<void>;
   changeService(member: MemberState, service: ServiceState): Promise<void>;
-  /** Only for a new cluster. */
+  /** Creates a member's data directory. This is allowed only for a new cluster. */
   createData(member: MemberState): Promise<void>;
-  /** Forbids `createData` for good. No node may start before it. */
+  /** Records that the cluster exists, which forbids `createData` for good. No node may start before this call. */
   markFounded(): Promise<void>;
 }
 

@@ -14,15 +14,16 @@ const keysAt = (config: ConfigValues, address: string): readonly string[] =>
 
 async function isBehindNat({ host, address, facts, base }: Member): Promise<boolean> {
   if (facts === null || !isIPv4(address) || keysAt(base, address).length === 0) return false;
-  // An installed node keeps its address, so that a VPN that is down does not open its ports to other networks.
+  // A node that is already configured to listen on this address keeps doing so. The address may be missing only because
+  // a VPN is down, and listening on all interfaces would open the ports to other networks.
   if (facts.config !== null && keysAt(facts.config, address).length > 0) return false;
   const code = await runChecked(host, `try the address ${address}`, [facts.nodePath, '-e', tryAddress, address]);
   return code.trim() === 'EADDRNOTAVAIL';
 }
 
 /**
- * In many clouds, no interface has a host's public address. Its node then listens on all of them, as one given by name
- * does.
+ * Makes a node listen on all interfaces if none of them has the host's address, as with public addresses in many
+ * clouds. A node whose host is given by name already does so.
  */
 export const nat: Feature = {
   async prepare({ members }) {

@@ -50,7 +50,8 @@ async function admit(
   };
   const { values, warnings } = memberConfig(saved, roster, { replica, host: target.address, zone: target.spec.zone });
   for (const warning of warnings) cluster.messages.warn(`warning: ${target.name}: ${warning}`);
-  // The host may lack the paths that the others were given by hand, and cluster.yaml supplies its zone.
+  // Do not inherit the zone, which cluster.yaml supplies. Use the default paths, because the new host may lack paths
+  // that an operator chose for the other members.
   const { zone: _zone, ...shared } = values;
   const [prefix, pair] =
     'tlsPeerCert' in values ? ['tlsPeer', pairName(replica, 'peer')] : ['tls', pairName(replica, 'node')];

@@ -17,7 +17,10 @@ const fixedKeys = ['clusterId', 'replica', 'replicas', 'dataDir'];
 
 export const dataDirOf = (config: ConfigValues): string => posix.resolve(configDirectory, String(config['dataDir']));
 
-/** The operator's keys win. A feature sees them, so that it can extend a list. */
+/**
+ * Builds a member's configuration. A feature cannot replace a single value that the operator has set, but it can extend
+ * a list.
+ */
 export function configOf(cluster: Cluster, member: Member, features: readonly Feature[]): ConfigValues {
   const { zone, settings } = member.spec;
   const given: ConfigValues = { ...cluster.spec.settings, ...(zone !== undefined && { zone }), ...settings };

@@ -72,7 +72,8 @@ function nodeItems(observation: Observation, member: MemberState): readonly Item
   if (effect === null) return node.isEnabled ? [] : [reloadStep(member, [], 'enable')];
   if (effect !== 'restart') return [reloadStep(member, node.changed, effect === 'none' ? 'write files of' : 'reload')];
 
-  // Certificates and secrets need not wait for the restart, and may be what the cluster lacks.
+  // If the node cannot stop yet, reload its certificates and secrets first. They need no restart, and may be what the
+  // cluster needs to recover.
   const isIndependent = ({ effect: own, content, path }: DesiredFile): boolean =>
     own === 'reload' && content !== null && path !== layout.node.config;
   const early = mayStop(status, replica) ? [] : node.changed.filter(isIndependent);

@@ -36,7 +36,7 @@ export interface Ports {
   control(host: Host): HostControl;
   build(cluster: Omit<Cluster, 'build'>): Promise<Cluster['build']>;
   endpoints(members: readonly Member[]): Promise<Endpoints>;
-  /** A text says why no node answered. */
+  /** The cluster's status, or a string that says why no node answered. */
   status(members: readonly Member[]): Promise<StatusDocument | string>;
   nowMs(): number;
   pause(ms: number): Promise<void>;

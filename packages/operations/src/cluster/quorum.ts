@@ -24,7 +24,10 @@ const impairments = {
   clock: 'has a clock that agrees with no majority',
 };
 
-/** Why a replica could not stand in for a failed voter, as the rest of a sentence about it. Null if it could. */
+/**
+ * Why a replica could not stand in for a failed voter, worded to follow the replica's name in a sentence. Null if it
+ * could.
+ */
 export function troubleOf(status: StatusDocument | null, replica: number): string | null {
   const [row, primary] = [rowOf(status, replica), rowOf(status, status?.primary ?? null)];
   if (row === undefined) return 'does not answer';

@@ -49,7 +49,7 @@ export const endOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): string => range
 
 /**
  * An archive's last position, for finding the newest archive. A restored cluster takes its positions from the clock, so
- * they stay ahead even if the old cluster runs again, which times would not.
+ * they stay ahead even if the old cluster runs again. Comparing timestamps would then pick the old cluster.
  */
 const lastPositionOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): number => ranges.at(-1)?.lastPosition ?? 0;
 
@@ -67,7 +67,8 @@ export function chooseArchive<Archive extends Pick<FoundArchive, 'ranges'>>(
     return [from === null ? 0 : Date.parse(from), Date.parse(endOf(archive))];
   };
   const begun = oldestFirst.filter((archive) => spanOf(archive)[0] <= target);
-  // A restored cluster's archive can begin at its own target, while its ancestor went on.
+  // Prefer the oldest archive that covers the target. A restored cluster's archive can begin at the point that it was
+  // restored to, although the original cluster ran on after that point.
   return begun.find((archive) => target <= spanOf(archive)[1]) ?? begun.at(-1) ?? (oldestFirst[0] as Archive);
 }
 

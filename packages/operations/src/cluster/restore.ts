@@ -330,8 +330,8 @@ class Restore {
   }
 
   /**
-   * Puts the restored data in place on a host. The staged directory goes last, so a repeated run never sets restored
-   * data aside.
+   * Puts the restored data in place on a host. The staged directory is moved last, and a host without one is skipped,
+   * so a repeated run never sets restored data aside.
    */
   private async place({ host, config, occupied }: checks.RestoreTarget): Promise<void> {
     const { directory, ports } = this.setting;

@@ -26,7 +26,7 @@ export interface SpecProblem {
 
 const heading = ' Edit this file, and run `kimberlite cluster up`. Keep the directory safe: it gives full access.';
 
-/** The key for which a single value stands, by the first key of its path. */
+/** The key that a section's short form sets. For example, `backup: URL` means `backup: { to: URL }`. */
 const shortForms: Readonly<Record<string, string>> = { hosts: 'ssh', backup: 'to' };
 
 const nameOf = (path: SpecPath): string =>

@@ -35,10 +35,10 @@ interface Draft {
 
 interface ManualNode {
   readonly target: Target;
-  /** Its place in cluster.yaml. */
+  /** The host's index in cluster.yaml. */
   readonly index: number;
   readonly entry: NodeEntry;
-  /** From the host. */
+  /** The configuration that was read from the host. */
   readonly config: ConfigValues;
 }
 
@@ -95,7 +95,8 @@ async function compareFiles({ directory, messages }: Draft, { target, config }: 
 }
 
 /**
- * Puts each key that was edited on a host into cluster.yaml, unless that sets it, and the rest into the node's file.
+ * Copies each setting that was edited on a host into cluster.yaml, unless cluster.yaml already sets it. Returns each
+ * node's remaining settings, for its node-N.yaml.
  */
 export function importSettings(file: SpecFile, nodes: readonly Omit<ManualNode, 'target'>[]): readonly ConfigValues[] {
   const isEdited = (key: string): boolean =>

@@ -21,11 +21,17 @@ export interface UpResult {
   readonly observation: Observation;
 }
 
-/** A step that is planned more often than this has no lasting effect. Each change of members may reload every node. */
+/**
+ * How often one run may apply a step before concluding that it has no lasting effect. Some repeats are normal, because
+ * each change of members may reload every node.
+ */
 const repeatsMax = 8;
-/** The lower limit for a restart step. A restart costs more, and only a change of members can call for a second one. */
+/**
+ * Like `repeatsMax`, for restart steps. A restart costs more, and only a change of members can call for a second
+ * restart.
+ */
 const restartsMax = 2;
-/** How long the last look waits for nodes that have just reconnected. */
+/** How long the final health check waits for nodes that have just reconnected. */
 const settleMsMax = 10_000;
 const pollMs = 250;
 

@@ -12,7 +12,7 @@ export const pinsName = 'builds.json';
 const buildId = z.string().refine(isBuildId);
 const pinnedBuild = z.object({
   id: buildId,
-  /** The newest protocol version that it speaks. */
+  /** The newest protocol version that the build speaks. */
   protocol: z.int().positive(),
 });
 const pinsSchema = z
@@ -109,7 +109,8 @@ export function chooseBuild({ pins, version, own, protocolInForce }: Choice): Pi
     );
   const kept = pins.builds.find(({ id }) => isMeant(id));
   const isRollback = isOlder(version, pins.current);
-  // After a rollback, the next attempt may come with a corrected build of the same version.
+  // Except in a rollback, prefer this command's build to a pinned build of the same version. It may correct a build
+  // that was rolled back.
   const next = !isRollback && isMeant(own.id) ? own : kept;
   if (next === undefined) {
     const oldest = versionOfBuild(pins.builds[0]?.id ?? pins.current);

@@ -11,7 +11,7 @@ export function canonicalHost(text: string): string | null {
   }
   if (/[/\\?#%\s]/.test(text)) return null;
   const host = domainToASCII(text).replace(/\.$/, '');
-  // URLs read "3" and "010.0.0.1" as other IPv4 addresses.
+  // Refuse an IPv4 address that URL parsing has rewritten, such as "3" or "010.0.0.1", and the wildcard address.
   if (isIP(host) !== 0 && (host !== text || host === '0.0.0.0')) return null;
   return parseAddress(`${host}:1`).ok ? host : null;
 }

@@ -27,7 +27,7 @@ export interface LoginOptions {
 
 /** The subject of the tokens that a command signs for its own use. */
 export const ownSubject = 'kimberlite cli';
-/** Outlasts the longest `--wait`. */
+/** The lifetime of a command's own token, which outlasts the longest `--wait`. */
 const ownTokenTtlMs = 2 * 3_600_000;
 /** Outlasts a long migration. */
 const deployTokenTtlMs = 24 * 3_600_000;
@@ -122,7 +122,7 @@ export class DirectoryLogin {
   private readonly tls: Endpoints['tls'];
   private readonly tokens: () => readonly string[];
 
-  /** @param role That of the tokens that it signs for itself. */
+  /** @param role The role of the tokens that this login signs for itself. */
   static async open(
     context: LoginContext,
     directory: ClusterDirectory,

@@ -14,13 +14,16 @@ export function withPublicAuthorities(endpoints: Endpoints, { tlsPeerCert }: Nod
   return { ...endpoints, tls: { ca: () => andPublicAuthorities(own()) } };
 }
 
-/** The files of a newly issued pair. If a node keeps the pair from `init` for its peers, that one is replaced too. */
+/**
+ * The files of a newly issued key pair. If a node uses its original node-N.pem only for its peers, a new peer pair
+ * replaces those files too.
+ */
 export function reissuedFiles(configs: readonly NodeConfig[], name: string, pair: CertificatePair): readonly NewFile[] {
   const keeping = configs.filter(({ replica, tlsCert = '', tlsPeerCert = '' }) => {
     const original = `${pairName(replica, 'node')}.pem`;
     return name === pairName(replica, 'peer') && basename(tlsPeerCert) === original && basename(tlsCert) !== original;
   });
-  // `name` comes last, because it shows a repeated rotation that the pair is written.
+  // Write the files of `name` last, because a repeated rotation takes them as proof that every copy has been written.
   return [...keeping.map(({ replica }) => pairName(replica, 'node')), name].flatMap((each) =>
     certificateFiles(each, pair),
   );

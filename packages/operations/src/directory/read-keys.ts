@@ -29,7 +29,7 @@ const readPem = (path: string, read: typeof readCredential): string =>
 function readPrivateKey(path: string, example: string, read = readCredential): KeyObject {
   const text = readPem(path, read);
   try {
-    // Without a passphrase, OpenSSL may prompt for one.
+    // Pass an empty passphrase, so that OpenSSL does not prompt for one.
     return createPrivateKey({ key: text, passphrase: '' });
   } catch {
     const fix = `Use the ${example} that \`kimberlite init\` wrote, or convert your key with \`openssl pkey\`.`;

@@ -95,7 +95,10 @@ function listedMembers(directory: DraftDirectory, ports: Ports): readonly Listed
   return members.sort((a, b) => a.replica - b.replica);
 }
 
-/** The host's own configuration gives the ports, because the directory may have changes that are not yet applied. */
+/**
+ * Checks that a host is ready for a drill, and returns its configuration. The ports must come from the host, because
+ * the directory may have changes that are not yet applied.
+ */
 async function examine(member: Listed, ports: Ports): Promise<Running> {
   const { name, host, base, replica } = member;
   const control = ports.control(host);

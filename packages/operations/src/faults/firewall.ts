@@ -78,7 +78,8 @@ export function rulesFor(fault: NetworkFault, listeners: Listeners, struck: read
     `table ${table} {`,
     // The kernel itself disables the rules, even if they are saved with the operator's and return after a reboot.
     `set in_force { type inet_proto; flags timeout; elements = { 6 timeout ${faultSecondsMax}s }; }`,
-    // These priorities lie on the node's side of the host's own NAT.
+    // These priorities run the rules after the host's NAT on input and before it on output, so they see the addresses
+    // that the node sees.
     ...chain('input', 300, 'd', 's'),
     ...(fault === 'one-way' ? [] : chain('output', -300, 's', 'd')),
     '}\n',

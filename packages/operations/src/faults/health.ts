@@ -26,8 +26,8 @@ export function troublesOf(status: StatusDocument | string, nodes: readonly Omit
   if (status.problem !== null) return [status.problem];
   const links = missingLinks(status, nodes);
   if (links.length > 0) return links;
-  // The primary also discounts a node whose own row looks healthy, such as one that lacks data or whose clock
-  // disagrees.
+  // Also check how many failures the primary says the cluster tolerates. It may discount a node whose own status looks
+  // healthy, such as one that lacks data or whose clock disagrees.
   const spare = nodes.length - quorumsOf(nodes.length).viewChange;
   return status.canLose < spare
     ? [`the cluster can lose ${status.canLose} of its ${nodes.length} nodes, not ${spare}`]

@@ -47,7 +47,7 @@ function contentDigest(root: string): string {
 /** Packs the files of the tarball. They hold no native code, so they suit a host of any architecture. */
 async function archiveOf(root: string): Promise<Uint8Array> {
   const cwd = await mkdtemp(join(tmpdir(), 'kimberlite-build-'));
-  // The variable keeps macOS from adding files of its own.
+  // COPYFILE_DISABLE keeps macOS's tar from adding metadata files.
   const run = (program: string, ...args: string[]): Promise<unknown> =>
     promisify(execFile)(program, args, { cwd, env: { ...process.env, COPYFILE_DISABLE: '1' } });
   try {

@@ -78,7 +78,8 @@ export function withOwnSettings(plan: ClusterPlan, old: OldCluster, given: Confi
       // The file may exist only on the node's host.
       if (text === undefined) continue;
       if (basename(name) === name) copies.set(name, { name, text, isSecret: text.includes('PRIVATE KEY') });
-      // A local node runs from the new directory, where a relative path leads elsewhere.
+      // Use the absolute path for a local node. It runs from the new directory, where the relative path would lead
+      // elsewhere.
       else if (isLoopback(host)) values[key] = path;
     }
     return values;

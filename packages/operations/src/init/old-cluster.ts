@@ -23,7 +23,7 @@ export interface OldNode {
 export interface OldCluster {
   readonly directory: string;
   readonly keys: ClusterKeys;
-  /** The first node's, as written, so that relative paths stay relative. */
+  /** The first node's settings as written, so that relative paths stay relative. */
   readonly settings: ConfigValues;
   /** In the order of their replicas. */
   readonly nodes: readonly OldNode[];

@@ -100,14 +100,16 @@ async function awaitedReplicas({
   clusterExists,
 }: PrepareOptions): Promise<readonly number[]> {
   const { replica, replicas } = config;
-  // Look for peers first: one that `found` prepared has written the origin before it listens.
+  // Look for peers before reading the record. A peer that `found` prepared writes the origin before it listens, so the
+  // read then includes that origin.
   const exists = await clusterExists();
   const { origin, hadVolume, empty } = await record.read();
   if (hadVolume || (origin === null && exists)) throw emptyVolume(replica, hadVolume);
   const members = new Set([...replicas.keys(), ...(origin === null ? configured : [])]);
   const awaited = [...members].filter((other) => !empty.includes(other));
   if (origin !== null) {
-    // An origin without the reports was written after the record was lost.
+    // Only a founder may go on, and only if every member has reported an empty volume. An origin without those reports
+    // was written after the record was lost, so the cluster has already run.
     if (replica >= origin.founders || awaited.length > 0) throw emptyVolume(replica, false);
     return [];
   }
@@ -119,7 +121,8 @@ async function awaitedReplicas({
 async function found(options: PrepareOptions): Promise<void> {
   const { config, record, restore, run, log } = options;
   const { dataDir } = config;
-  // A node never runs on the staged directory, so one that an interrupted attempt left holds nothing of value.
+  // Build the data in a staging directory. No node ever runs on it, so a leftover from an interrupted attempt can be
+  // deleted.
   const staged = `${dataDir}.new`;
   await rm(staged, { recursive: true, force: true });
   const command = restore.length === 0 ? ['format'] : ['restore', ...restore];

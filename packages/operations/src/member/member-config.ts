@@ -86,7 +86,8 @@ export function memberConfig(
   const model = own ?? models[0] ?? directory.configs[0];
   const basePort = plan.basePort ?? model.client.port - model.replica;
   const usual = addressValues(host, basePort, replica);
-  // A public certificate covers the names that a member advertises, which need not be its host's.
+  // A member with a public certificate keeps its advertised names if it stays in place. The certificate covers those
+  // names, and may not cover the host's name.
   const keepsNames =
     own?.tlsPeerCert !== undefined && own.replicas[replica]?.host === host && plan.basePort === undefined;
   const advertised = (key: keyof typeof usual): string => String((keepsNames && base.values[key]) || usual[key]);

@@ -45,11 +45,12 @@ function toReissue(rotation: Rotation, members: readonly Member[]): ReadonlyMap<
   for (const member of members) {
     for (const { role, pem } of outdated(rotation, member)) {
       const pair = pairName(member.replica, role);
-      // The directory's certificate may name an address that the member is about to move to.
+      // Also keep the names in the directory's certificate, which may include an address that the member is about to
+      // move to.
       pairs.set(pair, [new X509Certificate(pem), ...certificatesIn(directory, `${pair}.pem`)]);
     }
   }
-  // A node that `member init` has prepared must still be able to join.
+  // Also reissue the certificates of non-members, so that a node that `member init` has prepared can still join.
   for (const { replica, tlsPeerCert } of directory.configs) {
     const pair = pairName(replica, tlsPeerCert === undefined ? 'node' : 'peer');
     const own = certificatesIn(directory, `${pair}.pem`);

@@ -157,7 +157,8 @@ export class NextStep {
       }
       if (performance.now() >= untilMs)
         throw notReady(check, `The files of step ${check.written} are written, but not loaded after ${seconds} s:`);
-      // A node that already has its files loads them within `reloadMs`, and needs no mention.
+      // Report no problems during the first `reloadMs`, because a node that already has its files may take that long to
+      // load them.
       const isEarly = performance.now() - startMs < reloadMs;
       for (const problem of isEarly ? [] : check.problems) {
         if (!said.has(problem)) this.messages.warn(`waiting: ${problem}`);

@@ -38,7 +38,10 @@ export function shareableStatus(row: ReplicaRow): object {
   };
 }
 
-/** A passed check, a check whose reasons are fixed texts and numbers, or the beginning of any other. */
+/**
+ * Matches the shareable part of a health check's line: all of it if the check passed or its reasons are only fixed
+ * texts and numbers, and otherwise its beginning.
+ */
 const checkPart = /^\[\+\]\w+ ok$|^\[-\](log|state|peers|serving) .*|^\[-\]replica [^:]*|^\[-\]\w+/;
 
 export const shareableChecks = (text: string): string[] =>

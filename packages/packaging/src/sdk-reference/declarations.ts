@@ -74,7 +74,7 @@ function optionsOf(checker: Checker, { parameters }: Callable): Overload['option
   const type = node && checker.getTypeFromTypeNode(node);
   if (type === undefined) return [];
   const properties = checker.getPropertiesOfType(checker.getApparentType(type) ?? type);
-  // The compiler's order depends on which types it has seen before.
+  // Sort by name, because the compiler's order depends on which types it has seen before.
   return properties
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, declarations }) => {
@@ -139,10 +139,10 @@ function membersOf(checker: Checker, members: readonly ast.Node[]): Pick<Declara
   const fields: Field[] = [];
   const callables = new Map<string, ast.Node[]>();
   for (const member of members) {
-    // Constructors have no name. Applications get every instance from a function.
+    // Skip constructors, which have no name. Applications get every instance from a function.
     const { name, type, postfixToken } = member as Partial<ast.PropertyDeclaration>;
     if (name === undefined || /^(private|protected)\b/.test(member.getText()) || isInternal(member)) continue;
-    // The base class documents it.
+    // Skip an override without a docstring, because the base class documents the member.
     if (/^override\b/.test(member.getText()) && docstringOf(member).text === '') continue;
     const text = name.getText();
     if (callableOf(member) !== undefined) callables.set(text, [...(callables.get(text) ?? []), member]);

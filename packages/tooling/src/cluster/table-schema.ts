@@ -78,7 +78,7 @@ async function catalogueRow(reader: Reader, tenantId: number, kind: string, name
   try {
     return (await ask(reader, { tenantId, table: `$${kind}s`, where: { [kind]: name } })).rows[0];
   } catch (error) {
-    // A token for a projection need not cover its table.
+    // Treat a refusal as a missing row. A token for a projection, for example, need not cover its source table.
     const { code } = reportOf(error);
     if (isAccessCode(code) || code === 'TenantNotFound' || code === 'InvalidCommand') return undefined;
     throw error;

@@ -21,7 +21,7 @@ export function scopedReader(client: Reader, grant: Grant | null): Reader {
   const query: Reader['query'] = async (asked, options) => {
     if (asked.table === '$tenants' && tenantId !== 'all') {
       if (tables === null) return client.query({ ...asked, tenantId }, options);
-      // Such a token may not read its tenant's name or quotas.
+      // Return only the tenant's id, because a token for selected tables may not read the tenant's name or quotas.
       return { ...(await query({ tenantId, table: '$tables' }, options)), rows: [{ tenantId }] };
     }
     const column = nameColumns.get(asked.table);

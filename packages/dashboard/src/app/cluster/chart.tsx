@@ -79,7 +79,7 @@ const optionsOf = (current: () => Props, width: number, onCursor: (index: number
       stroke: colourOf(colour),
       width: 1.5,
       dash: isDashed ? [4, 3] : [],
-      // A value between two gaps has no line.
+      // Draw a point only for a value between two gaps, which has no line to show it.
       points: { show: false, size: 4, filter: isolatedPoints },
     })),
   ],

@@ -41,7 +41,8 @@ const commonFigures: Figures = {
   View: ({ view }) => viewInEpoch(view),
   Op: ({ op }) => formatCount(op),
   Commit: ({ commit }) => formatCount(commit),
-  // Nodes answer at different moments, so their commits differ under load even if all are caught up.
+  // Trust the lag that a caught-up node reports. Nodes answer at different moments, so their commits differ under load
+  // even if all are caught up.
   Lag: ({ health, commit }, { head }) =>
     plural(health?.isCaughtUp && health.hasQuorum ? health.lag : Math.max(health?.lag ?? 0, head - commit), 'op'),
   State: stateOf,

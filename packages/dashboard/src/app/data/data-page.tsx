@@ -19,7 +19,7 @@ function Breadcrumbs({ place, scope }: { readonly place: Place; readonly scope: 
   if (tenantId !== undefined) steps.push([`Tenant ${tenantId}`, { tenantId }]);
   if (table !== undefined) steps.push([table, { tenantId, table, at }]);
   if (key !== undefined) steps.push([key.join(', '), place]);
-  // The link that led here is gone, so the keyboard continues from the top of the new content.
+  // Move the keyboard's focus to the top of the new content, because the link that led here is gone.
   const trail = useRef<HTMLElement>(null);
   useEffect(() => trail.current?.focus(), []);
   return (

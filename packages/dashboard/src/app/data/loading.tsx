@@ -121,7 +121,7 @@ export function Paged({ query, empty, revision, onRefresh, children }: PagedProp
     page.reload();
     onRefresh?.();
   };
-  // A disabled button would lose the keyboard's focus.
+  // Use `aria-disabled`, because a disabled button would lose the keyboard's focus.
   const turn = (label: string, to: readonly string[] | null): VNode => (
     <button type="button" aria-disabled={to === null} onClick={() => to !== null && !page.isBusy && setCursors(to)}>
       {label}

@@ -102,7 +102,7 @@ function History(props: Props & { readonly through: number; readonly exists: boo
 export function RowView(props: Props): VNode {
   const { place, schema, where } = props;
   const { tenantId, table, at } = place;
-  // A primary of an earlier release does not accept `*`.
+  // Select each column by name, because a primary of an earlier release does not accept `*`.
   const columns = [...schema.columns, ...systemColumns];
   const select = columns.map(({ name }) => name);
   const found = useLoad((reader, signal) =>

@@ -24,7 +24,7 @@ function timestampText(value: number | bigint): string {
 /** A value's full text, which `keyCondition` reads back. Bytes are base64, as in the HTTP API. */
 export function textOf(value: Value, type: string, indent = 0): string {
   if (value instanceof Uint8Array) return toBase64(value);
-  // The column may have been replaced since the page read its type.
+  // Check the value as well as the type, because the column may have been replaced since the page read its type.
   const isWhole = typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
   if (type === 'timestamp' && isWhole) return timestampText(value);
   if (typeof value === 'bigint' || (typeof value === 'string' && type !== 'json')) return String(value);

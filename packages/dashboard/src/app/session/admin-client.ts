@@ -38,7 +38,10 @@ function reportOf(row: StatusRow, overview: NodeOverview | null): Report {
   return { endpoints: { cluster, replica, epoch, members, hasTables: overview?.hasTables ?? true }, row, overview };
 }
 
-/** Call it on arrival. The page can merge nodes' timelines only if they share a clock. */
+/**
+ * Shifts an overview's times to the browser's clock, so that the nodes' timelines can be merged. Call this as soon as
+ * the overview arrives.
+ */
 function onBrowserClock(overview: NodeOverview): NodeOverview {
   const skewMs = Date.now() - overview.nowMs;
   if (Math.abs(skewMs) < skewMsMin) return overview;

@@ -86,7 +86,8 @@ export class ClusterSurvey {
     }
     const [source] = this.reports(answers).toSorted((a, b) => b.endpoints.epoch - a.endpoints.epoch);
     if (source === undefined) return null;
-    // A node that has just started, or is cut off, does not know the others' addresses.
+    // Fill in missing addresses from other reports and earlier surveys. A node that has just started, or is cut off,
+    // does not know its peers' addresses.
     const known = [...this.reports(answers).flatMap(({ endpoints }) => endpoints.members), ...this.members];
     this.members = source.endpoints.members.map(
       (member) => [member, ...known].find(({ replica, adminUrl }) => replica === member.replica && adminUrl) ?? member,

@@ -46,7 +46,7 @@ interface PagerProps {
 
 function Pager({ page, total, onPage }: PagerProps): VNode {
   const pages = Math.max(1, Math.ceil(total / pageRows));
-  // A disabled button would lose the keyboard's focus.
+  // Use `aria-disabled`, because a disabled button would lose the keyboard's focus.
   const turn = (label: string, to: number): VNode => (
     <button type="button" aria-disabled={to < 0 || to >= pages} onClick={() => to >= 0 && to < pages && onPage(to)}>
       {label}

@@ -43,7 +43,7 @@ const showState = ({ state, endpoints }: TenantReport): VNode => (
   </>
 );
 
-/** `order` is that of the first click. */
+/** Each column's `order` is the sort order that the first click on its header selects. */
 const columns: readonly Column[] = [
   { title: 'Id', sort: 'tenantId', order: 'asc', show: ({ tenantId }) => tenantId },
   { title: 'Name', sort: 'name', order: 'asc', show: showName },

@@ -96,7 +96,8 @@ export class FollowedQuery {
     if (fresh !== null) this.endWait();
     const isCurrent = fresh !== null && isDeepStrictEqual(fresh, resultOf(live.getSnapshot()));
     if (isCurrent) this.endStandstill();
-    // A result that arrived during the call may be the newer one.
+    // Count the live result as outdated only if it did not change during the call. A result that arrived meanwhile may
+    // be newer than the fresh result.
     else if (fresh !== null && live.getSnapshot() === before) this.outdatedAt ??= this.seenAt;
     return { isCurrent, fresh };
   }
@@ -144,7 +145,10 @@ export class FollowedQuery {
     this.position = snapshot.position;
   }
 
-  /** While the cluster answers no fresh call, as in a failover, the page is frozen too. */
+  /**
+   * Ends a wait for an answer. A wait of more than `quietMs`, as in a failover, counts as a standstill, because the
+   * user's page gets no updates then either.
+   */
   private endWait(): void {
     if (this.askedAt !== null && this.drill.now() - this.askedAt > quietMs) this.outdatedAt ??= this.askedAt;
     this.askedAt = null;

@@ -67,7 +67,7 @@ export class InvariantCheck {
   /** Bisects the tenant's history for a write that broke the invariant. */
   private async narrow(reader: Reader, failedAt: number, at: number): Promise<void> {
     let [good, bad] = [this.result.heldAt, failedAt];
-    // If the old state now fails too, the invariant depends on more than the tables.
+    // Give up if the last good position now fails too, because the invariant then depends on more than the tables.
     if (good === null || (await this.evaluate(reader, good)) !== null) return;
     while (bad - good > 1 && this.drill.now() - at < narrowMsMax) {
       const position: number = good + Math.floor((bad - good) / 2);
@@ -87,7 +87,8 @@ export class InvariantCheck {
   private async evaluate(reader: Reader, position: number): Promise<string | null> {
     const { name, place } = this.result;
     const [what, activity] = [`the invariant "${name}"`, new Activity()];
-    // A failed read ends the check here. The invariant never sees it, so it cannot mistake it for an empty table.
+    // A failed read ends the check through `abandon`. The invariant never sees the error, and so cannot mistake it for
+    // an empty table.
     let abandon = (_: unknown): void => {};
     const abandoned = new Promise<never>((_, reject) => (abandon = reject));
     const rows = (table: string, query: object = {}): Promise<unknown[]> => {

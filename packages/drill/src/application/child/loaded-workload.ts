@@ -113,7 +113,7 @@ export class LoadedWorkload {
     const [{ reader, checks }, { signal }] = [this.started(), this.ending];
     while (!signal.aborted) {
       const startedAt = performance.now();
-      // During a fault, the cluster may not answer.
+      // Ignore errors, because the cluster may not answer during a fault.
       for (const check of checks.filter(holdsAlways)) await check.check(reader).catch(() => {});
       const pauseMs = Math.min(checkPauseMsMax, checkPauseMs + 2 * (performance.now() - startedAt));
       await sleep(pauseMs, undefined, { signal }).catch(() => {});

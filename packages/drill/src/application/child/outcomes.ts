@@ -19,7 +19,7 @@ const refusals = [
   'PreconditionFailed',
   'RowNotFound',
 ];
-/** A step that provokes these on purpose must catch them. */
+/** The errors that count as mistakes of the workload. A step that provokes them on purpose must catch them. */
 const mistakes = ['InvalidCommand', 'PermissionDenied', 'Unauthenticated'];
 
 const isMistake = ({ code, details }: KimberliteError): boolean =>

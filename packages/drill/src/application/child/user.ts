@@ -13,7 +13,10 @@ import { checkKeys } from './shape.ts';
 
 /** The most live queries that one user follows, which is more than a page shows at once. */
 const followedMax = 32;
-/** A step that does not await its calls would otherwise fill the memory during an outage. */
+/**
+ * The most calls that may be pending. A step that does not await its calls would otherwise fill the memory during an
+ * outage.
+ */
 const pendingMax = 10_000;
 
 /** What all users share. */
@@ -187,7 +190,7 @@ export class RunningUser {
     this.followed.delete(key);
     this.followed.set(key, followed);
     try {
-      // The user waits for the first result as for a call.
+      // Record the wait for a live query's first result as a call.
       return await (earlier?.value() ??
         this.recorded({ kind: 'function', name, input: show(input) }, () => followed.value(), endingOfValue));
     } finally {

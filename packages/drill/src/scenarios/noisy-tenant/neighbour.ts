@@ -49,7 +49,7 @@ export class Neighbour {
         await nextAlarm(time);
         return Number(dueAt) / 1000;
       }),
-      // A lock is a row that expires unless it is renewed. This one's holder has crashed.
+      // Imitate a lock whose holder has crashed: a row that expires because it is never renewed.
       this.measure('lock', async (id) => {
         const { timestamp } = await tenant.table('leases').insert({ id }, { ttlMs: aheadMs });
         await nextChange('insert');
