@@ -100,7 +100,7 @@ export function callFunction(
 
 export interface EncodedCommand {
   readonly packed: Uint8Array;
-  /** The fraction of a request's limit on returned rows to reserve for it. */
+  /** The fraction of a request's limit on returned rows to reserve for the command. */
   readonly replyShare: number;
   readonly isQuery: boolean;
   readonly hasId: boolean;

@@ -26,7 +26,8 @@ export function subjectOf(token = ''): string | null {
 export function readHints(token: string): TokenHints {
   try {
     const { iss, sub, iat, exp, kimberlite } = claimsOf(token);
-    // Without the claim, the nodes map the grant from other claims, and the identity is the issuer and subject.
+    // If the token has no `kimberlite` claim, the nodes derive its grant from other claims. Its identity here is then
+    // only its issuer and subject.
     const grant = (typeof kimberlite === 'string' ? JSON.parse(kimberlite) : kimberlite) ?? {};
     const identity = JSON.stringify([iss, String(grant.tenantId), sub ?? [grant.role, grant.tables?.toSorted()]]);
     return { identity, lifetimeMs: (exp - iat) * 1000, expiresAtMs: exp * 1000 };

@@ -78,7 +78,8 @@ export class TokenSource implements Credentials {
   request(): string | null {
     if (this.#isUsable) return null;
     if (this.#isClosed) return 'the client was closed';
-    // An expired string stays expired, so the calls that wait for its replacement must not keep dialling.
+    // Do not retry a token that was given as a string while calls wait for its replacement. It stays expired, so they
+    // would keep dialling in vain.
     if (this.keepsCalls && !this.canRefresh) return this.problem;
     if (this.#failure === null || performance.now() >= this.#failure.untilMs) this.#renew();
     return this.problem;
@@ -191,7 +192,8 @@ export class TokenSource implements Credentials {
     const identityChanges = held === null ? 0 : held.identityChanges + Number(held.identity !== hints.identity);
     const reveal = () => (token === undefined ? {} : { token });
     this.#held = { ...hints, reveal, identityChanges, receivedMs: performance.now() };
-    // A cached token has less than its lifetime left. The local clock may be wrong, so it can only hasten the refresh.
+    // Schedule the refresh by the time left, because a cached token has used part of its lifetime. Cap that time at the
+    // lifetime, so that a wrong local clock cannot postpone the refresh.
     const leftMs = hints.expiresAtMs - Date.now();
     this.#refreshIn(this.#held, refreshShare * (leftMs > 0 ? Math.min(leftMs, hints.lifetimeMs) : hints.lifetimeMs));
   }

@@ -67,7 +67,8 @@ function failureOf(row: Row, command: AlterTable, position: number): Failure | n
   const failure = row['lastFailure'] as Failure | null;
   if (failure === null || failure.position < position) return null;
   if (failure.position === position) return failure;
-  // The schema does not show whether a purge has happened.
+  // A later failure has replaced any record of this alteration, so infer success from the schema. That does not work
+  // for a purge, which leaves no trace in the schema.
   if (command.purge !== true && hasChanges(tableShape(row), command)) return null;
   const problem = `table "${command.table}" does not have the change, and a later alteration has replaced the reason`;
   return { position, code: 'StateTransitionFailed', problem, key: null };

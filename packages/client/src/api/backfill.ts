@@ -33,14 +33,14 @@ export interface Progress {
   committed(position: number): void;
 }
 
-/** Rows of a batch, besides its record of progress. So few hardly delay other writes. */
+/** The most rows in a batch, leaving one command to record progress. A batch this small hardly delays other writes. */
 const batchRowsMax = transactionPartsMax - 1;
 /** Conflicts in a row after which a backfill gives up on a row that others keep writing. */
 const conflictsMax = 500;
 /** The longest random pause after a conflict on a single row, in milliseconds. */
 const pauseMsMax = 20;
 
-/** Whether the error comes from a batch's record of progress. */
+/** Whether a batch has failed because another client has recorded progress in the migration log first. */
 export const isOvertaken = (error: unknown): boolean =>
   error instanceof KimberliteError && error.code === 'PreconditionFailed' && error.details['table'] === logTable;
 

@@ -32,8 +32,9 @@ export const after = (primaryKey: readonly string[], key: Key): Where => ({
 const isSame = (a: Value | undefined, b: Value | undefined): boolean => a === b || encodeValue(a) === encodeValue(b);
 
 /**
- * The planner narrows a scan by equal leading columns and one range. If more rows follow, those that share the last
- * value of that range may be many, so they are left to the next window.
+ * The window that covers `keys`, in the form that the planner can narrow a scan to: equal leading columns and one
+ * range. With `hasMore`, the keys that share the range's last value are left to the next window, because many further
+ * rows may share that value too.
  */
 function windowOf(primaryKey: readonly string[], keys: readonly Key[], hasMore: boolean): KeyWindow {
   const [first, final] = [keys[0] as Key, keys.at(-1) as Key];

@@ -103,7 +103,7 @@ export async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
     fingerprintOf(log.map(({ name, state, claim }) => [name, state, claim]));
   for (let before: string | undefined; ; ) {
     const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
-    // It is read last, so that it includes every change that `tables` shows.
+    // Read the replaced settings after `tables`, so that they include every change that `tables` shows.
     const replaced = await readReplaced(migrating);
     if (!tables.some(({ table }) => table === logTable)) return { tables, indexes, projections, replaced, log: [] };
     const log = (await readAll(migrating, logTable, entryColumns)).map(toEntry);
@@ -199,7 +199,10 @@ class Migrator {
     this.runner = new StageRunner(migrating);
   }
 
-  /** Returns false if the rest must be planned again: after a lost race, and after each stage with an entry. */
+  /**
+   * Runs the stages in order. Returns false if the rest must be planned again: after losing a race to another client,
+   * and after each stage that has an entry in the migration log.
+   */
   async apply(stages: readonly Stage[], { log }: Catalogue, guard?: StageGuard): Promise<boolean> {
     for (const stage of stages) {
       const id = stage.onceAs ?? fingerprintOf(stage.entry ?? stage.works);

@@ -37,7 +37,8 @@ async function fillWatched(
   try {
     for await (const { before, after } of watch) {
       if (isOver()) break;
-      // A row that was null before has been seen already. A function that returns null would otherwise run without end.
+      // Fill only rows whose column has just become null. Otherwise a backfill function that returns null would trigger
+      // itself without end.
       if (after?.[column] !== null || before?.[column] === null) continue;
       const filled: Promise<unknown> = fillRow(keyIn(table.primaryKey, after))
         .catch(() => undefined)

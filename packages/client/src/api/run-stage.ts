@@ -25,7 +25,7 @@ import { requireColumn } from './require-column.ts';
 // entry of the log derive the same idempotency keys from its claim. A command that arrives late, after later steps, is
 // therefore a replay.
 
-/** How often a client reads the progress of another client's backfill, and after how long without any it takes over. */
+/** How often a client polls another client's backfill. It takes over after `stalledMs` without progress. */
 const pollMs = 50;
 const stalledMs = 1_000;
 
@@ -124,7 +124,10 @@ export class StageRunner {
     return true;
   }
 
-  /** Joins the entry's claim, or makes a new one if there is none or it has had its outcome. */
+  /**
+   * Returns the claim from which the stage's idempotency keys are derived. It reuses the log entry's claim, unless
+   * there is none or this client has already seen a command's outcome under that claim.
+   */
   private async claim(
     key: EntryKey,
     found: Entry | undefined,
@@ -150,7 +153,7 @@ export class StageRunner {
       await execute(this.migrating, command, { idempotencyKey, ...this.migrating.call });
       this.spent.add(idempotencyKey);
     } catch (error) {
-      // The cluster remembers only the rejections that are final.
+      // Count the key as spent only after a final rejection, because the cluster remembers no other failure.
       if (error instanceof KimberliteError && error.position !== null && !error.retryable) {
         this.spent.add(idempotencyKey);
         this.mayBeReplay = isJoined;

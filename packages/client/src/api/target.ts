@@ -14,7 +14,7 @@ export interface Target {
 }
 
 export function targetOf(database: Executor, tenantId: number, table: string | TableDefinition): Target {
-  // At the first call, validation reports a name that is not a string.
+  // Treat anything but a definition as a name. If it is not a string, validation reports that at the first call.
   if (typeof table !== 'object' || table === null) return { database, tenantId, name: table, mapping: undefined };
   return { database, tenantId, name: table.name, mapping: mappingOf(database, table) };
 }

@@ -28,7 +28,10 @@ const pauseMsMax = 3_000;
 const pollMs = 50;
 /** A commit gets this long even just before the deadline. Otherwise contention would end in an unknown outcome. */
 const commitMsMin = 1_000;
-/** Identifies the command under an idempotency key, because two runs may write different things. */
+/**
+ * Identifies the command under an idempotency key. It is a constant, so that a retry matches the first call even if its
+ * callback writes something else.
+ */
 const fingerprint = 'transact';
 
 interface Call {
@@ -137,7 +140,8 @@ async function runOnce(call: Call): Promise<Ended> {
   const snapshot = new Snapshot(client.driver, () => ({ signal: options.signal, timeoutMs: leftMs() }));
   const reads = new ReadSet(snapshot, recording, client);
   const tx = new ReadingTransaction(recording, (table) => targetOf(database, tenantId, table), reads);
-  // A run that fails stays open and is discarded. Its unfinished work would otherwise throw where nothing catches it.
+  // Do not close `tx` if the callback fails. The callback's unfinished async work may still use `tx`, and would then
+  // throw where nothing catches the error.
   let value: unknown;
   try {
     value = await run(tx);

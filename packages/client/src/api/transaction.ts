@@ -34,7 +34,7 @@ export interface Recording {
   readonly targets: (Target | undefined)[];
   /** For each handle that stands for a result, the index of its command. */
   pending: Map<unknown, number> | null;
-  /** What its typed tables expect. */
+  /** The column types that the transaction's typed tables expect the cluster to have. */
   types: Expected | undefined;
   isClosed: boolean;
   /** Whether the callback may be async, as that of `Tenant.transact`. */
@@ -228,7 +228,10 @@ function record(
   return [recording, built, tx];
 }
 
-/** A Schedule command without its tenant. Its types are added to `enclosing`, those of its transaction. */
+/**
+ * Builds a Schedule command without its tenant. The column types that it expects are added to `enclosing`, which holds
+ * the expected types of the surrounding transaction.
+ */
 export function scheduleCommand(
   targets: TargetOf,
   timer: string,
@@ -246,9 +249,9 @@ export function scheduleCommand(
 type Done = TransactionResult & { readonly returned?: unknown };
 
 /**
- * The part of a recording that its results need. If many pending transactions kept all of theirs, V8 would allocate
- * later ones in its old generation, where they keep their contents alive until a full collection. It does that only for
- * literals.
+ * The part of a recording that is needed to convert its results. If many pending transactions kept whole recordings, V8
+ * would allocate later recordings in its old generation, where they keep their contents alive until a full collection.
+ * V8 does that only for literals, so this is a class.
  */
 class SentWrites {
   declare readonly targets: Recording['targets'];

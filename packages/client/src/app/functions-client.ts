@@ -48,9 +48,9 @@ export function functionsClient(
   const { endpoints, tenantId, tls } = options;
   const patientMs = timing.callTimeoutMs ?? Infinity;
   let closed: Promise<void> | undefined;
-  /** The user of the preloaded results, until a token function has named its own. */
+  /** The user whom the preloaded results belong to. It is kept until the token function reveals the current user. */
   let preloadedFor: string | undefined;
-  /** The identity whose results `keepResults` has kept, until the token function has named its own. */
+  /** The user whose results `keepResults` still shows. It is kept until the token function reveals the current user. */
   let keptFor: Login['identity'];
   /** One function for each preloaded query, which releases that query. The oldest comes first. */
   const holds: (() => void)[] = [];

@@ -9,7 +9,7 @@ interface Entry {
   readonly asked: Asked;
   readonly sinks: Set<Sink<Snapshot>>;
   source?: Source;
-  /** Its result in the latest frame that is shown, and the same with the optimistic updates. */
+  /** The query's result in the latest shown frame. `shown` is this result with the optimistic updates applied. */
   base: Snapshot;
   shown: Snapshot;
   /** The encoded value of a ready `shown`, from before a subscriber could modify it. */
@@ -23,7 +23,8 @@ interface Frame {
   readonly results: Map<Entry, Snapshot>;
   readonly position: number;
   /**
-   * The number of optimistic updates that were made before it arrived. It cannot include the mutations of later ones.
+   * The number of optimistic updates that were made before the frame arrived. The frame cannot include the mutation of
+   * any later update.
    */
   readonly updates: number;
   readonly waiters: (() => void)[];
@@ -61,7 +62,10 @@ export class ShownResults {
   #frame: Frame | undefined;
   #updates: Update[] = [];
   #updateCount = 0;
-  /** The position of the latest round. An older node has none, so its updates end with their mutations. */
+  /**
+   * The position of the latest round. It stays infinite with an older node that has no rounds, so each optimistic
+   * update then ends as soon as its mutation does.
+   */
   #position = Infinity;
   /** Counts the changes of what is shown. */
   #version = 0;

@@ -17,7 +17,7 @@ export interface Conditions extends WhereVisitor {
   readonly related: (path: string) => Conditions;
   /** The conversion for the `having` of this query. */
   readonly grouped: (query: object) => Conditions;
-  /** The conversion for the `where` of this query, if its computed columns need another. */
+  /** The conversion for the `where` of this query, which may also name the query's computed columns. */
   readonly computing?: (query: object) => Conditions;
 }
 

@@ -79,7 +79,7 @@ const isoTime = /^((?:\d{4}|[+-]\d{6})-\d\d-(\d\d))(?:T\d\d:\d\d(?::\d\d(?:\.(\d
 /** Reads an ISO 8601 date, or a time with its zone, down to the microsecond. Undefined for any other text. */
 export function parseIsoTime(text: string): Date | undefined {
   const [, date, day, fraction = ''] = isoTime.exec(text) ?? [];
-  // JavaScript takes 30 February for a day in March.
+  // Reject a day that the month lacks, because JavaScript would take 30 February for a day in March.
   if (date === undefined || new Date(date).getUTCDate() !== Number(day)) return undefined;
   return preciseDate(Date.parse(text), Number(fraction.slice(3, 6).padEnd(3, '0')));
 }

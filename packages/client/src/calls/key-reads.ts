@@ -45,7 +45,8 @@ export function readByKey(
       const row = onlyRow(rows, table);
       const shown = row !== null && own.ints === 'bigint' ? withBigints(row, types) : row;
       if (row === null || mapping === undefined || mapping.isSettled(types, select)) return shown;
-      // The second read only checks the types. Its row could show writes that the caller issued after the first.
+      // Read again only to have the cluster check the column types. Keep the first read's row, because the second could
+      // show writes that the caller has issued in between.
       return database.query(checked(keyQuery(tenantId, table, key, select), mapping), options).then(() => shown);
     });
   } catch (error) {

@@ -77,7 +77,7 @@ async function insertWithinRate(insert: Insert, rows: readonly object[], options
   }
 }
 
-/** The error of a batch as one of the whole load, whose rows it counts from the start. */
+/** Turns a batch's error into an error of the whole load, with rows counted from the start of the load. */
 function afterLoaded(error: KimberliteError, loaded: number): KimberliteError {
   const renumber = (text: string): string =>
     text.replace(/^rows\[(\d+)\]/, (_, i: string) => `rows[${loaded + Number(i)}]`);

@@ -47,8 +47,8 @@ export interface RowMapping {
   /** Whether the row of a `get` that was sent without `types` needs no further check by the cluster. */
   isSettled(types: StoredTypes, select: readonly string[] | undefined): boolean;
   /**
-   * Returns the conversion for the rows of one result. That throws if they do not fit the definition, by default also
-   * for a loose value.
+   * Returns a function that converts the rows of one result. The function throws if a row does not fit the definition.
+   * Without `onLoose`, it also throws for a loose value (see `loose-values.ts`).
    */
   output(shape?: ResultShape, onLoose?: OnLoose): ConvertRow;
   /** The conversion for the rows of a watch, whose changes up to `now` may be older than some columns. */

@@ -52,8 +52,8 @@ export async function* scanRows<R, Query extends Paging>(
     options.consistency = { atLeast: position };
   }
   if (snapshot && query.at === undefined && page.cursor !== undefined && page.rows.length < left) {
-    // Reading the first page again shows, before any row is yielded, whether there is a history. It also gives a cursor
-    // that nodes of every release accept with `at`.
+    // Read the first page again, pinned with `at`. A source without a history then fails before any row is yielded, and
+    // the new cursor is one that nodes of every release accept with `at`.
     pinned = { ...query, at: position };
     page = await readPage().catch(withoutHistory);
   }

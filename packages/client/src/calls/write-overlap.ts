@@ -30,7 +30,8 @@ function isExcluded(where: Where, values: unknown, excludesOmitted: boolean): bo
 export function mayOverlap(write: object, where: Where, isByKey: boolean): boolean {
   const { type, key, row, rows } = convertInput(write as Members, untyped);
   if (key !== undefined) return !isExcluded(where, key, false);
-  // The row that an upsert replaces has only its key in common with the new one.
+  // Assume an overlap if the affected rows are unknown. That includes an upsert unless the read is by key, because only
+  // the key of the replaced row is known.
   if (type === 'UpdateWhere' || type === 'DeleteWhere' || (type === 'Upsert' && !isByKey)) return true;
   // A key that the cluster has yet to generate cannot be the one that is read.
   return !(Array.isArray(rows) ? rows : [row]).every((each) => isExcluded(where, each, isByKey));

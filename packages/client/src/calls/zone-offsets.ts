@@ -33,8 +33,8 @@ function zoneNamed(name: string): TimeZone {
 }
 
 /**
- * The change in the step up to `toMs`. Most come whole weeks after the same change of the year before, which saves the
- * search.
+ * Finds the clock change in the sampling step that ends at `toMs`. Before searching, it tries a whole number of weeks
+ * after the previous year's change, which is usually right.
  */
 function changeBefore(zone: TimeZone, toMs: number, yearBeforeMs: number): number {
   const guessMs = toMs - ((toMs - yearBeforeMs) % (7 * dayMs));

@@ -15,7 +15,7 @@ export interface ActionRequest {
   readonly name: string;
   readonly input: string;
   readonly idempotencyKey?: string | undefined;
-  /** Takes the place of the connection's. Empty for a visitor. */
+  /** A token that replaces the connection's token for this call. Empty for a visitor. */
   readonly token?: string | undefined;
 }
 

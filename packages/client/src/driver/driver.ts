@@ -210,8 +210,8 @@ export class Driver {
   }
 
   /**
-   * Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send
-   * instead, or none.
+   * Queues the call of a mutation. With `decision`, the call waits in its place in the queue, with its timeout running,
+   * until that promise resolves. If it resolves with a query, the query is sent instead.
    */
   mutation(
     packed: Uint8Array,
@@ -287,8 +287,8 @@ export class Driver {
   }
 
   /**
-   * The linearizable read at which a live query starts. Those that start together share one. It must not wait behind
-   * writes that wait for them.
+   * Makes the linearizable read at which a live query starts. Live queries that start together share one read. Its
+   * result may overtake the results of earlier writes, because those may be waiting for these live queries.
    */
   startQuery(packed: Uint8Array, tenantId: number): Promise<CallResult> {
     const key = packed.join();
@@ -391,7 +391,8 @@ export class Driver {
   }
 
   /**
-   * Makes a result wait for the live queries, or for earlier results that do. A call that was given up keeps no order.
+   * Holds a result back until the live queries include its write and earlier held results are released. Returns whether
+   * it is held. A call that has timed out or was aborted is never held.
    */
   #hold(call: number, result: CallResult): boolean {
     const watching = this.#watching;

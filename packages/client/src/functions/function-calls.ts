@@ -14,7 +14,7 @@ import type { MutationOptions } from './mutation-options.ts';
 
 export type FunctionOptions = ReadOptions & MutationOptions;
 
-/** Converts the end of a call. `isQuery` tells as what it was sent. */
+/** Converts a call's result into what its caller receives. `isQuery` is true if the call was sent as a query. */
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
 const optionNames = ['idempotencyKey', 'retryRejected', 'consistency', 'timeoutMs', 'signal', 'token'];
@@ -107,7 +107,8 @@ export class FunctionCalls {
       if (given.retryRejected) throw invalid('retryRejected: is not an option for an action');
       const request = { tenantId, name, input, token, idempotencyKey: given.idempotencyKey };
       return driver.action(request, given, startedMs).then((result) => {
-        // A node answers so only if the tenant left before the handler started. Another read finds its cluster.
+        // Resend the action only after a `TenantMoved` with a known outcome, which means that its handler never
+        // started. Another empty read first finds the tenant's new cluster.
         if (result.type !== 'failure' || result.failure.code !== 'TenantMoved' || result.failure.outcome === 'unknown')
           return end(result);
         const timeoutMs = Math.max(0, startedMs + (given.timeoutMs ?? driver.callTimeoutMs) - performance.now());

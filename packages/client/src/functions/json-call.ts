@@ -80,7 +80,7 @@ export function failedReport(error: unknown): Extract<JsonCallReport, { readonly
   return { ok: false, error: { ...fields, code, message, outcome, retryable }, ...(position !== null && { position }) };
 }
 
-/** Resolves for a failure too. */
+/** Makes a call with a JSON input. If the call fails, it resolves with a report of the error instead of rejecting. */
 export async function callWithJson(
   input: unknown,
   send: (input: string, finish: (result: CallResult) => JsonCallReport) => Promise<JsonCallReport>,

@@ -119,7 +119,7 @@ class Attempt<R, Query extends LiveQueryInput> {
     if (related.join() !== this.related.join()) this.related = related;
     this.readMs = performance.now();
     const tookMs = this.readMs - startedMs;
-    // The shorter of two reads counts, because a single slow one may only have waited for a failover.
+    // Base the pause on the shorter of the last two reads, because one slow read may only have waited for a failover.
     this.nextReadMs = this.readMs + livePauseMs(Math.min(tookMs, this.tookMs));
     this.tookMs = tookMs;
     if (!signal.aborted) this.publish(result);
@@ -145,7 +145,7 @@ class Attempt<R, Query extends LiveQueryInput> {
     for await (const { position, changes } of watch.batches()) {
       if (changes.some(({ change }) => change === 'drop')) return;
       if (position < this.position && performance.now() - this.readMs > catchUpMs) return;
-      // A read that another watch has started may be older than this batch.
+      // Repeat until a read includes this batch. A shared read that another watch has started may be older.
       while ((changes.at(-1)?.position ?? 0) > this.position) {
         this.reading ??= this.readAfterPause(position);
         await this.reading;

@@ -18,7 +18,8 @@ export interface Sink<Result> {
 export type Follow<Result> = (sink: Sink<Result>, signal: AbortSignal) => Promise<void>;
 
 /**
- * Errors that no change of the data or the module can end. After any other, following starts again with these delays.
+ * Errors that end a live query for good, because no change of the data or the module can fix them. After any other
+ * error it restarts, with a delay from `retryMs` up to `retryMsMax`.
  */
 const finalCodes: readonly ErrorCode[] = [
   'Closed',
@@ -72,7 +73,7 @@ export class LiveStore<Result, Snapshot extends Status> {
     this.snapshot = options.loading;
   }
 
-  /** Keeps Vue from proxying it, as for `Driver`. */
+  /** Keeps Vue's `reactive` from wrapping this object in a proxy, which would make the `#` members unreachable. */
   get [Symbol.toStringTag](): string {
     return 'LiveStore';
   }
@@ -127,7 +128,7 @@ export class LiveStore<Result, Snapshot extends Status> {
       if (!this.#subscribers.delete(subscriber) || this.#subscribers.size > 0) return;
       this.#stop();
       this.#failures = 0;
-      // The next subscriber tries again, as after an error boundary resets.
+      // Clear the error, so that the next subscriber tries again, for example after a React error boundary resets.
       if (this.snapshot.status === 'failed') this.snapshot = this.#options.loading;
     };
   }

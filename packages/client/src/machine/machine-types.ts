@@ -25,8 +25,8 @@ export type BroadcastOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>
 /** The union of the messages that `apply` sends to one caller. */
 export type DirectMessageOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, SendMessage>;
 
-// A machine with a single `apply` keeps the unions. Its programs may test for any member, which a narrower type would
-// refuse.
+// Narrow the types by command only if the machine has a handler for each. A client of a machine with a single `apply`
+// may test for any member of the unions above, which a narrower type would refuse.
 type HasHandlers<M> = '~handlers' extends keyof M ? (0 extends 1 & M ? false : true) : false;
 type HandlersOf<M> = NonNullable<M['~handlers' & keyof M]>;
 type ReturnedFor<M extends AnyMachine, Name> =

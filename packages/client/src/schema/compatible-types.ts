@@ -18,7 +18,7 @@ export interface Compatible {
 
 const asMicroseconds = typeSet('microseconds');
 const allTypes = typeSet(...columnTypes);
-/** The set that narrows no other. */
+/** The set of all types. Intersecting another set with it changes nothing. */
 export const anyType = allTypes | asMicroseconds;
 const numbers = typeSet('int', 'float', 'decimal');
 const text = typeSet('text');

@@ -58,7 +58,7 @@ function expectFields(into: Expected, layout: TableLayout, fields: unknown, use:
     const column = layout.columns.get(name);
     if (column === undefined) continue;
     const value = fields[name];
-    // A null counts too, so that calls which differ only in their nulls have one shape.
+    // Record the column even if its value is null, so that calls which differ only in their nulls have one shape.
     const only = value === null ? anyType : typesForValue(column.type, value);
     narrow(columnsOf(into, layout), name, column.sets[use] & only);
   }

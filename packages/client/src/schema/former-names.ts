@@ -39,7 +39,10 @@ interface Note extends Omit<RecordedRename, 'step' | 'isDone'> {
 type Log = readonly Omit<Entry, '$version'>[];
 type StoredColumns = ReadonlyMap<string, { readonly type: string }>;
 
-/** Marks a step that a module exports. Others are not recorded, because even the newest module lacks them. */
+/**
+ * Marks a step that a module exports. Only such a step's rename is recorded: even the newest module lacks the other
+ * steps, and so would seem older than them.
+ */
 export const ofModule = Symbol.for('kimberlite.step');
 
 /**

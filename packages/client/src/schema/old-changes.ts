@@ -34,7 +34,8 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
   const table = layout.definition.name;
   const renamed = new Set(layout.names.filter((name) => renamedId(name) in now.replaced));
   let previous: object = Object.fromEntries([...now.columns.keys()].map((name) => [name, true]));
-  // A change does not say why a column has gone. One that went as another came may have been renamed.
+  // Guess that a column was renamed if it disappeared just as another appeared. A change does not say why a column has
+  // gone.
   const mayBeRenamed = (name: string, row: Row): boolean =>
     renamed.has(name) ||
     (Object.hasOwn(previous, name) && Object.keys(row).some((each) => !Object.hasOwn(previous, each)));

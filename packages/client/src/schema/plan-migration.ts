@@ -164,8 +164,9 @@ function creatable({ present }: Planning, { references = {}, ...create }: Create
 }
 
 /**
- * A new table needs none of its steps. They are recorded before it is created, so that they never run on it after a
- * crash, but as done only afterwards, because an older version may create the table first.
+ * Plans a new table, which needs none of its steps. The steps are recorded as `creating` first, so that they never run
+ * on the new table after a crash. They are marked as done only after the creation, because an older version of the
+ * application may create the table first.
  */
 function planCreation(planning: Planning, comparison: Comparison): void {
   const { tenantId, log, plan } = planning;

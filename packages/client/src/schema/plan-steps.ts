@@ -37,7 +37,9 @@ function definitionOf({ create, later }: StepPlanning, name: string): Column | u
   return create.columns.find((column) => column.name === final);
 }
 
-/** Whether `columnsOf` a later step include the column that has this name now. */
+/**
+ * Whether a later step handles the column that has this name now. `columnsOf` lists the columns that a step handles.
+ */
 const isLeftToLater = ({ later }: StepPlanning, name: string, columnsOf: (step: Step) => readonly string[]): boolean =>
   later.some((step, i) => columnsOf(step).some((each) => nameAfter(later.slice(0, i), name) === each));
 

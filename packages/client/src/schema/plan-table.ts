@@ -23,7 +23,7 @@ export interface Comparison extends TablePlanning {
   readonly version: number | undefined;
   /** Whether the caller's version and the log rule out a rollback. It is determined only if `replaced` is not empty. */
   readonly isLatest: boolean;
-  /** The ids of the settings that a later change than the caller has replaced or removed, whatever made it. */
+  /** The ids of the settings that were replaced or removed after the caller's version, by a migration or otherwise. */
   readonly replaced: ReadonlySet<number>;
 }
 

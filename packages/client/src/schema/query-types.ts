@@ -63,7 +63,8 @@ export type WhereOf<D extends TableDefinition> = {
 };
 
 /** A {@link WhereOf} on the row's own columns, for guards and watches. */
-// It repeats the form of `WhereOf`, so that the compiler can assign that to it even if `D` is a type parameter.
+// This repeats the structure of `WhereOf`, so that a `WhereOf<D>` is assignable to a `GuardOf<D>` even if `D` is a type
+// parameter.
 export type GuardOf<D extends TableDefinition> = {
   readonly [N in OwnNames<D>]?: N extends Names<D>
     ? ConditionOf<D['columns'][N]>
@@ -183,7 +184,8 @@ export type SelectNames<D extends TableDefinition, G = never, A = None> = [G | k
   ? Selectable<D> | Paths<D, TypeName>
   : GroupName<G> | (keyof A & string);
 
-// In both types, the first member adds no name. The compiler can resolve it while `W` is a type parameter.
+// In `SelectIn` and `OrderIn`, the union's second member already includes the first. The first is there because the
+// compiler can resolve it even while `W` is a type parameter.
 
 /** What `select` may name in a query with the computed columns `C` and the `with` `W`. */
 export type SelectIn<D extends TableDefinition, C, W, G, A> =

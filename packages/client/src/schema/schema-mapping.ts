@@ -25,7 +25,7 @@ export function schemaMapping(
   const conversion: Conversion = {
     value: (value, column) => (types.get(column) === 'timestamp' ? timestampOf(value, column) : value),
     conditions,
-    // A client with SQL's null rules applies them itself.
+    // Apply SQL's null rules here only if the client does not already apply them to every call.
     isSql: nulls !== 'sql',
     omitsUndefined: true,
     plainColumns: new Set(layout.names.filter((name) => types.get(name) !== 'timestamp')),

@@ -229,8 +229,8 @@ export interface TableWrites<T extends Types, P extends Place, H = never> {
 }
 
 /**
- * The types are declared apart, because the compiler drops a class's methods from a spread, such as that of a test
- * double.
+ * Implements `TableWrites`. The method types are in that separate interface, because the compiler drops a class's
+ * methods from a spread, such as one that builds a test double.
  */
 abstract class Writes implements Record<keyof TableWrites<Types, Place>, unknown> {
   abstract [performWrite](draft: Draft, options: unknown): unknown;

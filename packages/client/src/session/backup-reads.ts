@@ -8,7 +8,10 @@ import { noSession, queryMessage, type Route } from './sender.ts';
 import type { SessionState } from './session-state.ts';
 import type { SessionInput } from './session-types.ts';
 
-/** The primary is asked at most once in this time. Reads also stay with it for this long after a conflict. */
+/**
+ * The client asks the primary whether it is busy at most once in this time. Reads also stay at the primary for this
+ * long after they could not use the backup, for example because a write was in flight.
+ */
 const periodMs = 1_000;
 /** This many reads within `countMs` are worth a status request and a second connection. */
 const readsMinDefault = 50;

@@ -35,8 +35,9 @@ function meaningOf(refusal: Refusal): [problem: CallFailure, indexes: readonly n
 }
 
 /**
- * Which of a request's calls a final refusal ends, and with what failure. The others are sent again without them. That
- * changes the body, which by default is not allowed once it may have been admitted: all calls fail then.
+ * Decides which of a request's calls a final refusal fails, and with what failure. Only the calls that it names fail,
+ * and the rest are resent in a shorter body. All calls fail if it names none or if the body must not change, which is
+ * the default once the request may have been admitted.
  */
 export function verdictOf<Call>(
   refusal: Refusal,

@@ -21,7 +21,7 @@ export class Call {
    * sent.
    */
   declare isUndecided: boolean;
-  /** While it is a command, it is chained, and sent again until it has run. */
+  /** Whether it calls a mutation. Such a command is chained to the one before it, and resent until it has run. */
   declare readonly isMutation: boolean;
   declare readonly level: Level;
   declare readonly deadlineMs: number;

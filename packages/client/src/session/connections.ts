@@ -27,7 +27,7 @@ export class Link extends MeasuredLink {
   sinceMs: number = this.receivedMs;
   /** When it last received anything but a status. A node that can serve no calls still reports its status. */
   repliedMs: number = this.receivedMs;
-  /** When the first call since that reply was sent, even if its caller has given up; infinity if none was. */
+  /** When the first call after `repliedMs` was sent, even if its caller has given up; infinity if none was. */
   unansweredMs: number = Infinity;
   /** When its node last confirmed that it is the primary, if it has sent no reply to a call since. */
   leadingMs: number = -Infinity;
@@ -47,7 +47,10 @@ const slowBytesPerSecond = 500_000;
 const silencesMax = 5;
 /** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
 const shortcutDoublingsMax = 6;
-/** How long a scout waits at an announced successor. The primary hands over within half of that. */
+/**
+ * How long a spare connection (the scout) waits at the primary's announced successor. The primary hands over within
+ * half of this time.
+ */
 const handoverMs = 1000;
 
 function excuseStall(link: Link | null, lostMs: number, nowMs: number): void {
@@ -95,7 +98,7 @@ export class Connections {
   #late: Link | null = null;
   /** A direct dial to the primary beside a forwarded active link, which it replaces if it succeeds. */
   #shortcut: Link | null = null;
-  /** Such dials since the active link became active, and when the last one ended. */
+  /** How often a shortcut was dialled since the active link became active, and when the last such dial ended. */
   #shortcuts = 0;
   #shortcutMs = 0;
   /** The replica to which the primary is about to hand over, and when that notice expires. */
@@ -185,7 +188,8 @@ export class Connections {
 
   /** Returns true if the view is newer than the known one. */
   learn(view: View, primary: ReplicaId): boolean {
-    // The primary of view 0 is replica 0; a node that has not booted yet reports view 0 and names itself.
+    // Ignore a node that has not booted yet, which reports view 0 and names itself. The real primary of view 0 is
+    // always replica 0.
     if (view === 0 && primary !== 0) return false;
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };
@@ -365,7 +369,8 @@ export class Connections {
     const { scout, known } = this;
     if (scout === null || scout.phase === 'ready') return;
     scout.excuseQueueing(nowMs);
-    // The timeout restarts when the socket opens. Dropping it then would waste the work done at both ends.
+    // Count from `receivedMs`, so that the timeout restarts when the socket opens. Dropping a socket that has just
+    // opened would waste the work done at both ends.
     const waitedMs = nowMs - scout.receivedMs;
     // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.
     const primary = known === null ? null : this.#policy.of(known.primary, nowMs);
@@ -377,7 +382,8 @@ export class Connections {
     if (waitedMs <= timeoutMs) return;
     this.#pacing.timeouts += 1;
     const reason = `no handshake reply within ${timeoutMs} ms`;
-    // A slow route that is known to exist needs the extra time more than an address that has never answered.
+    // Only one overdue dial may continue. Prefer this scout if its route is known to exist, and the current late dial's
+    // address has never answered.
     if (
       this.#late !== null &&
       this.#policy.isUnproven(this.#late.endpoint) &&
@@ -432,8 +438,9 @@ export class Connections {
   #isDead(isFailing: boolean, nowMs: number): boolean {
     const { active } = this;
     if (!isFailing || active === null || nowMs - active.receivedMs <= this.#timing.deadLinkMs) return false;
-    // No reply comes until a large request has arrived, and another connection would upload it again. The time counts
-    // from the status request that follows it, so that later requests do not extend it.
+    // Allow extra time for uploading a large request: no reply can come before it has arrived, and a new connection
+    // would upload it again. The time counts from the status request that follows the upload, so that later requests do
+    // not extend it.
     const transferMs = Math.floor(this.#flight.largestSent() / slowBytesPerSecond) * 1000;
     const slowMs = backoffMs(transferMs, this.#silences, { doublingsMax: silencesMax });
     return nowMs - Math.max(active.receivedMs, active.askedMs) >= slowMs;
@@ -459,7 +466,8 @@ export class Connections {
     // other endpoints, if any may be dialled now. They go first: after an idle time, any connection has long been
     // silent.
     const isDead = this.#isDead(isFailing, nowMs);
-    // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
+    // If the active link is not at the primary, dial the primary's endpoint even if it is the link's own. Behind a
+    // balancer, a new connection may reach another node.
     const isOther = !this.isPrimary(this.active);
     this.#isRedial = isDead && !isOther && this.#searches++ % 2 === 1;
     const useful = primary !== null && (isOther || this.#isRedial);

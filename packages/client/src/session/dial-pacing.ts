@@ -53,7 +53,8 @@ export class DialPacing {
   }
 
   /**
-   * The primary seems to be failing. Returns whether to dial another node yet. One false alarm may have been a stall.
+   * Records that the primary seems to be failing, and returns whether to dial another node yet. The dial is delayed
+   * after a slow handshake or two false alarms. A single false alarm may only have been a stall.
    */
   raiseAlarm(nowMs: number): boolean {
     if (nowMs - this.#latestMs > keptMs) this.#falseAlarms = this.#handshakeMs = 0;

@@ -25,7 +25,10 @@ export interface Dialect {
   /** These two find the feature whose absence caused a rejection. `nodeVersion` is that of the connection. */
   readonly missingOfCall: typeof findFeature;
   readonly missingOfWatch: typeof missingWatchFeature;
-  /** A client of functions needs none of these three: its nodes are newer, and its calls have one form. */
+  /**
+   * This and the next two members are omitted for a client of functions: its nodes are newer, and its calls have one
+   * form.
+   */
   readonly olderWatchLimit?: typeof olderWatchLimit;
   readonly VersionRequests?: typeof VersionRequests;
   readonly compactBytes?: typeof compactItemBytesMax;

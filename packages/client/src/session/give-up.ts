@@ -25,8 +25,8 @@ export function giveUp(
 }
 
 /**
- * Fails the calls whose deadline has passed. Only a `tick` sets `sent`, because it comes after the sockets were read:
- * after a stall of this process, the reply may be in the next frame.
+ * Fails the queued calls whose deadline has passed and, with `sent`, also those in flight. Only a `tick` passes `sent`,
+ * because a tick comes after the sockets were read: after a stall of this process, a reply may be waiting unread.
  */
 export function expire(state: SessionState, nowMs: number, sent: boolean): void {
   for (const call of state.calls.late(nowMs, sent)) {

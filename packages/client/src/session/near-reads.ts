@@ -141,14 +141,14 @@ export class NearReads {
     const current = this.#link ?? active;
     if (current === null || quietMs >= searchMs) return nearest.stop();
     if (active !== null) {
-      // The client's own calls delay this link's round trips, so they do not show a slow replica.
+      // Never rate the active link's replica as slow, because the client's own calls delay that link's round trips.
       active.usualMs = Infinity;
       active.slowMs = 0;
       check(active, idleMs, nowMs);
     }
     const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
     if (!better?.welcome) return;
-    // A node that was rolled back would reject compact queries.
+    // Do not move to a node that was rolled back to an older release, because it would reject compact queries.
     if (better.version < version.needed || this.#isOutdated(better)) return better.close();
     this.#leave();
     this.#link = better;

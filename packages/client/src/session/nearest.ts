@@ -34,7 +34,7 @@ export const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length
  * to the cluster's load, and a move would run all live queries again.
  */
 function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
-  // The longest is left out, because a login or a single stall says nothing about the load.
+  // Tolerate one slow round trip, because a login or a single stall says nothing about the load.
   let slow = 0;
   for (const ms of samplesMs) if (ms > busyFactor * roundTripMs + marginMs) slow++;
   return slow > 1 ? 0 : roundTripMs;
@@ -47,7 +47,10 @@ export function check(link: MeasuredLink, checkMs: number, nowMs: number): void 
   if (nowMs - link.askedMs >= pauseMs) link.send(link.askStatus(nowMs));
 }
 
-/** Whether a link is not worth keeping beside another. Half the margin keeps noise from reversing a move. */
+/**
+ * Whether `link` is not clearly nearer than a healthy `other`, and so is not worth keeping. It uses half the margin
+ * that a move needs, so that noise does not reverse a move.
+ */
 export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
   other.strikes === 0 && other.roundTripMs < (link.roundTripMs * (1 + marginFactor) + marginMs) / 2;
 
@@ -143,7 +146,8 @@ export class Nearest<Link extends MeasuredLink> {
     const currentMs = isUnhealthy ? Infinity : slowMs || (nowMs < this.#stayUntilMs ? 0 : distanceMs(current));
     // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
     if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
-    // A balancer's address may lead to a healthy replica next time.
+    // If the current replica is unhealthy or slow, probe its own endpoint too. That may be a balancer's address, which
+    // can lead to a healthy replica next time.
     else if (probe === null) this.#start(isUnhealthy || slowMs ? [] : [current.endpoint, except], currentMs, nowMs);
     else if (probe.welcome !== null && !probe.isAsked)
       return slowMs ? this.#judgeSpeed(probe, current, nowMs) : this.#judge(probe, currentMs, nowMs);
@@ -161,12 +165,12 @@ export class Nearest<Link extends MeasuredLink> {
    * probe's round trips must take less than half as long.
    */
   #judgeSpeed(probe: Link, current: MeasuredLink, nowMs: number): Link | null {
-    // The first round trip includes the login.
+    // Skip the first round trip, because it includes the login.
     const isFaster = 2 * Math.max(...probe.samplesMs.slice(1)) < current.slowMs;
     if (probe.replica === current.replica || probe.strikes > 0) this.stop();
     else if (!isFaster) {
-      // The whole cluster or the client may be busy. Further probes would add to that, so these times become the usual
-      // ones.
+      // The probed replica is slow too, so the whole cluster or the client may be busy. Raise the usual round trip and
+      // stop probing, which would only add load.
       current.usualMs += current.slowMs / 4;
       current.slowMs = 0;
       this.stop();

@@ -59,7 +59,8 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
       return onNotice(state, message);
     case 'status':
       if (message.isLeading) link.leadingMs = nowMs;
-      // A primary that has lost this session answers no request, so only its status shows the rollback.
+      // Check the primary's status for a rollback too. A primary that has lost this session answers no request, so no
+      // reply would reveal the rollback.
       if (message.isLeading && message.row.view === state.links.known?.view)
         noticeRollback(state, link.seenOp, message.row.op, message.row.position);
       link.isBusy = message.isBusy;
@@ -85,11 +86,13 @@ function onWelcome(state: SessionState, link: Link, welcome: Message<'welcome'>,
     links.drop(link, `wrong-version: the node chose unsupported protocol version ${protocolVersion}`, nowMs);
     return;
   }
-  // A hello that was sent before the first welcome named no cluster, so the node could not refuse it.
+  // Check the cluster id here too. A hello that was sent before the first welcome named no cluster, so a node of
+  // another cluster could not refuse it.
   if (links.cluster !== null && cluster !== links.cluster) {
     return drop(state, link, `wrong-cluster: the node belongs to cluster ${cluster}`, nowMs);
   }
-  // A node that was rolled back would reject compact calls as invalid, although another node can serve them.
+  // Drop a node that was rolled back to an older release. It would reject compact calls as invalid, although another
+  // node can serve them.
   if (protocolVersion < version.needed) {
     const why = `wrong-version: the node supports protocol ${protocolVersion}, but ${version.needed} is in force`;
     return drop(state, link, why, nowMs);
@@ -110,7 +113,7 @@ function onError(state: SessionState, link: Link, { code, message }: Message<'er
 
 function onNotice(state: SessionState, { position, notice: code, message }: Message<'notice'>): void {
   const { noticed, noticedPosition } = state;
-  // After a failover, the new primary may repeat a notice.
+  // Skip a notice that was already reported, because the new primary may repeat it after a failover.
   if (position < noticedPosition || (position === noticedPosition && noticed.has(message))) return;
   if (position > noticedPosition) noticed.clear();
   state.noticedPosition = position;

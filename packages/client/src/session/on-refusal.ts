@@ -70,7 +70,8 @@ export function onRefused(
     state.flight.resendWanted = true;
     return;
   }
-  // Reads must not wait for an empty batch that cannot be written.
+  // On a full disk, stop insisting on filling this request number. Even an empty batch cannot be written, and reads
+  // would wait behind it.
   if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
   retryRefused(state, refusal, nowMs);
   failOnFullDisk(state, refusal, request, nowMs);

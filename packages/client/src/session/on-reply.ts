@@ -131,7 +131,8 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
     return state.calls.requeue([query.call]);
   }
   if (!answer.value.ok) return reject(state, link, query.call, rejection(answer.value.error));
-  // A query that follows a request reads the state just after it, which may be older than what a weaker read has seen.
+  // Look for a rollback only if the query has read the latest state. A query that follows a request reads the state
+  // just after that request, which may be older than what a weaker read has seen.
   if (query.call.level.type === 'linearizable' && query.after === 0)
     noticeRollback(state, query.seenOp, reply.op, answer.value.value.position);
   const staleForUs = reply.staleForUs ?? null;

@@ -185,8 +185,9 @@ export class ReconnectPolicy {
   }
 
   /**
-   * A new primary is up, so its earlier failures must not delay a dial. The role passes on in order of id, so `next`
-   * starts with its successor: in the next failover that connection is ready when the view starts.
+   * Clears the redial delay of a new primary, which is evidently up. Also makes `next` start with the replica that
+   * follows it in order of id. That replica leads after the next failover, so its connection is then ready when the
+   * view starts.
    */
   newPrimary(primary: ReplicaId): void {
     for (const entry of this.#withRoutes()) if (entry.replica === primary) entry.nextTryMs = 0;
@@ -226,7 +227,7 @@ export class ReconnectPolicy {
       }
       return undefined;
     };
-    // Each unreachable address may cost a full timeout, so a proven one is tried after each.
+    // After an address that has never answered, try one that has. Each unreachable address may cost a full timeout.
     const wasUnproven = this.#forwarding && this.#previous?.wasReached === false;
     this.#previous = (wasUnproven ? pick('reached') : undefined) ?? pick('all');
     return this.#previous?.endpoint ?? null;

@@ -115,7 +115,7 @@ export class RequestsInFlight {
   forget(request: Request): void {
     assert(this.requests.get(request.number) === request, 'the request is pending');
     this.requests.take(request.number);
-    // Starting from zero keeps rounding errors from adding up.
+    // Reset the sum to zero when no request is left, so that rounding errors do not add up.
     this.#replyShares = this.requests.size === 0 ? 0 : this.#replyShares - request.replyShare;
     this.#bytes -= request.body.length;
   }
@@ -173,7 +173,7 @@ export class RequestsInFlight {
     if (op > this.seenOp) this.seenOp = op;
   }
 
-  /** Records how long a reply took. After a resend it is unknown which transmission was answered. */
+  /** Records how long a reply took. A resent call is ignored, because it is unknown which transmission was answered. */
   noteReply({ attempts, sentMs }: Request | QueryInFlight, nowMs: number): void {
     if (attempts > 1) return;
     const usualMs = this.#recentUsualMs(nowMs);
@@ -236,7 +236,7 @@ export class RequestsInFlight {
       const waitedMs = nowMs - sentMs;
       const timeoutMs = backoffMs(resendMs, attempts - 1, { maxMs: resendMaxMs });
       isUnderWay ||= arrivedMs > nowMs && waitedMs > timeoutMs / 2;
-      // A copy would take as long to arrive, so allow that time for the reply too.
+      // Wait at least twice the upload's duration before resending, because a copy would take as long to arrive.
       return waitedMs > Math.max(timeoutMs, 2 * (arrivedMs - sentMs));
     };
     for (const request of this.requests.values()) {

@@ -26,7 +26,10 @@ interface Search {
   readonly startedMs: number;
   /** When to probe each cluster that may have the tenant; infinity while a probe is out. */
   readonly dueMs: Map<Session, number>;
-  /** The calls that were in flight at the start. Absent until the others have been recalled. */
+  /**
+   * The tenant's ordered calls that were in flight when the search began. Absent until its other calls have been
+   * parked.
+   */
   sent?: Call[];
   /** The probe that ended the search. */
   end?: readonly [Session, CallResult];
@@ -185,7 +188,8 @@ export class Router {
   #sessionAt({ cluster, endpoints }: { cluster: ClusterId; endpoints: string[] }, from: Session): Session | undefined {
     const safe = from.look().endpoints.some(hasTls) ? endpoints.filter(hasTls) : endpoints;
     const known = this.#sessions.all.find(({ state }) => state.links.cluster === cluster);
-    // The operator may have corrected the endpoints. The application's own stay as it gave them.
+    // Add the endpoints to an existing session, because the operator may have corrected them. The home session keeps
+    // the endpoints that the application gave.
     if (known !== this.home) for (const endpoint of safe) known?.state.policy.add(endpoint, null, true);
     return known ?? (safe.length > 0 ? this.#open({ cluster, endpoints: safe }) : undefined);
   }
@@ -249,8 +253,8 @@ export class Router {
     for (const each of this.#sessions.all) each.isSpare = each !== serving;
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
     this.routes.set(tenantId, session);
-    // A cluster that can move tenants has at least this version. Record that, because calls are encoded for the first
-    // cluster, which may now get too few of them to be asked.
+    // A cluster that can move tenants has at least this version, so record it in the home session. All calls are
+    // encoded for that session's version, and it may now send too few calls to ever ask for the version.
     this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();
     const message = `tenant ${tenantId} has moved to ${endpoints}`;

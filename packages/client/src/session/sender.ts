@@ -194,7 +194,8 @@ export class Sender {
       this.#register(nowMs);
       return false;
     }
-    // Few requests in flight make larger batches. But each query ends a batch, so queries need more of them.
+    // Keep few requests in flight, so that batches grow. Allow more while queries are queued, because each query ends a
+    // batch.
     if (!this.#flight.hasCapacity(this.#calls.queuedQueries > 0 ? requestsInFlightMax : requestsGatheringMax))
       return false;
     const request = this.#flight.addRequest(this.#calls.queue.batch());

@@ -74,7 +74,8 @@ export type SessionInput =
       readonly isMutation?: boolean;
     }
   /**
-   * Releases an undecided command, or replaces it with a linearizable query that is no longer. Follow it with `flush`.
+   * Releases an undecided command, or replaces it with a linearizable query, which must not have more bytes than the
+   * command. Follow it with `flush`.
    */
   | { readonly type: 'decide'; readonly call: CallId; readonly query?: Uint8Array | undefined }
   /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeShapedGet` if the session accepts that. */

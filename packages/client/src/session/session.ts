@@ -18,8 +18,8 @@ const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
 const askShare = 0.6;
 /**
- * The share that applies instead while replies are quick. A primary that has lost its backups claims to lead for
- * another 150 ms.
+ * Replaces `askShare` while replies are quick. Asking sooner would reveal little, because a primary that has lost its
+ * backups claims to lead for another 150 ms.
  */
 const quickAskShare = 0.75;
 /** The most that slow replies multiply `waitTickMs` by. */
@@ -34,8 +34,8 @@ const slowdownMax = 3;
 export class Session {
   readonly state: SessionState;
   /**
-   * Whether it dials only for a call. A cluster that a tenant has left may be retired, or may refuse the token, which
-   * all sessions would then stop using.
+   * Whether the session dials only while it has a call. A cluster that a tenant has left is not dialled needlessly: it
+   * may be retired, or may refuse the token, which all sessions would then stop using.
    */
   declare isSpare?: boolean;
   readonly #versionRequests: VersionRequests | undefined;
@@ -184,8 +184,8 @@ export class Session {
 function pendingTickMs({ calls, links, refusals, flight, timing }: SessionState, nowMs: number): number {
   if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return tickMs;
   const slowdown = flight.adaptedMs(timing.silenceMs, nowMs) / timing.silenceMs || 1;
-  // The connection to the next primary should be ready when its view starts, so the silence timeout must not wait for a
-  // tick.
+  // Tick quickly as the silence timeout nears, so that it is noticed on time. The connection to the next primary should
+  // be ready when its view starts.
   const waited = (nowMs - (links.active as Link).unansweredMs) / timing.silenceMs;
   if (slowdown === 1 && waited > askShare && waited <= 1) return tickMs;
   const waitMs = waitTickMs * Math.min(Math.floor(slowdown), slowdownMax);
@@ -201,7 +201,8 @@ function checkActive({ links, refusals, timing, sender, flight, listenedMs }: Se
   if (active === null) return true;
   if (refusals.isNodeSpecific) return true;
   const silenceMs = flight.adaptedMs(timing.silenceMs, nowMs);
-  // A saturated process must not blame the node: the extra connections would only slow both down further.
+  // Do not suspect the node until this process has listened long enough, not counting its own stalls. If the process is
+  // saturated, extra connections would only slow both sides further.
   if (listenedMs < askShare * timing.silenceMs) return false;
   const waitingMs = Math.min(active.unansweredMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs());
   const silentMs = nowMs - Math.max(active.repliedMs, waitingMs);
@@ -221,7 +222,8 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
 }
 
 /**
- * The forms of calls that a session's cluster accepts. They are no methods, because a client of functions does not ask.
+ * The forms of calls that a session's cluster accepts. They are not methods of `Session`, because a client of functions
+ * does not need them.
  */
 export const acceptedForms = ({ state: { version } }: Session): AcceptedForms => ({
   acceptsCompact: () => version.known >= compactRequestsVersion,

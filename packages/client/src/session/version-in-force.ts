@@ -20,7 +20,7 @@ export class VersionInForce {
   acceptsTypes = false;
 
   learn(version: number): void {
-    // Later versions change nothing that this client sends.
+    // Cap the known version, because later versions change nothing that this client sends.
     this.known = Math.max(this.known, Math.min(version, definitionsVersion));
     this.learnTypes(version);
   }

@@ -43,7 +43,8 @@ interface LiveSet {
   readonly results: Map<WatchId, LiveAnswer>;
   readonly incoming: Map<WatchId, LiveAnswer>;
   /**
-   * The live queries whose shown result came from an earlier connection. This replica's rounds say nothing about it.
+   * The live queries whose shown result came from an earlier connection. No round is delivered until the current
+   * replica has sent a result for each.
    */
   readonly unconfirmed: Set<WatchId>;
 }

@@ -13,7 +13,7 @@ type Options = Omit<WatchSessionOptions, 'cluster'>;
  */
 export class WatchRouter {
   readonly #sessions = new SessionGroup<WatchInput, WatchOutput, Watches>();
-  /** By the session for the same cluster's calls. */
+  /** Each cluster's watch session, keyed by the session that carries that cluster's calls. */
   readonly #byCluster = new Map<Session | null, Watches>();
   readonly #options: Options;
   readonly #router: Router;

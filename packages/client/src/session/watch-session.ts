@@ -155,7 +155,8 @@ export class Watches {
         if (to.#link?.welcome) to.#ask(number, watch);
       }
     }
-    // If the watches come back, they must try another replica, or this one after a pause.
+    // Drop an unused link as if it had failed. If the watches come back, they then try another replica, or this one
+    // after a pause.
     if (link !== null && this.#count === 0) this.#drop(link, movingText, nowMs);
   }
 
@@ -253,8 +254,8 @@ export class Watches {
       return;
     }
     if (nowMs - this.#silentMs > silencesKeptMs) this.#silences = 0;
-    // On a slow network, a large message looks like silence until it is complete, and would start over on a new
-    // connection.
+    // Double the timeout after each connection that was dropped for silence. On a slow network, a large message looks
+    // like silence until it is complete, and would start over on each new connection.
     const timeoutMs = backoffMs(timing.deadLinkMs, this.#silences, { doublingsMax: silencesMax });
     if (quietMs > 2 * timeoutMs) {
       this.#silences += 1;
@@ -281,8 +282,8 @@ export class Watches {
     const attempt = link.probes++;
     if (this.#nearest.probe?.welcome || policy.known().length < 2) return;
     this.#nearest.stop();
-    // A client that uses a balancer may not reach the advertised addresses. The same name may lead to another host next
-    // time.
+    // Prefer endpoints of the same kind as the link's own, advertised or not, because a client that uses a balancer may
+    // not reach the advertised ones. Then try its own endpoint again, which may lead to another host.
     const own = policy.viaOf(link.endpoint) ?? link.endpoint;
     const isAdvertised = (other: string): boolean => policy.known().some(({ endpoint }) => endpoint === other);
     const others = policy.list().filter((other) => other !== own);
@@ -514,7 +515,7 @@ export class Watches {
     // The tenant and the filter's columns existed when the watch began. A lagging replica may lack them, so try the
     // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
-    // During an upgrade, another node may already have the feature.
+    // Also try the other nodes if this one lacks a feature. During an upgrade, another may already have it.
     const missing = ended.reason === 'invalid' ? this.#dialect.missingOfWatch(watch.body, link.version) : null;
     if ((isEarly || missing) && ++watch.misses < this.#policy.routeCount(nowMs)) {
       link.leaveFor = ended.message;

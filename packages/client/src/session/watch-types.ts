@@ -34,8 +34,9 @@ export interface Locate {
 }
 
 /**
- * From the router to the watches: its search for a tenant has begun, or has ended with this `result` of a probe. It
- * precedes the other outputs of its step, so that their results wait where the live queries are.
+ * Tells the watch sessions that the router's search for a tenant has begun or, with a probe's `result`, has ended. It
+ * precedes the step's other outputs, so that the results of calls are held in the session that now has the tenant's
+ * live queries.
  */
 export interface Reroute {
   readonly type: 'reroute';

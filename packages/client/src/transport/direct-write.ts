@@ -20,7 +20,7 @@ export function writeDirectly(socket: Duplex, bytes: Uint8Array): number {
     // An application's tests may have replaced `fs` by a mock that returns nothing.
     return fd < 0 ? 0 : writeSync(fd, bytes) || 0;
   } catch {
-    // The stream waits for a full socket, and reports a broken one.
+    // Leave the bytes to the stream, which waits if the socket is full and reports the error if it is broken.
     return 0;
   }
 }

@@ -26,7 +26,7 @@ export function smallFrame(payload: Uint8Array, isMasked: boolean): Buffer {
 /** The offset of the payload if the chunk is exactly one such frame, and otherwise -1. */
 function payloadAt(chunk: Buffer, isMasked: boolean): number {
   if (chunk.length < 8 || chunk[0] !== finalBinary) return -1;
-  // A wrong mask bit also makes this too large.
+  // Clear the expected mask bit. A wrong one makes `length` at least 128, which is refused below.
   const length = (chunk[1] as number) ^ (isMasked ? masked : 0);
   const maskAt = length < extendedLength ? 2 : 4;
   if (length > extendedLength || (isMasked && chunk.readInt32BE(maskAt) !== 0)) return -1;

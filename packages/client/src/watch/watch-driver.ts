@@ -58,7 +58,7 @@ export class WatchDriver {
     this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
   }
 
-  /** Keeps Vue from proxying it, as for `Driver`. */
+  /** Keeps Vue's `reactive` from wrapping this object in a proxy, which would make the `#` members unreachable. */
   get [Symbol.toStringTag](): string {
     return 'WatchDriver';
   }

@@ -8,7 +8,7 @@ import type { ClientMessage, ServerMessage } from '@kimberlite/wire/client';
 export interface Sender {
   /** The serving node verifies it. */
   readonly token?: string | undefined;
-  /** A visitor, or the caller of an action or a route. The serving node believes it. */
+  /** A visitor, or the caller of an action or a route. The serving node trusts this identity without verifying it. */
   readonly caller?: Caller | undefined;
   /** Identifies a sender without a subject for fair scheduling. */
   readonly address: string;

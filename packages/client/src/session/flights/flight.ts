@@ -58,7 +58,7 @@ export class Flight {
   calls: Call[] = [];
   /** The current transmission. */
   sent: { readonly to: ReplicaId; readonly cancel: () => void } | null = null;
-  /** When to give up that transmission, or to make the next. */
+  /** When to give up the current transmission or, if there is none, to make the next. */
   dueMs = Number.POSITIVE_INFINITY;
   /** Transmissions in a row without progress, and why the last made none. */
   misses = 0;

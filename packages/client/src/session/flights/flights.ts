@@ -44,7 +44,7 @@ const pauseMsMax = { searching: 100, busy: 1_000 } as const;
 /** A request normally ends with a reply, its link or its view. It is sent again after this long in case it does not. */
 const resendMs = 10_000;
 
-/** A member that is asked for the primary refuses at once, so it gets only this long. */
+/** The timeout of a transmission that only asks another member who the primary is. A backup answers that at once. */
 const askMs = 500;
 
 const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
