@@ -193,7 +193,7 @@ const rolesByKind: Readonly<Record<string, readonly unknown[]>> = {
 
 function problemOfFunction(name: string, definition: Functions[string] | null | undefined): string | null {
   if (name === 'toJSON' || name in Object.prototype) return 'its name is that of a method that every object may have';
-  // A client with a member named `then` would be taken for a promise.
+  // Refuse the name `then`, because a client's `api` with that member would be taken for a promise.
   if (!isName(name) || name.startsWith('_') || name === 'then') {
     return 'its name must start with a letter, have at most 64 letters, digits and underscores, and not be "then"';
   }

@@ -22,17 +22,23 @@ export const callSite = (): string => new Error().stack?.split('\n')[3]?.trim() 
 
 export const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
 
-/** A middleware that returns false or null probably means to refuse, so the handler must not run. */
+/**
+ * Continues to the handler with what a middleware has returned. Throws for a value such as false or null, with which
+ * the middleware probably meant to refuse the call.
+ */
 function proceed(returned: unknown, handler: Handler, context: object, input: unknown): unknown {
   if (returned === undefined) return handler(context, input);
   if (typeof returned !== 'object' || returned === null)
     throw new TypeError(`a middleware returned ${String(returned)}; return an object, reject(…) or nothing`);
-  // The runner fails a call that returns a promise.
+  // Return a promise unchanged, like a rejection, so that the runner sees it and fails the call.
   if (isRejection(returned) || 'then' in returned) return returned;
   return handler(Object.assign({}, context, returned), input);
 }
 
-/** The runner refuses to start an async function, so the composition must not hide one. */
+/**
+ * Composes a middleware and a handler. If either is async, that function is returned instead, so that the runner
+ * recognizes it and refuses to start it.
+ */
 export const composeSync: Compose = (middleware, handler) =>
   [middleware, handler].find(isAsync) ??
   ((context, input) => proceed(middleware(context, input), handler, context, input));

@@ -74,12 +74,14 @@ export function paginate<Row>(
   const nextText = encodeValue(next.rows[0]);
   const isNext = (row: Row, at: number): boolean => {
     if (encodeValue(row) !== nextText) return false;
-    // Rows without their key can be equal, but their cursors differ. The last row of all may have none.
+    // Compare cursors too, because different rows can look equal if their key is not selected. The list's last row may
+    // have no cursor.
     const { cursor } = from(after, at + 1);
     return cursor === next.cursor || (!isFollowed(cursor) && !isFollowed(next.cursor));
   };
   let count = 0;
-  // Most pages have not grown, and a short read keeps them from depending on the rows of later pages.
+  // Try a short read first. Most pages have not grown, and a long read would make their live queries depend on the rows
+  // of later pages.
   for (const limit of [size + 1, 2 * Math.max(size, splitRowsMin)]) {
     const { rows, cursor } = from(after, limit);
     const at = hasMore ? rows.findIndex(isNext) : -1;

@@ -44,7 +44,8 @@ const issuesMax = 100;
 function report(issues: readonly StandardIssue[], context: z.RefinementCtx): void {
   let count = 0;
   for (const issue of issues.length > 0 ? issues : [{ message: 'Invalid input' }]) {
-    // `parseInput` converts the JSON form of these types, and needs every issue that asks for one.
+    // Keep every issue that expects one of these types, even beyond the limit. `parseInput` needs those issues to find
+    // the JSON values to convert.
     const type = /\b(Date|bigint|Uint8Array)\b/.exec(String(issue.expected))?.[0].replace('Date', 'date');
     if (type === undefined && count++ >= issuesMax) continue;
     const { message } = issue;

@@ -14,7 +14,7 @@ const hashOf = (...parts: unknown[]): string => createHash('sha256').update(JSON
  */
 export class CallKeys {
   private readonly job: Job;
-  /** For each name and input, a number below which all are taken. */
+  /** For each name and input, where the search for a free call number starts. All lower numbers are taken. */
   private readonly lowest = new Map<string, number>();
   private readonly taken = new Map<string, readonly [call: string, number: number]>();
 

@@ -33,7 +33,7 @@ export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller 
   if ((lacksSubject || role === 'visitor') && job.address !== undefined) caller.account = job.address;
   if (token !== undefined) caller.isPerCall = true;
   if (token?.tables) caller.internalTables = token.tables;
-  // Only the tenant that `signIn` names can sign the token out.
+  // To ignore a sign-out, clear the tenant of `signIn`: only the tenant named there can sign the token out.
   if (holder?.signIn) caller.signIn = ignoresSignOut ? { ...holder.signIn, tenantId: null } : holder.signIn;
   return caller;
 }

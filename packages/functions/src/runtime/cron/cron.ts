@@ -20,7 +20,7 @@ class Schedule {
   private readonly zone: TimeZone;
 
   constructor(pattern: string, timeZone: string) {
-    // The library would take a pattern with a colon for a single date.
+    // Refuse a colon, because the library would take such a pattern for a single date.
     if (pattern.includes(':')) throw new TypeError('a schedule has five or six fields, such as "0 3 * * *"');
     const { hour, minute, second } = new CronPattern(pattern);
     this.fields = { hour, minute, second };

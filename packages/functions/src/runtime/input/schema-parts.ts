@@ -22,11 +22,11 @@ export function wrapParse(internals: Internals, wrap: (parse: Internals['parse']
   let { parse } = internals;
   const wrapped = wrap((payload, context) => {
     const result = parse(payload, context);
-    // zod replaces a collection's `parse` at its first use.
+    // zod replaces a collection's `parse` at its first use. Adopt the replacement, and put the wrapper back.
     if (internals.parse !== wrapped) [parse, internals.parse] = [internals.parse, wrapped];
     return result;
   });
-  // A schema with checks has a `run` of its own, which calls `parse`.
+  // Replace `run` only if it is `parse` itself. A schema with checks has its own `run`, which calls the wrapper.
   if (internals.run === parse) internals.run = wrapped;
   internals.parse = wrapped;
 }

@@ -9,7 +9,10 @@ type Method = (
   context: unknown,
 ) => unknown;
 
-/** A valid input has a few issues in the branches of its unions, and must not be refused for its size. */
+/**
+ * Memory is checked only beyond this many issues. Even a valid input has a few in the branches of its unions, and must
+ * not be refused for its size.
+ */
 const harmlessIssuesMax = 16;
 const callsPerCheck = 256;
 

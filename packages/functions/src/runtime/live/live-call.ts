@@ -25,9 +25,12 @@ const queryKeys = (hasher: Hasher, query: Uint8Array, caller: Caller | undefined
 });
 
 /**
- * These are the members of the runner's `Call` on which a result or a rejection can depend. A batch always reads its
- * caller. A run that reads claims is not shared.
- * `isRevoked` is always false, because a watch has the token of its connection, which a revocation closes.
+ * The keys under which viewers share a query function. They cover each member of the runner's `Call` on which a result
+ * or a rejection can depend.
+ *
+ * The token's list matters only to a batch, which always reads its caller, so the list is in the `caller` key. Claims
+ * are left out, because a run that reads them is not shared. So is `isRevoked`, which is always false: a watch has the
+ * token of its connection, and a revocation closes that connection.
  */
 function functionKeys(hasher: Hasher, call: Uint8Array, caller: Caller | undefined): ViewerKeys {
   const { id, role, issuer } = callerOf(caller);

@@ -81,7 +81,7 @@ export function dependenciesOf(
     names.add(table);
     return reads;
   };
-  // Paths and conditions on relations can reach any row of their tables.
+  // Depend on the whole of each related table, because paths and conditions on relations can reach any of its rows.
   const followPaths = ({ with: _levels, ...query }: Query): boolean => {
     const table = state.tables.get(namedKey(tenantId, query.table));
     const related = table === undefined ? [] : relatedTablesOf(state, table, query);

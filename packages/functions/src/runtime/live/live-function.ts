@@ -16,7 +16,10 @@ import { Observed, observing } from './live-observed.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from '../queries/run-query.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
-/** Waiting calls run ahead for this long. On a busy machine, entering the sandbox alone can take as much. */
+/**
+ * How long waiting calls may keep starting in another call's entry of the sandbox. On a busy machine, entering the
+ * sandbox alone can take this long.
+ */
 const aheadMs = 4;
 /** The most waiting calls that run along with another, so that they enter the sandbox only once. */
 const aheadCountMax = 31;
@@ -135,7 +138,7 @@ export class FollowedFunction extends Followed {
     const { call, follower } = this;
     const { caller } = follower;
     const ranHandler = (tookMs: number): void => {
-      // The later runs of an unfinished call are timed with their slices.
+      // Add only the time of the handler's first run. Later runs are already timed as part of their slices.
       if (this.started === null) this.runMs += tookMs;
       follower.ranHandler?.(call.tenantId, tookMs);
     };

@@ -55,7 +55,7 @@ export function observing<T>(runs: readonly (Observed | null)[], work: (starts?:
   if (runs.every((run) => run === null)) return work();
   [current] = runs;
   const { random } = Math;
-  // An application may have frozen `Math`.
+  // Use `Reflect.set`, which does not throw if the application has frozen `Math`.
   Reflect.set(Math, 'random', () => {
     noteRandomDraw();
     return random();

@@ -9,8 +9,8 @@ import {
 } from '@kimberlite/kernel';
 
 /**
- * Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole
- * range.
+ * Slices of about a millisecond that one run may spend on finding where its pages end. Once they are used up, the
+ * remaining queries are not narrowed.
  */
 const slicesMax = 8;
 /**
@@ -55,7 +55,7 @@ export class PageRanges {
     const isColumn = (name: string): boolean => places?.has(name) === true;
     const where = followsRelations || query.computed !== undefined ? ownConditions(given, isColumn) : given;
     const isGrouped = query.groupBy !== undefined || query.aggregates !== undefined;
-    // No condition can express a row's rank in a search.
+    // Do not narrow a search that is sorted by rank, because no condition can express a row's rank.
     if (query.search !== undefined && query.orderBy === undefined) return where;
     if (isGrouped || limit >= limitMax || this.slices >= slicesMax) return where;
     const order = this.orderOf(query);

@@ -47,7 +47,7 @@ export class FollowedQuery extends Followed {
   private slice({ state, exceededMs }: LiveContext<KernelState>): Ended | null {
     const { query, caller, tenantId } = this;
     if (exceededMs !== undefined) return this.failed(queryTooSlow({ tenantId, name: query.table }, exceededMs));
-    // The schema may have gained a reference since the last run.
+    // Check access to related tables before each run, because the schema may have gained a reference since the last.
     const message = this.running === null && caller !== undefined ? relatedQueryDenial(caller, query, state) : null;
     if (message !== null) return this.failed({ code: 'PermissionDenied', message, retryable: false, tenantId });
     if (this.running === null) this.ticket = this.viewer?.startRun() ?? 0;

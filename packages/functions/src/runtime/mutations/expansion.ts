@@ -149,7 +149,8 @@ export class Expansion {
     const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
     const owner = keyOwnerOf(holder);
     const id = owner === null ? key : hash(...owner, key);
-    // A later attempt of an action may compute another input, and must still get the first outcome.
+    // Leave the input out of the fingerprint if an action or a route calls. A later attempt may compute another input,
+    // and must still get the first outcome.
     const fingerprint = isInternal(holder) ? hash(name) : hash(name, input);
     const ran = {
       call,
@@ -196,8 +197,9 @@ export class Expansion {
   }
 
   /**
-   * Leaves a timer due if its reads have stopped it, and a request queued if they have stopped its first call. Throws
-   * if the op would then do nothing. A later call is logged as not run.
+   * Takes work out of the op after a slow or failed disk read has stopped it. A stopped timer stays due. A request
+   * stays queued if its first call was stopped, whereas a later call is logged as not run. Throws if nothing is left in
+   * the op.
    */
   private leaveStopped(unavailable: SegmentUnavailable): void {
     const request = this.requests[this.started - 1] as Request | null;
@@ -308,7 +310,7 @@ export class Expansion {
   private runCall(ran: Ran, recording: Recording): Ending {
     let ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
     const { isGrowthStopped, fullHeap } = this.op;
-    // A full heap stops no timer, because the refusal would fail it for good.
+    // Let a timer's mutation grow the state even if the heap is full, because a refusal would fail the timer for good.
     const isStopped = isGrowthStopped === true || (fullHeap !== undefined && !(ran instanceof RanTimer));
     if (isStopped && ending.failure === undefined && recording.hasGrown)
       ending = this.runner.refuseGrowth(recording.addedBytes, isGrowthStopped === true ? undefined : fullHeap);

@@ -81,11 +81,11 @@ export class Forecast {
 
   private matters(command: Parsed): boolean {
     if (command.type === 'TimerFired') return [...this.tenants].some((tenantId) => this.fork.isDue(tenantId));
-    // Creating an imported tenant skips positions, which affects every tenant.
+    // Always apply the creation of an imported tenant. It skips positions, which affects every tenant.
     if (command.type === 'CreateTenant' && command.imported === true) return true;
     // Skip the steps of a move, because they depend on the history, which a fork lacks.
     if (command.type === 'MoveTenant') return false;
-    // A call that was not run halts its client's commands for every tenant.
+    // Always apply a call that was not run. It halts its client's later commands, whichever tenant they are for.
     if (command.type === 'Transaction' && command.failure === 'NotRun') return true;
     return 'tenantId' in command && this.tenants.has(command.tenantId);
   }

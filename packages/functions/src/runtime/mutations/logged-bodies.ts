@@ -136,8 +136,9 @@ function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: nu
 }
 
 /**
- * A request whose calls cannot run is logged as it came, unless it has tokens. Each of its commands is then logged as a
- * call that did not run, or as itself if all fit.
+ * The body to log for a request whose calls cannot run, with their tokens removed. Each call becomes a placeholder that
+ * does not run, and so do the other commands if the body would be too large. Null if there are no tokens, so that the
+ * request can be logged unchanged.
  */
 function withoutTokens(commands: readonly ClientCommand[], chained: Body<ClientCommand>['chained']): Uint8Array | null {
   const call = commands.find((command) => command.type === 'Invoke' && command.token !== undefined);
@@ -202,7 +203,7 @@ export class RanTimer implements Ran {
     this.progress = progress;
   }
 
-  /** A timer keeps only the code of a failure, so it needs no text. */
+  /** The run as it is logged. Its `result` is empty, because a timer keeps only the code of a failure. */
   logged(): TimerRun {
     const { tenantId, timer, scheduledAt, dueAt } = this.due;
     const { reads = [], commands = [], run } = this.recording ?? {};

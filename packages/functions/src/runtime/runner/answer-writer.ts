@@ -98,7 +98,8 @@ class AnswerWriter {
   /** Returns false, and leaves nothing written, for an object that needs `encodeMember`. */
   private object(value: object, depth: number): boolean {
     if (Array.isArray(value)) return this.list(value, depth);
-    // `Object.getPrototypeOf` calls into V8's runtime. `record` declines an object that inherits members.
+    // Recognize a plain object by `constructor`, because `Object.getPrototypeOf` is a slow call into V8's runtime. That
+    // is safe, because `record` declines an object that inherits members.
     const { constructor } = value;
     if (constructor === Object) return this.record(value as Record<string, unknown>, depth);
     return constructor === Date && value instanceof Date && this.date(value);
@@ -230,7 +231,7 @@ export function writeAnswer(result: unknown, moment: AnswerMoment): Uint8Array |
   idle = null;
   try {
     const answer = writer.answer(result, moment);
-    // A large answer must not keep the several times larger buffer alive while it waits to be sent.
+    // Copy a large answer, so that it does not keep a several times larger buffer alive while it waits to be sent.
     if (!writer.isReusable) return answer.slice();
     idle = writer;
     return answer;

@@ -10,8 +10,8 @@ import type { Call } from './runner.ts';
 // 100 ms in the next.
 
 /**
- * How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait
- * so far.
+ * How long one attempt may wait for the disk. Each attempt repeats the work of the one before, so the allowance grows
+ * as a share of the call's total wait.
  */
 const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4, shareMin: 1 / 16 } as const;
 /** A call fails once its attempts have waited this long, which is also the limit of a query. */

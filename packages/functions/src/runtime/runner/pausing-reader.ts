@@ -51,8 +51,8 @@ export class KnownQueries {
   }
 
   /**
-   * Drops the unfinished queries other than `kept`, and counts the finished ones. A termination may have interrupted
-   * one.
+   * Adds the finished queries to `bytes`. Drops the unfinished ones other than `kept`, because the sandbox may have
+   * terminated one halfway.
    */
   tidy(kept: PresentQuery | null): void {
     for (const run of this.uncounted) {
@@ -89,7 +89,7 @@ export class PausingReader extends StateReader {
     this.sources.push(run.source);
     this.asked?.add(run);
     const answered = run.answered ?? this.finish(run);
-    // The handler may change the rows that it gets.
+    // Copy an answer that is kept for later runs, because the handler may change the rows that it gets.
     return this.known === null || !answered.ok ? answered : ok(copyOf(answered.value) as typeof answered.value);
   }
 

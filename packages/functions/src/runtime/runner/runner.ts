@@ -265,7 +265,8 @@ export class FunctionRunner {
     if (this.meter?.current !== outer) this.meter?.enter(outer);
     let ending: Ending | null = null;
     if (this.coldReads.leave(end === 'timed-out' || end === 'stalled' ? timeoutMs : null)) {
-      // The caller rests as after a slow handler, so that other callers go first and a lost segment has time to arrive.
+      // Report the run as slow, which delays the caller's next call. Other callers then go first, and a lost segment
+      // has time to arrive.
       this.lastRunMs = Math.max(slowHandlerMs, sandbox.nowMs() - (this.running?.startedMs ?? enteredMs));
       ending = notRun;
     } else if (typeof end === 'object') {
@@ -360,7 +361,7 @@ export class FunctionRunner {
   }
 
   /**
-   * Ends this attempt, so that the call runs again later. The caller rests as after a slow handler, so that its
+   * Ends this attempt, so that the call runs again later. The caller is delayed as after a slow handler, so that its
    * attempts do not keep the node busy.
    */
   private postpone(): Ending {
@@ -369,8 +370,8 @@ export class FunctionRunner {
   }
 
   /**
-   * A busy host makes any run slow now and then. A function that is slow every time without computing blocks the
-   * process itself.
+   * The time to charge for a run. A slow run is charged only its CPU time, because a busy host makes any run slow now
+   * and then. From the third slow run in a row, the full time counts: the function itself is then blocking the process.
    */
   private withoutStall(name: string, startedMs: number, tookMs: number): number {
     if (tookMs < slowHandlerMs) {
@@ -379,7 +380,7 @@ export class FunctionRunner {
     }
     const slowRuns = (this.slowRuns.get(name) ?? 0) + 1;
     this.slowRuns.set(name, slowRuns);
-    // The CPU time is that of the whole entry, including the runs before this one.
+    // Subtract the time before this run, because `cpuMs` counts from entering the sandbox.
     const cpuMs = (this.sandbox.cpuMs?.() ?? Infinity) - (startedMs - this.enteredMs);
     return slowRuns >= 3 ? tookMs : Math.max(0, Math.min(tookMs, cpuMs));
   }

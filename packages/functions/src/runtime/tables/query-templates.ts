@@ -126,7 +126,8 @@ class SplitQuery {
       form.push(marks.record);
       for (const name in value) {
         form.push(name);
-        // A nested condition has operands, and a time zone becomes a long list of offsets.
+        // Make no template for a nested `where`, which has operands of its own, or for a time zone, which becomes a
+        // long list of offsets.
         if (name === 'where' || name === 'timeZone') return false;
         if (!hasOwnProperty.call(value, name) || !this.constant(value[name])) return false;
       }
@@ -163,7 +164,7 @@ export class QueryTemplates {
     const split = new SplitQuery();
     if (tenantId < 1 || !split.read(given)) return this.checkFully(given, tenantId);
     const template = this.templates.find(({ form }) => split.hasForm(form));
-    // A getter could give the form one value and the template another, so both come from a copy.
+    // Learn from a copy of the query. A getter could otherwise give the form one value and the template another.
     if (template === undefined) return this.learn(copyInput(given), tenantId);
     if (template.query === null) return this.checkFully(given, tenantId);
     const query = { ...template.query };

@@ -37,7 +37,8 @@ export function withKeptColumns(session: Session, upsert: Upsert, kept: readonly
   );
   // Without a full primary key there is no old row: either the key will be generated, or the write will be rejected.
   if (Object.values(key).includes(null)) return upsert;
-  // Each write may make one uncounted read. If `returning` already uses that, this one must be counted.
+  // Count this read towards the run's limit if the upsert has `returning`. Each write gets one uncounted read, which
+  // `returning` already uses.
   if (upsert.returning !== undefined) session.countRead();
   const old = session.take(reader.get(upsert.table, key));
   return old === null ? upsert : { ...upsert, row: { ...pick(old, kept), ...upsert.row } };
