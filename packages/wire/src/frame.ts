@@ -43,7 +43,7 @@ const kindCodes: { readonly [Kind in FrameKind]: number } = {
 /** Whether a frame on a peer connection claims to be a profile instead of a protocol message. */
 export const isProfileFrame = (frame: Uint8Array): boolean => frame[10] === kindCodes['peer-profile'];
 
-// A DataView would cost more to create than the header costs to read or write.
+// These helpers avoid a DataView, which would cost more to create than the header costs to read or write.
 
 function putU32(bytes: Uint8Array, at: number, value: number): void {
   for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);

@@ -51,7 +51,7 @@ export interface NodeCapacity {
   readonly memoryLimitBytes: number;
   /** Null if the file system does not report it in time. */
   readonly diskFreeBytes: number | null;
-  /** The part of it that new data may take. Absent before release 0.4.0, as is `cache`. */
+  /** The part of `diskFreeBytes` that new data may take. Absent before release 0.4.0, as is `cache`. */
   readonly diskSpareBytes?: number | null;
   /** Null for a custom state machine. `misses` and their time count from the node's start. */
   readonly cache?: {
@@ -76,7 +76,7 @@ export interface ClusterEndpoints {
   readonly scope?: {
     readonly tenantId: number | 'all';
     readonly tables: readonly string[] | null;
-    /** Both absent before release 0.6.0. */
+    /** `role` and `deploy` are absent before release 0.6.0. */
     readonly role?: string;
     readonly deploy?: boolean;
   };

@@ -114,7 +114,7 @@ function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], sta
 const callRoleValuesMax = 16 * commandsPerRequestMax;
 
 function screen({ role }: Grant, body: Uint8Array): string | null {
-  // Every value takes at least a byte.
+  // A short body needs no decoding: every value takes at least a byte, so it cannot have too many.
   if (role !== 'call' || body.length <= callRoleValuesMax) return null;
   const decoding = decodeBody(body, protocolVersion, callRoleValuesMax);
   if (decoding.ok) return null;
@@ -163,7 +163,7 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
           queryDenial(grant, query) ?? (state === undefined ? null : relatedQueryDenial(grant, query, state));
         return verdictOf(readDenial(grant, message.query.body, denialOf));
       }
-      // Each run of a live query checks the tables that it reaches through references.
+      // Tables that a live query reaches through references are not checked here, because each of its runs checks them.
       case 'watch':
         return verdictOf(readDenial(grant, message.body, message.set === undefined ? watchDenial : queryDenial));
       // These concern only the caller's own connection. Every client needs the member list that `status` carries.

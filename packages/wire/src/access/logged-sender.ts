@@ -95,7 +95,7 @@ export const shareAt = ({ shares }: Sender, index: number): string | undefined =
 /** Rejects a command that can reach an unlisted table through a reference that was added after its admission. */
 export function lateDenial(owner: OutcomeOwner, logged: LoggedCommand, schema: Schema): KernelError | undefined {
   const listed = owner === 'call' ? null : owner[1];
-  // Only a client's request has a sender.
+  // The cast is safe, because only a client's request has a sender, and so an `owner`.
   const command = logged as ClientCommand;
   const unlisted = listed && unlistedInCommand(listed, command, schema);
   return unlisted === null ? undefined : tableNotListed(tenantOf(command), unlisted.table);

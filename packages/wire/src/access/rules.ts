@@ -95,8 +95,9 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
     grant.role === 'read' && grant.alsoCalls !== true
       ? 'a mutation needs a token with the call or write role, but this one has the read role'
       : callDenial(grant, tenantId, name),
-  // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are
-  // audited. So does one that calls a mutation, because a timer may call any.
+  // A timer needs rights on all tables, because the whole tenant shares timer names. It needs the admin role, whose
+  // commands are audited, if it repeats, because it then outlives every token. It also needs that role to call a
+  // mutation, because a timer may call any.
   Schedule: (grant, { type, tenantId, everyMs, call, commands, origin, scheduledAt, failed }) =>
     // Only an admin may set a timer's past. After revoking a token, an operator finds its timers by `scheduledAt`, so a
     // writer must not be able to forge that.
@@ -187,7 +188,8 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
     case '$projections': {
       // A token for some tables may read their definitions, by asking for one of them by name.
       const condition = member(member(query, 'where'), table === '$projections' ? 'projection' : 'table');
-      // No table has an empty name, so that answer holds only the position, at which a subscription starts.
+      // Let any reader of the tenant ask for the empty name. No table has it, so the answer holds only a position,
+      // which a subscription needs to start.
       if (condition === '') return tenantReaderDenial(grant, table, tenantId);
       // A name that ignores case also matches tables that the token does not list.
       if (member(condition, 'ignoreCase') === true) return need(grant, table, 'read', tenantId, all);

@@ -22,11 +22,14 @@ const definitionTables: readonly string[] = ['$tables', '$indexes', '$projection
 function mayQuoteHiddenRows({ role, tables }: Grant, error: KernelError): boolean {
   if (role === 'call') return error.at !== undefined;
   const table = 'table' in error ? error.table : null;
-  // The table's name is empty once its tenant has been erased.
+  // An empty table name hides nothing: it means that the tenant's data has been erased from the error.
   return tables !== null && !!table && !tables.includes(table) && !definitionTables.includes(table);
 }
 
-/** Of a rejection in a table that it may not read, a token learns only the code. That also holds for a stored one. */
+/**
+ * Strips the data from rejections that concern a table which the token may not read, so that it learns only the code.
+ * This applies to stored outcomes too.
+ */
 export function visibleOutcomes(grant: Grant, body: Uint8Array): Uint8Array {
   if (grant.role !== 'call' && grant.tables === null) return body;
   return outcomesVisibleTo(() => grant, body);

@@ -138,7 +138,7 @@ function describePendingUpgrade(replicas: readonly SurveyedReplica[], answered: 
   const inForce = Math.max(0, ...answered.map((row) => row.versionInForce));
   const newest = Math.max(0, ...answered.map((row) => row.versionNewest));
   if (inForce === 0 || newest <= inForce) return null;
-  // A node that holds the version says so in its warning.
+  // Add no warning if a node holds the protocol version back on purpose, because that node reports its own.
   if (answered.some(({ warnings }) => warnings?.some(({ code }) => code === 'protocol-held'))) return null;
   const behind = replicas.filter((row) => !row.reachable || row.versionNewest < newest).map((row) => row.replica);
   const wait = behind.length === 0 ? 'it will be activated shortly' : `upgrade or start node ${behind.join(', ')}`;

@@ -120,8 +120,9 @@ export function cutCommands(body: Uint8Array, count: number): Uint8Array | null 
 }
 
 /**
- * Under protocol version 1, a compact body is malformed MessagePack, as it is to that release. That version
- * hashes these messages, and those of `unpackViews`, if such a body reaches the log.
+ * Decodes a request body. Under protocol version 1, a compact body counts as malformed MessagePack, as it does on the
+ * nodes of that version. Do not reword the errors here or in `unpackViews`: version 1 hashes them if a malformed body
+ * reaches the log.
  */
 export function decodeBody(
   body: Uint8Array,

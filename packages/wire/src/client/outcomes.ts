@@ -11,7 +11,8 @@ import { type WireError, wireError } from '../wire-error.ts';
 // the session table; stored-reply.ts has the form of later versions.
 
 /**
- * Precedes the outcomes of a halted request, from protocol version 4. In MessagePack it is `false`, which no reply is.
+ * Precedes the outcomes of a halted request, from protocol version 4. The byte is MessagePack's `false`, with which no
+ * other reply starts.
  */
 const haltMarker = 0xc2;
 

@@ -22,7 +22,8 @@ interface Known {
 
 function knownOf({ replica, status, stateHash, stateHashOp, recentHashes = [] }: Row): Known {
   const hashes = new Map(recentHashes.map(({ op, hash }) => [op, hash]));
-  // A replica that is loading a checkpoint reports op 0, and a limited token sees no hash.
+  // Skip a hash that cannot be compared: a replica that is loading a checkpoint reports op 0, and a limited token gets
+  // an empty hash.
   if (stateHash !== '' && (stateHashOp > 0 || status === 'normal')) hashes.set(stateHashOp, stateHash);
   return { replica, hashes };
 }

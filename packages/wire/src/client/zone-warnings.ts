@@ -45,7 +45,7 @@ function differentPreferences(voters: readonly VoterZones[]): StatusWarning[] {
 }
 
 function emptyZones(voters: readonly VoterZones[]): StatusWarning[] {
-  // A voter whose zone is unknown may be in any of them.
+  // Do not warn while an unreachable voter's zone is unknown, because it may be in a zone that seems empty.
   if (voters.some(({ reachable, zone }) => !reachable && zone === undefined)) return [];
   const preferred = new Set(voters.flatMap(({ primaryZones }) => primaryZones ?? []));
   const empty = [...preferred].filter((name) => !voters.some(({ zone }) => zone === name));

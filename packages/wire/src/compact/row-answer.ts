@@ -28,7 +28,7 @@ function parseColumns(encoded: Uint8Array): Columns | null {
     if (type === undefined || !isSelectable(name)) return null;
     types[name] = type;
   }
-  // Keys are interned strings, with which rows are built faster.
+  // Take the names from the keys instead of `listed`. V8 interns keys, so rows are built faster with them.
   const names = Object.keys(types);
   if (!reader.isComplete || names.length !== listed.length) return null;
   return { names, isJson: names.map((name) => types[name] === 'json'), types: Object.freeze(types) };

@@ -37,7 +37,7 @@ export const chainedCall = (call: Uint8Array): Uint8Array => call.slice().fill(1
 
 const callWriter = /* @__PURE__ */ new CallWriter();
 const calls = /* @__PURE__ */ new SlabWriter();
-/** A getter in a command can issue another call. */
+/** Guards the shared writer against reentry: a getter in a command can issue another call during encoding. */
 let isWriting = false;
 
 /**

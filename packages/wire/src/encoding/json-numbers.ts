@@ -41,7 +41,7 @@ export function fitsDouble(number: string): boolean {
   if (isSameAs(String(value))) return true;
   const digitsMax = /[eE]/.test(number) ? printedDigitsMax : number.includes('.') ? doubleDigitsMax : 0;
   if (digits.length > digitsMax) return false;
-  // C rounds a tie to the even digit, and `toPrecision` rounds it up.
+  // Also accept a tie that was rounded down to an even digit, as C prints it. `toPrecision` would round it up.
   const isTie = /[02468]$/.test(digits) && decimalOf(value.toPrecision(printedDigitsMax))[0] === `${digits}5`;
   return isTie || isSameAs(value.toPrecision(digits.length));
 }

@@ -150,7 +150,10 @@ function readList(rule: Extract<Rule, { kind: 'list' }>, value: unknown): unknow
   return result;
 }
 
-/** A code point takes one or two UTF-16 units, so only a text between those bounds has to be counted. */
+/**
+ * Whether the text has at most this many code points. Each takes one or two UTF-16 units, so they need counting only if
+ * the length is between the limit and twice the limit.
+ */
 const fits = (value: string, codePointsMax: number): boolean =>
   value.length <= codePointsMax || (value.length <= 2 * codePointsMax && [...value].length <= codePointsMax);
 

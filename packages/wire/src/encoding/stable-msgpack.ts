@@ -95,7 +95,8 @@ class StableWriter {
 
   #text(text: string): void {
     this.#reserve(headerBytesMax + 3 * text.length);
-    // Up to ten units are sure to have the shortest header, so their bytes need not move.
+    // A text of up to ten UTF-16 units always has a one-byte header, so write it in its final place. A longer text is
+    // moved once the size of its header is known.
     const start = this.#at + (text.length <= 10 ? 1 : headerBytesMax);
     const length = encodeUtf8Into(text, this.#bytes, start) - start;
     if (length < 32) this.#token(0xa0 | length);

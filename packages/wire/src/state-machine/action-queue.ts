@@ -38,14 +38,14 @@ export interface ActionQueue<State> {
    * The log time before which none of the tenant's actions may begin. If it is infinite, an effect announces its end.
    */
   readonly heldUntil: (state: State, tenantId: number) => number;
-  /** Undefined also if the tenant has moved away. */
+  /** The started action with this id. Undefined if there is none, or if the tenant has moved away. */
   readonly find: (state: State, tenantId: number, runId: string) => StartedAction | undefined;
   readonly count: (state: State) => { readonly pending: number; readonly failed: number };
   /** The body of the system command that takes these steps, which are given by tenant. */
   readonly encode: (steps: ReadonlyMap<number, readonly ActionStep[]>) => Uint8Array;
 }
 
-/** The log takes only short, well-formed text. */
+/** Truncates a failure's message and replaces lone surrogates, because the log takes only short, well-formed text. */
 function loggable(step: ActionStep): ActionStep {
   const { event } = step;
   if (event.type !== 'failed') return step;

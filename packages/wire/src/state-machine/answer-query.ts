@@ -25,9 +25,9 @@ import { answerGet } from './answer-get.ts';
 /** The kernel's units of work, and bytes of a query to decode, that take as long as an entry. */
 const workPerEntry = 8;
 const bytesPerEntry = 100;
-/** A read of a captured state looks through the writes since. This many take as long as an entry. */
+/** A read of an earlier state must look through the commands applied since. This many commands count as one entry. */
 const laterCommandsPerEntry = 64;
-/** Caps that charge, because a restore skips positions. */
+/** The most later commands that a read is charged for. They are counted by position, and a restore skips positions. */
 const laterCommandsMax = 65_536;
 /** Entries that a read by primary key counts for: the query and its row. */
 const getEntries = 2;
@@ -91,7 +91,7 @@ class TableQuery implements RunningQuery {
     if (bytes.length <= replyBytesMax) return new Uint8Array(bytes);
     const limit = answered.value.rows.length >> 1;
     if (limit === 0) return this.failed(tooLarge(bytes.length));
-    // JSON can encode to more bytes than the kernel counts.
+    // The answer is too large, so run again with half the rows. JSON can encode to more bytes than the kernel counts.
     this.run = new QueryRun(this.state, { ...this.asked, limit }, this.latestUs);
     return null;
   }
@@ -144,15 +144,17 @@ export function startQuery(
   }
   const valid = read === null || isGet ? validQuery(body) : ok(read);
   if (!valid.ok) return encodeQueryAnswer(valid);
-  // The schema may have gained a reference since the query was admitted.
+  // Check access to related tables again, because the schema may have gained a reference since admission.
   const message = present?.caller === undefined ? null : relatedQueryDenial(present.caller, valid.value, state);
   if (message === null) {
     const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
-    // The log repeats the reads of a transaction, and must find the same rows.
+    // Fold case by the rules of the version in force. A transaction's reads are repeated under those rules when it
+    // commits, and must find the same rows.
     const folding = foldingOf(present?.version);
     const folded = folding === 'full' ? source : { folding, ...source };
     const searchVersion = valid.value.search && present?.version;
-    // While an earlier version is held, an export must hold only what that version's release can import.
+    // Show `$timers` as the version in force has it. While a cluster is held at an earlier version, an export must
+    // contain only what that version's release can import.
     const timersVersion = valid.value.table === '$timers' ? present?.version : undefined;
     const shown = timersVersion === undefined ? folded : { timersVersion, ...folded };
     return new TableQuery(

@@ -99,7 +99,8 @@ class ChangeDetector implements ChangeReader<KernelState> {
   readonly heapBytes: number;
 
   constructor(tenantId: number, filters: readonly ChangeFilter[], ownerBytes: number) {
-    // No table has the empty name. Its reading selects nothing, but can tell where reading resumes.
+    // Without filters, use one for the empty name, which no table has. It selects nothing, but still tells where
+    // reading resumes.
     const atLeastOne = filters.length > 0 ? filters : [{ tenantId, table: '' }];
     this.readings = atLeastOne.map((filter) => new ChangeReading(filter));
     this.topic = topicOf(tenantId);
@@ -237,7 +238,7 @@ export const changeFeed: ChangeFeed<KernelState> = {
     const topics = new Set<string>();
     const notices: NoticeTo[] = [];
     let changed = 0;
-    // The replica passes on the effects that this state machine returned.
+    // The cast is safe, because the replica passes on the effects that this state machine returned.
     for (const effect of effects as readonly Effect[]) {
       if (effect.type === 'WriteToLog') {
         if (effect.tenantId !== changed) topics.add(topicOf(effect.tenantId));

@@ -132,8 +132,8 @@ interface Run {
 }
 
 /**
- * Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it
- * came.
+ * Whether the outcome of a chained command halts its request. Only a call to a function can, which the log holds as a
+ * Transaction with a `result` or as the original Invoke.
  */
 export function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
   if (outcome.ok || !isInForce('halted-requests', version)) return false;
@@ -232,7 +232,10 @@ function reject(run: Run, error: KernelError, when: When): void {
   run.outcomes.push({ ok: false, error, position: run.state.position });
 }
 
-/** Validation errors are free text, which only version 1 stores. */
+/**
+ * Rejects an invalid command. After protocol version 1, a fixed error replaces validation's free text, so that stored
+ * replies do not depend on its wording.
+ */
 function rejectInvalid(run: Run, error: KernelError, when: When): void {
   reject(run, hasStableReplies(run) && error.code === 'InvalidCommand' ? invalidInLog(error.path) : error, when);
 }
@@ -362,9 +365,12 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly bodyOf: (request: Sent) => Body<ParsedCommand>;
   /** The commands of a request that is in the log but not applied. */
   readonly loggedOf: (request: Sent & Pick<AppliedRequest, 'client'>, version: number) => Result<Logged, WireError>;
-  /** Whether a guard of the tenant has failed lately, so that its next op should do without. Ask once per op. */
+  /**
+   * Whether the tenant's next op must check its mutations' reads one by one, because a guard has failed lately (see
+   * `StaleRuns`). Ask once per op.
+   */
   readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
-  /** What the primary keeps of its expansions. */
+  /** The forks of the state on which the primary has run mutations, kept until their ops are applied. */
   readonly forks?: KeptForks;
   readonly actions: ActionQueue<KernelState>;
   readonly heapModel: HeapModel<KernelState>;

@@ -69,7 +69,8 @@ export function readLogged(
   admitted: Body<ParsedCommand> | undefined,
 ): Result<Logged, WireError> {
   if (isExpandedBody(request.body) && isInForce('logged-runs', version)) return readExpanded(request, version);
-  // Admission validates by the newest version, which may accept more than the one in force.
+  // Reuse the admitted commands only if the newest version is in force. Admission validates by that version, which may
+  // accept more than an older one.
   const isUsable = admitted !== undefined && version >= protocolVersion && !wasExpanded(admitted, version);
   return isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })

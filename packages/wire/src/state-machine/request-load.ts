@@ -71,8 +71,8 @@ function withFences(state: KernelState, commands: readonly ClientCommand[], load
     )
   )
     return load;
-  // A revocation changes the digest of every leaving tenant, so a steady flow of them would outdate each copy before
-  // its release.
+  // Make a revocation wait for the fences of all leaving tenants. It changes their digests, so a steady flow of
+  // revocations would outdate each copy before its tenant could be released.
   const leaving = commands.some(({ type }) => type === 'RevokeTokens') ? leavingTenants(state) : [];
   const groups = [...new Set([...commands.map(groupOf), ...leaving])];
   const fences = commands.flatMap(fencedBy);

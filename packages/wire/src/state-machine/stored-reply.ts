@@ -32,7 +32,7 @@ const marker = 0xc1;
 export type Owners = ReadonlyMap<number, number>;
 
 const noOwners: Owners = new Map();
-/** Fields of a packed success, which its owner follows. */
+/** The number of fields in a packed success. If the outcome has returned rows, its tenant's id follows them. */
 const successFields = 5;
 
 function store(outcomes: readonly Outcome[], owners: Owners): Uint8Array {

@@ -164,7 +164,9 @@ export class UsageMeter implements Tracer {
     this.commands = commands;
   }
 
-  /** It reads the clock only if the tenant differs from that of the previous command. */
+  /**
+   * Charges the work that follows to this tenant. It reads the clock only if the previous command had another tenant.
+   */
   beforeCommand(tenantId: number): void {
     if (this.current?.tenantId === tenantId) return;
     const searched = this.searches.size === 0 ? undefined : this.searches.get(tenantId);
