@@ -79,7 +79,7 @@ export function parseGrant(claimName: string, value: unknown): Result<Grant, str
   const parsed = grant.safeParse(input);
   if (!parsed.success) return err(describeIssue(parsed.error, input, [claimName]));
   const { deploy, role, tenantId: tenant, tables } = parsed.data;
-  // Deployed code reaches all data, so a limit on such a token would only mislead.
+  // Allow `deploy` only on an unlimited admin token. Deployed code reaches all data, so a limit would only mislead.
   if (deploy && (role !== 'admin' || tenant !== 'all' || tables !== undefined))
     return err(`invalid claim ${claimName}.deploy: it needs the admin role for all tenants and tables`);
   return ok({ ...parsed.data, tables: parsed.data.tables ?? null });

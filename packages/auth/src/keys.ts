@@ -46,7 +46,10 @@ export interface ProviderKey {
 
 const keySet = z.object({ keys: z.array(z.unknown()) });
 const discovery = z.object({ jwks_uri: z.string() });
-/** A key with the private part `d` is known to everyone who can fetch the set. */
+/**
+ * A key that may verify tokens. One with the private part `d` is refused, because anyone who can fetch the key set
+ * could sign with it.
+ */
 const signingKey = z.looseObject({
   kid: z.string().optional(),
   alg: z.string().optional(),

@@ -64,7 +64,7 @@ export function prepareToken(options: TokenOptions): { key: KeyObject; alg: stri
     ...claims,
     kimberlite: { role, tenantId, tables, ...(deploy && { deploy }) },
     jti: randomUUID(),
-    // With a fraction, so that a token issued just after its subject's revocation is valid.
+    // Keep the fraction of a second, so that a token issued just after its subject's revocation is valid.
     iat: nowMs / 1000,
     exp: Math.ceil((nowMs + ttlMs) / 1000),
     ...(subject !== undefined && { sub: subject }),

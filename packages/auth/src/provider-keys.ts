@@ -24,7 +24,7 @@ export interface ProviderKeysOptions {
 
 /** Bounds how long a key is trusted after a reachable provider has withdrawn it. */
 const refreshMs = 60_000;
-/** The pause after a failed fetch doubles from the first to the second. */
+/** The pause after a failed fetch. It doubles with each failure, up to `retryMsMax`. */
 const retryMs = 1000;
 const retryMsMax = 30_000;
 /** The shortest time between two fetches that logins cause, so that callers cannot flood the provider. */
@@ -49,7 +49,7 @@ async function download(url: string, closed: AbortSignal): Promise<Result<string
   closed.addEventListener('abort', abort);
   try {
     const headers = { accept: 'application/json, application/jwk-set+json' };
-    // A redirect could lead to plain HTTP.
+    // Follow no redirect, because it could lead to plain HTTP.
     const response = await fetch(url, { headers, redirect: 'manual', signal: request.signal });
     if (response.status !== 200) return err(`HTTP ${response.status}`);
     const chunks: Uint8Array[] = [];
@@ -132,7 +132,8 @@ export class ProviderKeys {
       this.isCurrent
         ? this.keys.filter((key) => (id === undefined ? key.algorithms.includes(algorithm) : key.id === id))
         : [];
-    // Timers stand still while a machine is suspended. The login does not wait, because the provider may be down.
+    // Start an overdue refresh, because timers stand still while a machine is suspended. The login does not wait for
+    // the refresh, because the provider may be down.
     if (this.failure === null && this.ageMs > 2 * refreshMs) void this.refresh();
     if (named().length === 0) {
       const isFresh = await this.demand();
@@ -165,7 +166,10 @@ export class ProviderKeys {
     clearTimeout(this.timer);
   }
 
-  /** Uses the distance, so that a clock that was set back cannot keep a key set for good. */
+  /**
+   * The time since the last fetch, as an absolute value, so that a clock that was set back cannot keep a key set valid
+   * for good.
+   */
   private get ageMs(): number {
     return Math.abs(Date.now() - (this.fetchedAtMs ?? Number.NEGATIVE_INFINITY));
   }

@@ -143,7 +143,7 @@ export class TokenVerifier {
       keys().filter((known) => algorithmsOf(known).includes(alg)),
     );
     if (key !== null) return this.accept(payload, key, this.ownSigner);
-    // Tokens from `createToken` have no issuer.
+    // A token without an issuer probably comes from `createToken`, so report an untrusted key and not a wrong issuer.
     if (provider === undefined || (payload.iss === undefined && keys().length > 0)) {
       return refuse(
         payload.iss === undefined ? untrusted : `${untrusted}, or set authIssuer to its issuer ${quote(payload.iss)}`,
