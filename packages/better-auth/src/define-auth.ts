@@ -14,8 +14,8 @@ type Context = ActionContext & Pick<RouteContext, 'origin'>;
 const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, or set BETTER_AUTH_URL on the nodes";
 
 /**
- * The node lets any origin reach these paths. It is no option of `route`, because a node of release 0.5.0 would refuse
- * that.
+ * Lists the paths of a route that the node lets any origin reach. It is a symbol, because a node of release 0.5.0 would
+ * refuse an unknown option of `route`.
  */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
@@ -47,13 +47,13 @@ async function keepSessionCookie(auth: Auth, headers: Headers): Promise<void> {
 
 /** Answers with a token for the session of the request's cookie, or with null. */
 async function exchange(auth: Auth, request: Request, { claims }: AuthTokenOptions<AuthOptions>): Promise<Response> {
-  // A session that is cached in a cookie may have ended.
+  // Bypass the cookie cache, because a session that is cached there may have ended.
   const query = { disableCookieCache: true };
   const { headers, response } = await auth.api.getSession({ headers: request.headers, query, returnHeaders: true });
   headers.set('cache-control', 'no-store');
   if (response === null) await keepSessionCookie(auth, headers);
   const leftMs = response === null ? 0 : new Date(response.session.expiresAt).getTime() - Date.now();
-  // A token's times are whole seconds.
+  // Give no token for a session with less than a second left, because a token expires on a whole second.
   if (response === null || leftMs < 1000) return Response.json(null, { headers });
   const token = await currentContext().signToken({
     subject: response.user.id,

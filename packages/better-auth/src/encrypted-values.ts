@@ -80,8 +80,8 @@ export class EncryptedValues {
   }
 
   /**
-   * The stored form of a value that better-auth has read. It uses up a backup code on condition that the column is
-   * unchanged.
+   * The stored form of a value that better-auth has read in converted form. Conditions need it: better-auth uses up a
+   * backup code only if the column still equals what it has read.
    */
   originalOf<T>(value: T): T | string {
     return this.originals.get(value) ?? value;
@@ -109,7 +109,8 @@ export class EncryptedValues {
 
   private async toStored(operation: Operation): Promise<Operation> {
     const { current, lasting } = this.secrets;
-    // A one-time code need not last, and would let a reader of the tables sign in.
+    // Do not encrypt one-time codes with the lasting secret. They need not outlive a key, and that secret is in a
+    // table, so a reader of the tables could decrypt a code and sign in.
     if (lasting === undefined || operation.model === 'verification') return operation;
     const store = (row: Row): Promise<Row> =>
       this.mapEncrypted(operation.model, row, (value) => convert(value, [current], lasting));
@@ -121,7 +122,7 @@ export class EncryptedValues {
     const { secrets, originals } = this;
     return this.mapEncrypted(model, row, async (value, column) => {
       const converted = await convert(value, knownSecrets(secrets, this.context()), keyOf(secrets.options));
-      // better-auth would only report an invalid tag.
+      // Log that no secret fits a second factor, because better-auth would only report an invalid tag.
       if (converted === null && model === 'twoFactor' && column === 'secret')
         console.error(unknownSecret("a user's second factor"));
       if (converted !== null && converted !== value) originals.set(converted, value);

@@ -29,7 +29,7 @@ function watchSignOut(context: Context): void {
 
 function reportSignOut({ hasKeptSession, responseHeaders }: Context): void {
   if (hasKeptSession?.() !== true) return;
-  // The browser needs its cookie to try again.
+  // Do not clear the cookie or redirect, because the browser needs its cookie to try signing out again.
   for (const name of ['set-cookie', 'location']) responseHeaders?.delete(name);
   throw new APIError('SERVICE_UNAVAILABLE', { code: 'FAILED_TO_SIGN_OUT', message: 'Signing out failed. Try again.' });
 }
@@ -66,7 +66,8 @@ function watchPassword(context: Context): (userId: string) => Promise<boolean> {
   return async (userId) => {
     if (checked === undefined) return true;
     const hash = (await internalAdapter.findCredentialAccount(userId))?.password;
-    // The application may have stored a stronger hash of the same password.
+    // If the hash has changed, verify the password against it. The application may only have stored a stronger hash of
+    // the same password.
     return hash === checked.hash || (typeof hash === 'string' && password.verify({ ...checked, hash }));
   };
 }
@@ -131,7 +132,8 @@ export const endingAccess: BetterAuthPlugin = {
     before: [
       hook(['/sign-out'], watchSignOut),
       hook(['/sign-in/email', '/sign-in/username', '/sign-in/phone-number'], recheckSignIn),
-      // These replace the session midway. Failing there would leave a second factor enabled, but without its secret.
+      // Let these requests finish even if the recheck fails. They replace the session midway, and failing there would
+      // leave a second factor enabled, but without its secret.
       hook(['/two-factor/enable', '/two-factor/disable'], (context) => recheckSignIn(context, true)),
       hook(['/change-password'], recheckChange),
     ],

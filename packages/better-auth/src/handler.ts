@@ -16,7 +16,9 @@ const userAgentLengthMax = 1024;
 const isUnstorable = ({ code, message }: Error & { code?: unknown }): boolean =>
   code === 'RowTooLarge' || code === 'RequestTooLarge' || /must not contain lone surrogates/.test(message);
 
-/** Whether the store lacks space. The other scopes of this code pass with time. */
+/**
+ * Whether the store lacks space. A `QuotaExceeded` for the rate, a batch or the heap is temporary, and does not count.
+ */
 const isFull = ({ code, details }: { code?: unknown; details?: { scope?: string } }): boolean =>
   code === 'QuotaExceeded' && !['rate', 'batch', 'heap'].includes(details?.scope ?? '');
 
@@ -30,8 +32,8 @@ const refusal = (status: number, code: string, message: string): Response =>
   Response.json({ code, message }, { status });
 
 /**
- * The options that `createHandler` relies on. Unless it throws them, better-auth prints unexpected errors past its
- * logger.
+ * The options that `createHandler` relies on. better-auth is told to throw unexpected errors, because it would
+ * otherwise print them directly, bypassing its logger.
  */
 export const handlerOptions = ({ rateLimit, logger, onAPIError }: BetterAuthOptions): BetterAuthOptions => ({
   rateLimit: withLimiter(rateLimit),
@@ -39,7 +41,10 @@ export const handlerOptions = ({ rateLimit, logger, onAPIError }: BetterAuthOpti
   onAPIError: { ...onAPIError, throw: onAPIError?.throw || onAPIError?.onError === undefined },
 });
 
-/** better-auth shows its page for developers unless `NODE_ENV` is `production`, which a node need not set. */
+/**
+ * Replaces better-auth's error page for developers with a redirect to `/`, except in development. better-auth hides
+ * that page only if `NODE_ENV` is `production`, which a node need not set.
+ */
 function errorPage(page: Response, request: Request, { baseURL, onAPIError }: BetterAuthOptions): Response {
   const site = typeof baseURL === 'string' ? baseURL : request.url;
   const isLocal = /^http:\/\/(([\w.-]+\.)?localhost|127\.[\d.]+|\[::1\])([:/]|$)/.test(site);

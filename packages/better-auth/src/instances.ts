@@ -12,7 +12,10 @@ import { type Secrets, secretsOf } from './secrets.ts';
 import { accepting } from './signatures.ts';
 import type { Call } from './transaction.ts';
 
-/** The route overwrites it with the address that the node has determined. */
+/**
+ * The header from which better-auth reads the caller's address. The route overwrites it with the address that the node
+ * has determined.
+ */
 export const addressHeader = 'kimberlite-address';
 
 /** Bounds the memory of a process that serves many tenants or domains. */

@@ -47,7 +47,10 @@ const factors = { failures: 5, message: 10, entry: 30, guess: 100, session: 100 
 const runningMax = 8;
 const cookiesMax = 4;
 
-/** A profile without an inline picture fits `free`, and a row holds `counted`. */
+/**
+ * A request's first `free` bytes are not counted, which covers a profile without an inline picture. Nor are bytes
+ * beyond `counted`, which is the most that a row holds.
+ */
 const profileBytes = { free: 2048, counted: 262_144, perWindow: 5_242_880 } as const;
 
 /** A rule with `factor` times the rate. Its window is at least a minute, so that it allows a burst. */
@@ -90,7 +93,7 @@ export function limitsOf(visit: Visit, rule: Rule, isGeneral: boolean, cookieNam
   const bytes = limitOfBytes(visit);
   if (kind === undefined) {
     if (!isGeneral) return null;
-    // No other user of the address may keep a session from ending.
+    // Never limit signing out or revoking. Another user at the same address could otherwise keep a session from ending.
     return /^\/(sign-out$|revoke-)/.test(path)
       ? []
       : [...bytes, ofAddress(path === '/get-session' ? factors.session : 1)];

@@ -23,7 +23,7 @@ function lineOf(message: string, details: readonly unknown[]): string {
 export function boundedLogger(given: Logger = {}): Logger {
   const windows = new Map<string, { readonly endMs: number; length: number }>();
   const log: Logger['log'] = (level, message, ...details: unknown[]) => {
-    // A flood of refusals must not hide a fault.
+    // Give entries with an Error a separate budget, so that a flood of refusals cannot hide a fault.
     const kind = details.some((each) => each instanceof Error) ? 'fault' : level;
     let window = windows.get(kind);
     if (window === undefined || window.endMs <= performance.now())

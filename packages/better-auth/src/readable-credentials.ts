@@ -7,7 +7,7 @@ function remedyFor({ id, options }: BetterAuthPlugin, { lasting }: Secrets): str
     case 'bearer':
       return !options?.['requireSignature'] && 'give it requireSignature: true';
     case 'email-otp':
-      // Trying every code reverses a hash of six digits.
+      // Hashing is not enough, because trying every six-digit code reverses the hash.
       return ['plain', 'hashed'].includes(options?.['storeOTP'] ?? 'plain') && "give it storeOTP: 'encrypted'";
     case 'phone-number':
       return !options?.['verifyOTP'] && 'let your SMS provider make the codes, and check them in verifyOTP';

@@ -14,8 +14,8 @@ export interface Secrets {
   /** A further secret whose signatures are accepted, because other nodes may be using it during a rotation. */
   readonly accepted: string | undefined;
   /**
-   * Encrypts lasting values in place of `current`, while that follows from the signing key. An operator replaces that
-   * key without keeping the old one, which must not destroy users' second factors.
+   * The secret that encrypts long-lived values while `current` is derived from the node's signing key. An operator
+   * replaces that key without keeping the old one, which must not destroy users' second factors.
    */
   readonly lasting: string | undefined;
 }
@@ -80,7 +80,8 @@ async function acceptedSecret(context: ActionContext): Promise<string | undefine
   if (!given || Date.parse(process.env['BETTER_AUTH_ACCEPTED_UNTIL'] ?? '') <= Date.now()) return undefined;
   const word = given.trim();
   if (word === 'default') return (await defaultSecret(context)).secret;
-  // A mistyped "default", or a placeholder such as "none", would be a secret that anyone can guess.
+  // Refuse a short value. A mistyped "default", or a placeholder such as "none", would be a secret that anyone can
+  // guess.
   if (word.length < acceptedLengthMin)
     throw new Error(
       `BETTER_AUTH_ACCEPTED_SECRET has ${word.length} characters; give a secret of at least ${acceptedLengthMin}, or "default"`,

@@ -27,7 +27,8 @@ export async function deleteSessions(alone: Perform, perform: Perform, filter: F
       // Stop after a partial page. Looking again could go on for as long as an intruder keeps signing in.
       if (ids.length < pageRows) break;
     } catch (error) {
-      // The page may have been too large, with the rows that refer to it. Any other error comes again.
+      // Retry with a smaller page, because the sessions and the rows that refer to them may exceed a mutation's limits.
+      // Any other error recurs, and is thrown once the page has one row.
       if (ids.length === 1) throw error;
       pageRows = Math.ceil(ids.length / 4);
     }

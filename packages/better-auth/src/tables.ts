@@ -63,7 +63,8 @@ function tableOf(key: string, model: Models[string], models: Models, idType: 'in
     if (column === 'id') continue;
     columns[column] = columnOf(field, idType);
     const to = field.references;
-    // A reference can only name a primary key. It has an index of its own.
+    // Declare a reference only if the target is `id`, because a reference can only name a primary key. A reference
+    // comes with an index of its own.
     const isReference = to?.field === 'id';
     if (isReference) {
       references[nameOf(column, 'row')] = {

@@ -55,12 +55,12 @@ export async function transact<T>(call: Call, work: (perform: Perform) => Promis
     let queue: Promise<unknown> = Promise.resolve();
     const inOrder = <R>(task: () => Promise<R>): Promise<R> => {
       const result = queue.then(task);
-      // `work` may catch the error, or replace it.
+      // Record a conflict here, because `work` may catch the error or replace it.
       queue = result.catch((error: unknown) => (hasConflict ||= error instanceof Conflict));
       return result;
     };
     const perform: Perform = async (operation) => {
-      // Background work can outlast the transaction that started it.
+      // Once the transaction has ended, run each operation alone. Background work that it started can outlast it.
       if (hasEnded) return performAlone(call, operation);
       hasWritten ||= operation.type !== 'find';
       const before = operation.type === 'end' ? withoutListing(steps, operation.query) : steps;
