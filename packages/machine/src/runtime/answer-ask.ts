@@ -53,7 +53,10 @@ export function answerAsk(
   }
 }
 
-/** Like `answerAsk`, but a query that is held waits. Its caller rests between attempts, as after a slow handler. */
+/**
+ * Like `answerAsk`, but waits while `holdsQuery` holds the query back. Its caller is delayed between attempts, as after
+ * a slow handler.
+ */
 export function startAsk(
   program: Program,
   state: MachineState,

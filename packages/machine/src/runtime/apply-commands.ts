@@ -222,7 +222,7 @@ export function fireTimers(
 ): Applied<MachineState> {
   const run = new Run(program, state, installed, when);
   for (let fired = 0; fired < timersPerOpMax; fired++) if (!run.fire()) break;
-  // A new primary may propose the command again, after the timers have fired.
+  // Change nothing if no timer was due. A new primary may propose the command again after the timers have fired.
   if (run.position === state.kernel.position) return { state, reply: noReply, effects: [] };
   return run.finish(noReply, noReply);
 }

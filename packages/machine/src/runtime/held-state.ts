@@ -20,8 +20,8 @@ function measure(machine: AnyMachine, value: unknown): HeldState {
     return { value: Object.is(value, -0) ? 0 : value, size: seal(value, 'state'), encoded: null };
   const encoded: unknown = codec.encode(value);
   if (!(encoded instanceof Uint8Array)) throw new TypeError('codec.encode must return a Uint8Array');
-  // Continue from the decoded value, as a replica does that loads a checkpoint. It copies the bytes, which a codec may
-  // reuse.
+  // Continue from the decoded value, like a replica that loads a checkpoint. Copy the bytes first, because a codec may
+  // reuse its buffer.
   const held = decodeHeld(machine, new Uint8Array(encoded));
   if (!wasMutated(machine, held)) return held;
   throw new TypeError(

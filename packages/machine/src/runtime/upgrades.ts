@@ -61,7 +61,7 @@ export function applySetMachine(
   request: AppliedRequest,
 ): Applied<MachineState> {
   const { installed, kernel } = state;
-  // A new primary may propose the command again.
+  // Ignore an upgrade that has already been applied or has failed, because a new primary may propose it again.
   if (from !== (installed?.machine.version ?? 0) || version <= state.failedVersion) {
     return { state, reply: noReply, effects: [] };
   }
@@ -101,7 +101,8 @@ export function createUpgrader(program: Program, rollout: Rollout): (state: Mach
   let retryAtUs = 0;
   return ({ installed, failedVersion, kernel }) => {
     if (installed === null) {
-      // A new cluster cannot wait for absent members, because client commands would come first.
+      // Install the newest version that all connected members have. A new cluster cannot wait for absent members,
+      // because client commands would come first.
       const peers = rollout.peerVersions();
       const shared = versions.findLast(({ version }) => peers.every((peer) => peer === null || peer >= version));
       return body(0, shared ?? program.machine);
@@ -109,7 +110,8 @@ export function createUpgrader(program: Program, rollout: Rollout): (state: Mach
     const from = installed.machine.version;
     const next = versions.find(({ version }) => version > from);
     if (next === undefined || next.version <= failedVersion || kernel.timestamp < retryAtUs) return null;
-    // A newer module is not enough, because it may skip this version.
+    // Upgrade only once every member has exactly this module's version. A newer module may skip the version that would
+    // be installed.
     if (!rollout.peerVersions().every((peer) => peer === program.machine.version)) return null;
     // A trial keeps a broken migration out of the log.
     const trial = firstState(program, next, installed);
