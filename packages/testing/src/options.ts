@@ -52,7 +52,10 @@ function checkDefinition(name: string, value: unknown, problemOf: (value: unknow
   if (problem !== null) throw invalid(`invalid ${name}: ${problem}`);
 }
 
-/** A misspelled `directory` would otherwise start an empty database in memory. */
+/**
+ * Throws for an invalid or unknown option. If a misspelled `directory` were ignored, an empty database would start in
+ * memory.
+ */
 export function checkOptions(options: AnyOptions): void {
   if (typeof options !== 'object' || options === null) throw invalid("pass an object, such as { directory: 'data' }");
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name));

@@ -78,7 +78,8 @@ async function startSingleNode(
     clusterId: stored?.clusterId ?? newClusterId(),
     dataDir: stored?.dataDir ?? '.',
     replica: '0',
-    // The list must name a port. No peer dials a single replica, so it listens on a free one instead.
+    // This address is a placeholder, because the list must name a port. No peer dials a single replica, so the node
+    // listens on a free port instead.
     replicas: ['127.0.0.1:7011'],
     client: anyPort,
     admin: anyPort,

@@ -21,7 +21,7 @@ export class TestClock {
   private skippedUs = 0;
   private advancing: Promise<unknown> = Promise.resolve();
 
-  /** Both readings move, because a replica ignores a jump of the wall clock alone. */
+  /** Adds the skipped time to both clocks, because a replica ignores a jump of the wall clock alone. */
   readonly read = (): { readonly monotonicUs: number; readonly realtimeUs: number } => {
     const { monotonicUs, realtimeUs } = this.system.read();
     return { monotonicUs: monotonicUs + this.skippedUs, realtimeUs: realtimeUs + this.skippedUs };
