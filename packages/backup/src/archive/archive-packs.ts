@@ -89,7 +89,7 @@ export class ArchivePacks {
     return usage;
   }
 
-  /** Copies a base's segments from these packs to new ones. Throws `ArchiveDamage`. */
+  /** Copies a base's segments out of the packs in `left`, so that it no longer needs them. Throws `ArchiveDamage`. */
   *leave(local: LocalFiles, op: number, root: string, left: ReadonlySet<Pack>): Steps<void> {
     for (const [holds, file] of this.growing) if (left.has(this.packs[file] as Pack)) this.growing.delete(holds);
     yield* this.walk(op, root, (name, pack) => {

@@ -12,7 +12,7 @@ export interface SpaceState {
   openBytes: number;
   /** `capturedBytes` at the latest captures, oldest first. */
   captures: readonly { readonly op: number; readonly bytes: number }[];
-  /** The host's latest `SpaceReport`. An op that changes data resets the outlook. */
+  /** These three fields hold the host's latest `SpaceReport`. An op that changes data sets `outlook` to `freeing`. */
   limitBytes: number;
   outlook: SpaceOutlook;
   isLogInTheWay: boolean;

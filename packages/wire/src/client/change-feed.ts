@@ -19,7 +19,7 @@ export type ChangesGone = Extract<ChangesRead, { readonly type: 'gone' }>;
 
 /** One filter. */
 export interface ChangeReader<State> {
-  /** The sequence of changes that it selects from. Effects name it when it grows. */
+  /** The change stream that the filter reads, such as `changes/7` for tenant 7. New changes wake watches by topic. */
   readonly topic: string;
   /** Approximate heap bytes that the filter retains, also in a `ChangeRouting`. */
   readonly heapBytes: number;

@@ -28,8 +28,8 @@ function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): numb
 }
 
 /**
- * The characters of the next uuid. One call makes a flat string of them, which is faster to build and to read than a
- * joined one.
+ * A reused buffer for the character codes of a uuid. `String.fromCharCode` turns it into a flat string, which is faster
+ * to build and to read than a concatenated one.
  */
 const units = Array.from('00000000-0000-7000-0000-000000000000', (character) => character.charCodeAt(0));
 

@@ -15,7 +15,7 @@ export interface Postings {
   /** The current row. It is empty before the first one, and `endKey` after the last. */
   readonly key: string;
   readonly weight: number;
-  /** The sought terms that the row has, if it need not have all. */
+  /** In a search for any of several terms, the indexes of the terms that the current row contains. */
   readonly terms?: readonly number[];
   /** Takes a short step towards the first row at or above `target`, or only above it. Returns whether it is there. */
   step(target: string, isAbove: boolean): boolean;
