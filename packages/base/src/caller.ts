@@ -21,12 +21,19 @@ export interface Grant {
   readonly alsoCalls?: true | undefined;
 }
 
-/** A token as handlers know it. It stays the same when a node or a run changes the rights of its `Caller`. */
+/**
+ * The details of a token that function handlers see. They stay the same when a node, an action or a route changes the
+ * rights of the `Caller` that holds them.
+ */
 export interface SignIn {
-  /** The payload without the `kimberlite` claim, as JSON text. Empty if it was too long for a relay. */
+  /**
+   * The token's payload without the `kimberlite` claim, as JSON text. Empty if it was too long to pass on between
+   * nodes.
+   */
   readonly claims: string;
   /**
-   * The tenant that may revoke the token. No tenant may revoke one for all tenants, or it could lock out the operators.
+   * The tenant that may revoke the token. It is null for a token that is valid for all tenants, because a tenant that
+   * could revoke such a token could lock out the operators.
    */
   readonly tenantId: number | null;
   readonly subject: string | null;
@@ -49,27 +56,33 @@ export interface Caller extends Grant {
   /** Set for a caller without a token, who may only call public functions. Its subject is then its address. */
   readonly isVisitor?: true;
   /**
-   * Set for the verified token of a single call. No connection ends with its revocation, so the call checks that when
-   * it runs.
+   * Set if the token came with a single call instead of a connection. Revoking a token closes its connections, but this
+   * token has none, so the call itself checks for a revocation when it runs.
    */
   readonly isPerCall?: true;
   /**
-   * Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every
-   * function.
+   * Set on calls that an action or an HTTP route makes. It holds the role of the caller who started that action or
+   * route, which is the role that handlers see. Such a call may reach every function.
    */
   readonly internalRole?: Role | 'timer' | 'visitor';
   /**
-   * Set if an action or a route calls, and the token of its own caller lists tables: that list.
+   * On a call that an action or an HTTP route makes, the tables to which the original caller's token is limited, if
+   * any.
+   *
    * @internal
    */
   readonly internalTables?: readonly string[];
   /**
-   * Set if an action or a route calls, and its own caller has no subject. `subject` is then the id that handlers see.
+   * Set on a call that an action or an HTTP route makes, if the original caller has no subject. `subject` then holds
+   * the id that handlers see, such as `anonymous`.
+   *
    * @internal
    */
   readonly lacksSubject?: true;
   /**
-   * Whose time a call uses if `subject` does not tell its callers apart, such as the address of a route's visitor.
+   * The key under which fair scheduling counts this caller's time, where many callers have one `subject`. For example,
+   * a visitor of an HTTP route is counted by its address.
+   *
    * @internal
    */
   readonly account?: string;

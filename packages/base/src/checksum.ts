@@ -10,7 +10,10 @@ export type Hasher = (bytes: Uint8Array) => Checksum;
 
 export const sha256Hasher: Hasher = (bytes) => toHex(sha256(bytes).subarray(0, 16)) as Checksum;
 
-/** Signed, like the result of `^`, so that the loop stays in 32-bit integers. */
+/**
+ * The CRC of each byte value. The entries are signed, like the result of `^`, so that V8 keeps the loop in `foldCrc` in
+ * 32-bit integers.
+ */
 const crcTable: Int32Array = new Int32Array(256);
 for (let n = 0; n < 256; n++) {
   let c = n;
@@ -22,8 +25,9 @@ for (let n = 0; n < 256; n++) {
 export type Crc32 = (bytes: Uint8Array, seed?: number) => number;
 
 /**
- * The loop has its own function. If the first calls are long, V8 optimizes in the middle of the loop, without type
- * feedback for any code after it. It would then deoptimize at that code on every call.
+ * Adds `bytes` to the running CRC `before`. Keep this loop in a function of its own. If the first calls are long, V8
+ * optimizes in the middle of the loop, without type feedback for any code after it. It would then deoptimize at that
+ * code on every call.
  */
 function foldCrc(bytes: Uint8Array, before: number): number {
   let c = before;

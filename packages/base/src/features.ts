@@ -10,19 +10,27 @@ export const features = {
   'stable-replies': 2,
   /** The session table has a place for every client that a node can admit. */
   'large-session-table': 2,
-  /** A restored cluster takes its first position from the clock, and a Query in the log refuses lost positions. */
+  /**
+   * A cluster restored from a backup derives its first position from the clock. A Query in the log refuses the
+   * positions between the backup's last and that one.
+   */
   'fresh-positions': 2,
   /** A checkpoint and a compaction remove deleted data from stored replies and files (form 4 of a checkpoint). */
   erasure: 2,
-  /** A request body may be compact, and its reply then a run of outcomes. */
+  /** A request body may use a compact encoding, and its reply may then encode consecutive outcomes together. */
   'compact-requests': 2,
   /** An idle primary sends heartbeats less often, and most of them need no answer. */
   'quiet-heartbeats': 2,
   /** The interval between regular checkpoints grows with the state. */
   'scaled-checkpoints': 2,
-  /** A replica votes at once against a primary that is reported down, and a stopping primary after its last commit. */
+  /**
+   * A replica votes for a view change at once if the primary is reported down. A primary that is shutting down votes as
+   * soon as its last op has committed.
+   */
   'early-votes': 2,
-  /** The heartbeat timeout returns to its minimum with time, however many heartbeats arrive. */
+  /**
+   * After a stall has raised the heartbeat timeout, it falls back with elapsed time, not with the number of heartbeats.
+   */
   'weighted-heartbeats': 2,
   /** Queries have JSON paths, more operators and aggregates, SQL nulls, and cursors that continue in a snapshot. */
   'rich-queries': 2,
@@ -44,21 +52,33 @@ export const features = {
   'call-frames': 2,
   /** A client can cancel a query. */
   'cancel-query': 2,
-  /** Replicas report their vitals to each other. */
+  /** Replicas report measurements of their health to each other. */
   vitals: 2,
   /** A backup can ask the primary to announce commits at once. */
   'announced-commits': 2,
-  /** Tenants take turns at due work, and one cannot use up an op's limits for another. */
+  /**
+   * Tenants take turns at due work, such as timers and row expiry. One tenant cannot use up an op's limits at another's
+   * expense.
+   */
   'fair-shares': 3,
   /** ClaimKey takes an idempotency key for a list of commands. */
   'claimed-keys': 3,
-  /** A chained command is rejected if the one before it met a shared limit, so that both can be sent again in order. */
+  /**
+   * If a command is rejected by a limit that it shares with others, a command chained to it is rejected too, so that
+   * the client can send both again in order.
+   */
   'chained-commands': 3,
   /** The default retention grows with the load and the data, and the primary reclaims history when memory is short. */
   'elastic-history': 3,
-  /** Any data command may be sent as a shape and packed values, and a run of outcomes may then hold transactions. */
+  /**
+   * Any data command may be sent as a shape (the command without its values) and packed values. The compact encoding of
+   * outcomes then covers transactions too.
+   */
   'shaped-calls': 3,
-  /** The primary may log other bodies than it was sent, and a scheduled command may share its op with requests. */
+  /**
+   * The primary may rewrite the body of a request before logging it. A command that the primary schedules itself may
+   * share an op with client requests.
+   */
   'expanded-requests': 3,
   /** Functions, and transactions that read. */
   functions: 3,
@@ -70,7 +90,10 @@ export const features = {
   'trimmed-channels': 3,
   /** One message reports the progress of many watches. */
   'watch-progress': 3,
-  /** A chained call that must run again halts its request and those that its client has sent after it. */
+  /**
+   * If a chained function call must be retried, the rest of its request and its client's later requests do not run,
+   * which keeps the calls in order.
+   */
   'halted-requests': 4,
   /** A timer whose mutation is missing or was terminated is retried. */
   'timer-retries': 4,
@@ -78,17 +101,32 @@ export const features = {
   'cron-missed': 4,
   /** Started actions, which `$actions` lists. */
   actions: 4,
-  /** Tables remember replaced settings, and calls may carry `types`. */
+  /**
+   * A table remembers the settings that alterations have replaced. Commands and queries may carry `types`, the column
+   * types that the client expects.
+   */
   definitions: 4,
-  /** Reads by key, timers' calls, a transaction's reads and all members of a query have shapes. */
+  /**
+   * The compact encoding as a shape and packed values also covers reads by key, timers' calls, a transaction's reads
+   * and all members of a query.
+   */
   'all-shapes': 4,
   /** `ignoreCase` follows a frozen Unicode table. */
   'full-folding': 4,
-  /** The log describes a request's sender, whose rights then limit cascades and replays. */
+  /**
+   * The log records who sent a request. The sender's rights limit which tables a delete may cascade to, and which
+   * stored outcomes an idempotency key may return.
+   */
   'logged-senders': 4,
-  /** A mutation is logged as its changes behind a guard, and may run while the op before it replicates. */
+  /**
+   * A mutation is logged as the rows that it changed, with a check that the tenant is still as the mutation found it.
+   * It may run while the op before it replicates.
+   */
   'logged-runs': 4,
-  /** Visitors, whose sessions are evicted first; a token per call; and input errors that list their fields. */
+  /**
+   * Callers may be visitors without a token, whose sessions are evicted first. A single call may carry its own token,
+   * and an input error lists the invalid fields.
+   */
   callers: 4,
   /** A uuid column can be searched with any text. */
   'uuid-search': 4,
@@ -98,7 +136,10 @@ export const features = {
   'computed-columns': 4,
   /** A connection's live queries advance together in rounds. */
   'live-rounds': 4,
-  /** A refusal gives the index of its invalid command, and a premature command's rejection gives `neededRelease`. */
+  /**
+   * The refusal of a request gives the index of its invalid command. If a command needs a newer protocol version, its
+   * rejection gives `neededRelease`.
+   */
   'coded-refusals': 4,
   /** A status reply says whether its sender is certainly the primary. */
   'leading-status': 4,
@@ -136,7 +177,10 @@ export const features = {
   'checkpoint-space': 5,
   /** The primary may lengthen the backoff of a failed attempt. */
   'backoff-jitter': 5,
-  /** The idempotency key of a call or a transaction may remember only a commit. */
+  /**
+   * With `retryRejected`, the idempotency key of a call or a transaction is remembered only if it commits, so a
+   * rejected one can run again.
+   */
   'retry-rejected': 5,
   /** Background builds advance in slices of one size, and tenants take turns. */
   'build-turns': 5,
@@ -168,7 +212,9 @@ export const features = {
   'held-work': 6,
   /** A transaction that revokes tokens may use the space that it has freed, even beyond a quota or the budget. */
   'full-sign-outs': 6,
-  /** The head of `$releases` can withdraw the files of releases that are not in force. */
+  /**
+   * The row of `$releases` that names the current release can stop the site files of other releases from being served.
+   */
   'withdrawn-files': 6,
   /**
    * Before a planned handover, a primary names its successor to clients, and commits and announces the ops in flight.
@@ -176,15 +222,15 @@ export const features = {
   'prepared-handovers': 6,
   /** A client can ping a node, and a status says whether the node has just lost a peer. */
   'client-pings': 6,
-  /** Due work that the disks cannot store is postponed, so that the work behind it runs. */
+  /** Due work, such as a timer, is postponed if the disks cannot store its changes, so that work due later can run. */
   'postponed-due-work': 6,
-  /** A full heap refuses a mutation only after a run that has added data. */
+  /** While the heap is full, a mutation still runs, and is refused only if it turns out to add data. */
   'full-heap-calls': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
 /**
- * Whether a feature is enabled under version `inForce`. Code that runs for every command compares with `features`
- * instead.
+ * Whether a feature is enabled under version `inForce`. For speed, code that runs for every command compares the
+ * version with an entry of `features` directly.
  */
 export const isInForce = (feature: Feature, inForce: number): boolean => inForce >= features[feature];

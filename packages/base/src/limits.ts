@@ -48,7 +48,10 @@ export const sessionsMax = 1024;
  */
 export const sessionTableBytesMax = 268_435_456;
 
-/** Maximum requests queued at the primary. A client gets `Overloaded` above it, or above its half of it. */
+/**
+ * Maximum requests queued at the primary. A client gets `Overloaded` if the queue is full, or if its own requests fill
+ * half of it.
+ */
 export const requestQueueMax = 4096;
 
 /** Maximum bytes of queued requests. */
@@ -98,7 +101,7 @@ export const checkpointIntervalBytes = 67_108_864;
 /** Maximum nesting depth of JSON values and query conditions. Bounds all recursion over them. */
 export const nestingMax = 32;
 
-// Bundlers leave these checks out of browser bundles.
+// The annotation below lets bundlers leave these checks out of browser bundles.
 /* @__PURE__ */ (() => {
   assert(requestBodyBytesMax + 1024 <= prepareBodyBytesMax, 'the largest request fits into a prepare');
   assert(prepareBodyBytesMax + 4096 <= frameBytesMax, 'the largest prepare fits into a frame');

@@ -18,7 +18,7 @@ export interface ResolverPorts {
 
 /** A lookup that is pending this long is reported. */
 export const slowLookupMs = 1_000;
-/** How long a caller waits for a fresh answer when an earlier one could serve it. */
+/** How long a caller waits for a new lookup before it is given the name's previous addresses, if there are any. */
 const freshWaitMs = 100;
 /** How long an answer that took longer than `freshWaitMs` is reused without another lookup. */
 const reuseMs = 5_000;
@@ -88,7 +88,8 @@ export class NameResolver {
 
   private finish(host: string, lookup: Lookup, error: LookupError | null, addresses: ResolvedAddress[]): void {
     this.pending.delete(host);
-    // A name that no longer exists loses its answer. An unavailable DNS server says nothing about the name.
+    // Forget the cached addresses if the lookup succeeded or the name no longer exists. Keep them after any other
+    // error, because an unavailable DNS server says nothing about the name.
     if (error === null || error.code === 'ENOTFOUND') this.answers.delete(host);
     if (error === null) {
       const [oldest] = this.answers.keys();

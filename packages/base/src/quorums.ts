@@ -2,12 +2,12 @@ import { assert } from './assert.ts';
 
 /** The number of distinct replicas, including this one, that each decision needs. Count replicas, never messages. */
 export interface Quorums {
-  /** Commit, read confirmation, checkpoint durability. */
+  /** The replicas needed to commit an op, to confirm a read, or to count a checkpoint as durable. */
   readonly replication: number;
   readonly viewChange: number;
   /** n - replication + 1. If this many replicas never acknowledged an op, it was not committed. */
   readonly nack: number;
-  /** Clocks and state hashes. */
+  /** More than half of the replicas. This many must agree when clocks or state hashes are compared. */
   readonly majority: number;
 }
 

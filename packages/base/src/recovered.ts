@@ -4,7 +4,10 @@ import type { PrepareHeader } from './prepare.ts';
 /** The result of log-slot recovery for one op. */
 export interface RecoveredSlot {
   readonly op: Op;
-  /** The expected id, from the suffix, a record of the log view, or the next op's parent link. Null if unknown. */
+  /**
+   * The id that this op's prepare should have, or null if unknown. It comes from the ids saved when the last view's log
+   * was installed, from a record written in that view, or from the next op's parent link.
+   */
   readonly id: Checksum | null;
   /** The header with that id, where an intact one was found. */
   readonly header: PrepareHeader | null;
@@ -27,9 +30,16 @@ export interface RecoveredLog {
   readonly slots: readonly RecoveredSlot[];
   /** Highest op of the log; 0 for an empty one. */
   readonly head: Op;
-  /** False if a slot after the head is undecidable. The replica then enters `recovering-head`. */
+  /**
+   * False if a slot after `head` is damaged so that recovery cannot tell whether it held an acknowledged op. The
+   * replica then enters `recovering-head`.
+   */
   readonly headCertain: boolean;
-  /** The undecidable slots, ascending. Their ops may have been acknowledged. @default [] */
+  /**
+   * The ops, ascending, for which recovery cannot tell whether this replica acknowledged a prepare.
+   *
+   * @default []
+   */
   readonly undecided?: readonly Op[];
   /** Whether the log was never trimmed and has a record for every op from 1. @default false */
   readonly isWhole?: boolean;

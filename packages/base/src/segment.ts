@@ -21,7 +21,10 @@ export interface Segment {
   readonly bytes: Uint8Array;
 }
 
-/** The segments that one refers to. A leaf refers to none, so a walk need not read it. */
+/**
+ * The names of the segments that a segment refers to. Branches have links of their own. Leaves have none, so a
+ * traversal can list them without reading them.
+ */
 export interface SegmentLinks {
   readonly branches: readonly Checksum[];
   readonly leaves: readonly Checksum[];
@@ -68,8 +71,8 @@ export class SegmentUnavailable extends Error {
 }
 
 /**
- * Abandons a request whose search has had many misses, so that the replica can search in slices and then apply it
- * again.
+ * Thrown to abandon applying a request whose search for rows has missed the cache many times. The replica then runs the
+ * search in short slices, so that it stays responsive, and applies the request again.
  */
 export class SearchDeferred extends Error {
   constructor() {

@@ -11,7 +11,7 @@ const initial = new Uint32Array(8);
     for (let d = 2; d * d <= candidate; d++) if (candidate % d === 0) prime = false;
     if (!prime) continue;
     if (found < 8) initial[found] = fraction(Math.sqrt(candidate));
-    // Cube roots by Newton's method: Math.cbrt and ** are not exact by the language.
+    // Compute the cube root by Newton's method, because the results of Math.cbrt and ** may differ between engines.
     let root = candidate / 2;
     for (let i = 0; i < 64; i++) root -= (root * root * root - candidate) / (3 * root * root);
     constants[found++] = fraction(root);

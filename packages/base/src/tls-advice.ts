@@ -1,4 +1,4 @@
-/** By the error codes of Node.js and OpenSSL. */
+/** The fix to suggest for each certificate error, matched by the error code from Node.js or OpenSSL. */
 const advice: readonly (readonly [code: RegExp, fix: string])[] = [
   [/ALTNAME/, 'connect by a name that the certificate lists, or issue it for this one'],
   [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, "renew the node's certificate, or correct this machine's clock"],

@@ -1,7 +1,10 @@
 import { tokenLengthMax } from './caller.ts';
 import { err, ok, type Result } from './result.ts';
 
-/** Returns the trimmed token, or what the value is instead. The value is never quoted, because it may be a secret. */
+/**
+ * Returns the trimmed token, or a phrase that says what is wrong, such as "empty". The phrase never quotes the value,
+ * which may be a secret.
+ */
 export function parseToken(value: unknown): Result<string, string> {
   if (typeof value !== 'string') return err(`${value === null ? 'null' : `of type ${typeof value}`}, not a string`);
   const token = value.trim();

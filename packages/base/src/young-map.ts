@@ -1,4 +1,4 @@
-/** The fewest calls of `set` between two copies. */
+/** A `YoungMap` copies its entries to a new `Map` at most once in this many calls of `set`. */
 const setsMin = 128;
 
 /**

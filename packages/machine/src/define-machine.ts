@@ -14,7 +14,10 @@ import type { NamedCommand } from './effects.ts';
 const keys = ['name', 'version', 'initial', 'commands', 'access', 'apply', 'queries', 'codec', 'upgrade'];
 const accessLevels: readonly unknown[] = ['write', 'admin', 'timer'];
 
-/** Two names must fit into the 123-byte refusal of a peer. */
+/**
+ * A name has at most 32 characters. A node that refuses a peer for running another machine names both machines, and
+ * that message must fit a 123-byte WebSocket close reason.
+ */
 export const machineNamePattern = /^[\w-]{1,32}$/;
 
 const hasFunctions = (value: unknown, ...names: string[]): boolean =>

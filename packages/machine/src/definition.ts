@@ -21,7 +21,10 @@ export type FieldsOf<Schema extends CommandSchema, Side extends 'input' | 'outpu
   Schema['~standard']['types']
 >[Side];
 
-/** zod types an empty object with an index signature, which would forbid `type`. */
+/**
+ * Turns the fields of a command that has none into `unknown`. zod types an empty object as `Record<string, never>`,
+ * which would forbid adding `type`.
+ */
 type Known<Fields> = Fields extends Record<string, never> ? unknown : Fields;
 
 /** The union of a machine's commands, discriminated by `type`. */
@@ -41,7 +44,7 @@ export interface ApplyContext {
   readonly timestamp: number;
   /** The command's position in the log, which is unique and increases. */
   readonly position: number;
-  /** Null if a timer issued the command. */
+  /** The client that sent the command, or null if a timer issued it. */
   readonly caller: MachineCaller | null;
 }
 
@@ -62,8 +65,8 @@ export type Transition<State, Command = NamedCommand> =
   | { readonly error: NonNullable<unknown>; readonly state?: undefined };
 
 /**
- * Accepts no value, but infers `T` from one. TypeScript 5.6 infers no parameter types from an intersection of `T` and
- * handlers.
+ * A union member that matches no value, but lets the compiler infer `T` from the argument. Intersecting `T` with the
+ * handlers' type would not do: TypeScript 5.6 then infers no types for the handlers' parameters.
  */
 type Capture<T> = T & { readonly '~never': never };
 
@@ -101,8 +104,9 @@ export type CommandAccess = 'write' | 'admin' | 'timer';
 export type Queries<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
 
 /**
- * Accepts a query whose optional third parameter is its own. The compiler infers no parameter types from overloads
- * whose type parameters differ, so it takes them from the other member of {@link MachineQuery}.
+ * Accepts a query whose optional third parameter is not the context but, for example, a limit. The second overload is
+ * deliberate: the compiler infers no parameter types from overloads whose type parameters differ, so it takes them from
+ * the other member of {@link MachineQuery}.
  */
 interface QueryWithoutContext<State> {
   (state: State, input: never): unknown;

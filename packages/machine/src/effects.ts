@@ -19,7 +19,10 @@ type PrefixOf<Text extends string, Found extends string = ''> = Text extends `${
     : Found
   : Found;
 
-/** The topics that a type may stand for: a literal itself, or all that start as a template does. */
+/**
+ * The topics that `Topic` may stand for. A string literal stands for itself. A template such as `room/${number}` stands
+ * for every topic that starts with `room/`.
+ */
 export type TopicsLike<Topic extends string> = Topic extends unknown
   ? IsLiteral<Topic> extends true
     ? `${Topic}`
@@ -27,8 +30,9 @@ export type TopicsLike<Topic extends string> = Topic extends unknown
   : never;
 
 /**
- * A {@link Broadcast} whose type records its topic, or the start of it, in the name of an absent member. A literal type
- * for `topic` would keep a program from adding a broadcast on another topic to an inferred array.
+ * A {@link Broadcast} whose type records its topic, or the topic's prefix, in the name of an optional member that is
+ * never set, such as `~topic news`. Giving `topic` a literal type instead would keep a program from adding a broadcast
+ * on another topic to an array whose type was inferred.
  */
 export type BroadcastOn<Topic extends string, Message> = Broadcast<Message> &
   (Topic extends unknown

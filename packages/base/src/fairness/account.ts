@@ -1,8 +1,8 @@
 import type { Caller } from '../caller.ts';
 
 /**
- * Whose turn or share some work takes. The keys are compared by identity, and a caller's key counts only within its
- * tenant.
+ * The tenant and caller to which fair scheduling charges some work. Both keys are compared by identity. Equal caller
+ * keys in different tenants are different accounts.
  */
 export interface Account<Tenant = unknown, Key = unknown> {
   readonly tenant: Tenant;
@@ -13,8 +13,8 @@ const subjectOf = (caller: Caller | undefined): string | undefined =>
   caller?.subject == null ? undefined : `${caller.issuer ?? ''}\n${caller.subject}`;
 
 /**
- * A caller is a token's subject, across its connections. One without a subject is identified by `otherwise`, such as
- * its client.
+ * The key that identifies a caller for fair scheduling: its `account` if set, else its token's subject, so that all its
+ * connections count together. With neither, the key is `otherwise`, such as the client's id.
  */
 export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
   caller?.account ?? subjectOf(caller) ?? otherwise;

@@ -89,7 +89,8 @@ export class FairQueue<Work, A extends Account = Account> {
   }
 
   /**
-   * The first ready lane that is accepted, tenant by tenant. The others keep their places, and newcomers do not lead.
+   * Returns the first ready lane for which `accepts` is true, searching tenant by tenant in queue order. It does not
+   * reorder the queue, and unlike `next` it gives new lanes no priority.
    */
   find(accepts: (lane: Lane<Work, A>) => boolean, skips?: (tenant: unknown) => boolean): Lane<Work, A> | undefined {
     for (let tenant = this.turns.first; tenant !== undefined; tenant = tenant.after) {
@@ -99,7 +100,10 @@ export class FairQueue<Work, A extends Account = Account> {
     return undefined;
   }
 
-  /** Queues the lane and its tenant last. `tookMs` matters only if newcomers may lead. */
+  /**
+   * Moves the lane and its tenant to the back of their queues. `tookMs` is the length of the turn, which limits for how
+   * long lanes opened with `mayLead` can go ahead of older ones.
+   */
   endTurn(lane: Lane<Work, A>, tookMs = 0): void {
     assert(lane.status !== 'out', 'only a ready lane has a turn');
     lane.tenant.turns.endTurn(lane, tookMs);

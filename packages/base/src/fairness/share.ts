@@ -8,7 +8,8 @@ import { YoungMap } from '../young-map.ts';
 import type { Account } from './account.ts';
 
 /**
- * Whether a holder may come to hold `amount`: at most a multiple of what is free, so that a newcomer finds some left.
+ * Whether one user of a shared capacity may hold `amount` in total. The limit is a multiple of what is still free, so
+ * that a later user finds some left.
  */
 export const fitsShare = (amount: number, free: number, multiple = 1): boolean => amount <= multiple * free;
 

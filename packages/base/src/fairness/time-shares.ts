@@ -22,15 +22,22 @@ const ranksPerTenant = 1_024;
 /** A handler that takes this long counts as slow. It cannot be interrupted, so its caller must rest afterwards. */
 export const slowHandlerMs = 15;
 /**
- * After a slow handler, no handler starts for this part of its time, so that heartbeats and replies go out between two.
+ * After a slow handler, no handler starts for this fraction of the time that it took. The pause lets the node send
+ * heartbeats and replies between two slow handlers.
  */
 const pauseShare = 1 / 4;
 const pauseMsMax = 30;
 /** The longest rest, however many callers are slow. */
 const restMsMax = 2_000;
-/** The longest that a slow caller waits for its tenant's bulk op, which a view change may have discarded. */
+/**
+ * The longest that a caller with slow handlers waits for an op with its tenant's bulk writes. The wait needs a limit
+ * because a view change may have discarded the op.
+ */
 const bulkTurnMsMax = 500;
-/** The longest that bulk writes wait for a slow caller of their tenant to start, and again after its handler. */
+/**
+ * The longest that a tenant's bulk writes are held back to let one of its slow handlers start. The same limit applies
+ * again once that handler has finished.
+ */
 const slowTurnMsMax = 150;
 /** Quick handlers in a row after which a caller no longer counts as slow. */
 const quickRunsMin = 3;
@@ -43,7 +50,10 @@ const longOp = { msMin: 30, sinceHandlerMsMax: 500 } as const;
 interface Use {
   usedMs: number;
   restsUntilMs: number;
-  /** Until when the caller is known to wait, for its own rest or that of all slow callers. */
+  /**
+   * When the caller's next handler may start, as last computed. It can be later than `restsUntilMs`, because some waits
+   * apply to all callers with slow handlers.
+   */
   waitsUntilMs: number;
   /** How many quick handlers the caller has run since its last slow one. */
   quickRuns: number;
@@ -66,14 +76,14 @@ const isBulkTurn = ({ turn }: TenantUse): boolean => turn === 'bulk' || turn ===
 /** The recent use of time by each tenant and caller. All times come from one monotonic clock, in milliseconds. */
 export class TimeShares {
   private readonly tenants = new Map<number, TenantUse>();
-  /** The callers that rest, or have just rested, by tenant. */
+  /** By tenant, the callers that are waiting after a slow handler, or whose wait has only just ended. */
   private readonly slow = new Map<number, Set<Use>>();
   private pausedUntilMs = 0;
-  /** Slow callers wait until then, however many they are. */
+  /** Until this time, no caller in `slow` may start a handler, even if its own wait is over. */
   private slowUntilMs = 0;
   private halvedAtMs = 0;
 
-  /** If false, no caller has to wait. */
+  /** Whether any caller has run a slow handler recently. If none has, no caller has to wait. */
   get hasSlowCallers(): boolean {
     return this.slow.size > 0;
   }
@@ -95,8 +105,9 @@ export class TimeShares {
   }
 
   /**
-   * Records one run of a handler that ended at `endMs`, without charging it. The rest after a slow one is so long that
-   * slow handlers together take half of the time, in equal parts for each tenant and for each of its callers.
+   * Records that a handler ended at `endMs`; `charge` counts its time separately. If it was slow, its caller must wait
+   * before the next one. The wait is chosen so that slow handlers together take half of the node's time, divided
+   * equally between tenants and then between each tenant's callers.
    */
   noteHandler(tenantId: number, caller: string, tookMs: number, endMs: number): void {
     if (tookMs < slowHandlerMs) return this.noteQuick(tenantId, caller, endMs);

@@ -6,7 +6,7 @@
 
 /** The time that newcomers may take ahead of their turn, before the member that has waited longest gets one. */
 const aheadMsMax = 1;
-/** The least that a turn counts for, so that very short ones are bounded too. */
+/** A shorter turn counts as this long, so that only a bounded number of turns fit into `aheadMsMax`. */
 const turnMsMin = 1 / 64;
 
 /** A member's place in one `Turns`, which alone writes these fields. */
@@ -23,7 +23,10 @@ export interface Place<T> {
 export class Turns<T extends Place<T>> {
   first: T | undefined;
   private last: T | undefined;
-  /** The first newcomer. It only moves towards the end, so it passes each member once. */
+  /**
+   * The first member with the status `newcomer`. This pointer only moves towards the end of the list, so it passes each
+   * member once.
+   */
   private newcomer: T | undefined;
   /** The time that other members have taken since the first member last had a turn. */
   private aheadMs = 0;

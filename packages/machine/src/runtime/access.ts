@@ -22,19 +22,24 @@ function identityDenial(grant: Grant, id: string): string | null {
 }
 
 /**
- * The caller of a query: the id that it claims if its commands could use that id, and otherwise what the token proves.
+ * The caller that a query sees. It has the id that the client claims, if the token (`holder`) allows that id. If not,
+ * it has the token's subject, or is anonymous.
  */
 export function queryCaller(holder: Caller | undefined, claimed: string | null): MachineCaller {
   const isAllowed = claimed !== null && (holder === undefined || identityDenial(holder, claimed) === null);
   return { id: isAllowed ? claimed : (holder?.subject ?? anonymousPrefix) };
 }
 
-/** A machine has no tenants or tables, so a token that is limited to some grants nothing. */
+/**
+ * The access rules of a cluster that runs a machine. A machine has no tenants or tables, so a token that is limited to
+ * certain tenants or tables grants nothing.
+ */
 export function machineAccessPolicy(
   machine: AnyMachine,
   kernel: AccessPolicy<KernelState>,
 ): AccessPolicy<MachineState> {
-  // The version that will apply a command is not known at admission, so the strictest one decides.
+  // A command needs the admin role if any version of the machine requires it, because it is not yet known which version
+  // will apply the command.
   const versions = versionsOf(machine);
   const needsAdmin = ({ name }: Call): boolean => versions.some(({ access }) => access?.[name] === 'admin');
   const callDenial = (grant: Grant, call: Call): string | null =>
@@ -49,7 +54,10 @@ export function machineAccessPolicy(
     return { allowed: false, message, commands: denials.flatMap((denial, index) => (denial === message ? index : [])) };
   };
 
-  /** Null if the message is not for the machine. */
+  /**
+   * Decides whether `grant` allows a message for the machine. Returns null for any other message, which the kernel's
+   * policy decides.
+   */
   const authorize = (grant: Grant, message: ClientMessage): Verdict | null => {
     if (message.type === 'request' && message.request.number > 0) {
       const calls = readCalls(message.request.body);

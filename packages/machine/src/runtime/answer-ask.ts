@@ -11,9 +11,10 @@ import { parseInput, resultJson, unknownName } from './run-command.ts';
 import { installedOrInitial } from './upgrades.ts';
 
 /**
- * A third parameter with a default value is the query's own, such as a limit, and must keep that value. A function's
- * `length` stops at its first default, so a shorter query gets the context only if it fails without one. Queries are
- * pure, and may run twice.
+ * Runs a query, and passes the context as its third argument only if the query expects it. `(state, input, limit = 10)`
+ * must keep its default, for example. `length` is the query function's, which counts the parameters before the first
+ * default. Below 2 it says nothing about the third, so the query runs without the context, and again with it after a
+ * `TypeError`. Queries are pure, so running twice is safe.
  */
 function withContext(run: (...context: QueryContext[]) => unknown, length: number, context: QueryContext): unknown {
   if (length > 2) return run(context);
@@ -25,7 +26,10 @@ function withContext(run: (...context: QueryContext[]) => unknown, length: numbe
   }
 }
 
-/** The answer has the table kernel's form: one row, whose only column is the result as JSON. Never throws. */
+/**
+ * Runs a client's query of the machine. The answer is encoded like that of a table query: one row, whose only column is
+ * the result as JSON. Never throws.
+ */
 export function answerAsk(
   program: Program,
   state: MachineState,

@@ -29,7 +29,10 @@ export type HostEffect = ChannelNews | MachineAlert;
 
 type When = Pick<KernelState, 'op' | 'timestamp'> & { readonly version?: number };
 
-/** The session table stores only these texts. The details come from V8 and zod, so they may differ between replicas. */
+/**
+ * The fixed messages that the session table stores for rejected commands. The detailed messages come from V8 and zod
+ * and may differ between replicas, so they must stay out of replicated state.
+ */
 const storedMessages = {
   invalid: 'The command does not match a schema of the machine, or only a timer may issue it.',
   failed: "The machine failed on the command; see the primary's log.",
@@ -161,11 +164,15 @@ const isSetTimer = ({ type }: CheckedEffect): boolean => type === 'set-timer';
 
 const isAccepted = (end: Answer | Rejected): end is Answer => end.type === 'applied' || end.type === 'declined';
 
-/** One line of a run of outcomes. JSON has no line breaks, and never starts with `!`. */
+/**
+ * Encodes one outcome as a line of a compact reply: the result's JSON, or `!` and the error's JSON. This is
+ * unambiguous, because the JSON has no line breaks and never starts with `!`.
+ */
 const lineOf = ({ type, json }: Answer): string => (type === 'applied' ? (json ?? '') : `!${json ?? ''}`);
 
 /**
- * The reply has the table kernel's form. An error from `apply` travels as a result, because it is the machine's answer.
+ * Applies the commands of a request, and encodes the reply like one for table commands. An error that `apply` returns
+ * is encoded as a result, not a rejection, because it is the machine's own answer.
  */
 export function applyCalls(
   program: Program,
@@ -206,7 +213,8 @@ export function trialGrowth(program: Program, state: MachineState, call: Call): 
     run.call(call);
     return run.installed.held.size - held.size + run.timers.size - timers.size;
   } catch {
-    // Only a codec throws here, and it will reject the command too.
+    // Only the machine's codec can throw here. It will also throw when the command is applied, so the state will not
+    // grow.
     return 0;
   }
 }

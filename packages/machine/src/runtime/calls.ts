@@ -9,7 +9,10 @@ import { isName } from './requests.ts';
 /** A client's command. */
 export interface Call {
   readonly name: string;
-  /** Claimed by the client, and checked against its token before it enters the log. */
+  /**
+   * The caller's id. The client claims it, and the node checks it against the client's token before the call enters the
+   * log.
+   */
   readonly caller: string;
   /** The request's body. The input's JSON is decoded only when the call is applied. */
   readonly body: Uint8Array;
@@ -36,7 +39,10 @@ function isSame(a: Uint8Array, aStart: number, b: Uint8Array, bStart: number, le
   return true;
 }
 
-/** Passes `before` and a text. Returns the offset of the text's bytes, which end at the reader's position. */
+/**
+ * Skips the expected bytes `before` and the MessagePack string after them. Returns the offset of the string's bytes,
+ * which end at the reader's new position.
+ */
 function takeText(reader: ByteReader, before: Uint8Array): number {
   if (!isSame(reader.bytes, reader.take(before.length), before, 0, before.length)) reader.fail();
   const token = reader.u8();
@@ -76,7 +82,7 @@ class RepeatedText {
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 
-/** Returns null for any other body. */
+/** Decodes a request body that is a list of calls. Returns null if it is anything else. */
 export function readCalls(body: Uint8Array): readonly Call[] | null {
   const reader = new ByteReader(body, 0);
   const count = readCount(reader, 0x90, 0xdc);

@@ -32,7 +32,10 @@ export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFe
   readonly heapModel: HeapModel<MachineState>;
 }
 
-/** Only a primary uses these. The default describes a single replica. */
+/**
+ * How the primary learns its peers' machine versions and reports a failed upgrade. The defaults assume that there are
+ * no peers.
+ */
 export type CustomOptions = Partial<Rollout>;
 
 /** The table kernel's commands that do not involve tables. */
@@ -54,7 +57,8 @@ function applyToKernel(
 ): Applied<MachineState> {
   const applied = tables.apply(state.kernel, request);
   const kernel = applied.state;
-  // A restored cluster issues new positions, so a subscriber of the old cluster must not resume here.
+  // Drop the retained messages at the first command after a restore. A restored cluster issues new positions, so a
+  // subscriber of the old cluster must not resume here.
   const history = state.kernel.restored?.isPending === true ? emptyHistory(kernel.position) : state.history;
   return { ...applied, state: { ...state, kernel, history } };
 }

@@ -3,8 +3,8 @@ import { trialGrowth } from './apply-commands.ts';
 import { type Call, readCalls } from './calls.ts';
 import { type MachineState, type Program, sizeOfState } from './machine-state.ts';
 
-// What `apply` keeps is unknown until it has run. The guard measures the real heap, so an estimate only has to cover
-// the requests in flight.
+// Estimates how much heap a command will add, which is not known exactly until `apply` has run. Rough figures suffice:
+// the host's heap guard measures the real heap, and needs estimates only for requests in flight.
 
 /** Heap bytes that a call may add apart from its input. */
 const callHeapBytes = 256;
@@ -20,14 +20,15 @@ const estimate = ({ inputStart, inputEnd }: Call): number => callHeapBytes + hea
 /** Lets the host refuse commands that enlarge the state while a heap is full. */
 export function machineHeapModel(program: Program): HeapModel<MachineState> {
   const growth: HeapModel<MachineState>['growth'] = (state, { body }, isFull = false) => ({
-    // A command that enlarges nothing must pass however full the heap is, or the state could never shrink.
+    // While the heap is full, try each command, and count it as 0 bytes if it does not enlarge the state. Such commands
+    // must be admitted, or the state could never shrink.
     bytes: (readCalls(body) ?? []).map((call) =>
       isFull && trialGrowth(program, state, call) <= 0 ? 0 : estimate(call),
     ),
     keepsSize: () => false,
   });
   return {
-    // A machine has no budget: its state is on the heap, not in pages.
+    // Report no storage budget. The budget limits table data, whereas a machine's state is on the heap.
     budget: (state) => ({ usedBytes: sizeOfState(state), budgetBytes: 0 }),
     pendingBytes: ({ installed }) =>
       installed?.held.encoded === null ? checkpointHeapPerSize * installed.held.size : 0,

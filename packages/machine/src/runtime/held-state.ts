@@ -5,7 +5,7 @@ import { digestBytes, fingerprint, seal } from './plain-data.ts';
 
 /** The application's state, after a check that a checkpoint can hold it. */
 export interface HeldState {
-  /** Only `undoMutation` assigns it. */
+  /** The state as the application's code sees it. Only `undoMutation` reassigns this field. */
   value: unknown;
   readonly size: number;
   /**
@@ -55,18 +55,27 @@ export function decodeHeld(machine: AnyMachine, bytes: Uint8Array): HeldState {
   return { value: codec.decode(new Uint8Array(bytes)), size: bytes.length, encoded: new Uint8Array(bytes) };
 }
 
-/** Restores a state that code has changed. It does so in place, because earlier states share it and must stay valid. */
+/**
+ * If application code has mutated `held.value`, decodes it again from the saved bytes. `held` is repaired in place,
+ * because earlier machine states refer to the same object and must stay valid.
+ */
 export function undoMutation(machine: AnyMachine, held: HeldState): void {
   if (wasMutated(machine, held)) held.value = decodeHeld(machine, encodeHeld(held)).value;
 }
 
-/** A state that code may run on without reaching the replicated one. Plain data is frozen, so it needs no copy. */
+/**
+ * Returns a copy of the state, which application code can mutate without affecting the replicated state. Plain data is
+ * frozen, so it needs no copy.
+ */
 export const detached = (machine: AnyMachine, held: HeldState): HeldState =>
   held.encoded === null ? held : decodeHeld(machine, held.encoded);
 
 const copies = new WeakMap<Uint8Array, HeldState>();
 
-/** The state for queries. They run on one replica only, so a state that is not frozen must be out of their reach. */
+/**
+ * The state to pass to queries: a cached copy, unless it is frozen plain data. A query runs on one replica only, so if
+ * it mutated the real state, that replica would diverge.
+ */
 export function readOnlyValue(machine: AnyMachine, held: HeldState): unknown {
   if (held.encoded === null) return held.value;
   const copy = copies.get(held.encoded) ?? decodeHeld(machine, held.encoded);

@@ -23,7 +23,10 @@ export interface Message {
 
 const byOrder = 'order/';
 const dropped = 'dropped';
-/** The most channels whose last dropped message is recorded. One more starts the record again. */
+/**
+ * The most channels for which the position of the last dropped message is recorded. When another channel would exceed
+ * the limit, all these records are cleared.
+ */
 const droppedChannelsMax = 1_024;
 const indexLength = String(effectsMax).length;
 

@@ -18,7 +18,10 @@ export const rejectionLengthMax = 500;
 /** Effects of one command. */
 export const effectsMax = 10_000;
 
-/** Bytes of the messages and timers of one command. Its messages on a topic reach a subscriber in one frame. */
+/**
+ * Total bytes of the messages and timers of one command. The limit lets all its messages on a topic reach a subscriber
+ * in one frame.
+ */
 export const effectBytesMax = mebibyte;
 
 /** Characters of a topic, a timer's name or a caller's id. */
@@ -33,8 +36,11 @@ export const timersSizeMax = 128 * mebibyte;
 /** Timers that one op fires. The others follow in later ops, between client requests. */
 export const timersPerOpMax = 256;
 
-/** Characters of messages after which a batch for a subscriber ends at the next position. */
+/** Once a batch for a subscriber holds this many characters, it takes no messages of further commands. */
 export const batchLengthMax = 131_072;
 
-/** Cluster time before the primary tries a failed migration again, on the state of that time. */
+/**
+ * How long the primary waits, in cluster time, before it retries a failed migration. The state may have changed by then
+ * so that it succeeds.
+ */
 export const migrationRetryUs = 60_000_000;

@@ -18,14 +18,15 @@ import { batchLengthMax } from './limits.ts';
 import type { MachineState } from './machine-state.ts';
 import { readSubscribe } from './requests.ts';
 
-// Serves subscriptions from a machine's history. All channels form one topic, which is read once for all subscribers.
+// Serves subscriptions from a machine's retained messages. The host sees all topics and inboxes as one change stream,
+// which it reads once for all subscribers.
 
 const topic = 'messages';
 
 /** Messages travel as inserts into a table with one column, so the SDK's watch session delivers them unchanged. */
 const shapes = [['', ['json'], ['text']]];
 
-/** The length that a message counts for in a slice besides its JSON. */
+/** The characters added to each message's JSON length when counting towards `batchLengthMax`. */
 const messageOverhead = 128;
 
 const encode = (messages: readonly StoredMessage[]): Uint8Array =>
@@ -34,7 +35,10 @@ const encode = (messages: readonly StoredMessage[]): Uint8Array =>
     messages.map(({ position, timestamp, json }) => [position, timestamp, 0, 0, 'insert', null, [json]]),
   ]);
 
-/** A null channel stands for all of them. */
+/**
+ * Returns the place from which a subscriber at `from` continues, or `gone` if messages that it needs have been dropped.
+ * A null `channel` means all channels.
+ */
 function resume(
   { history, kernel }: MachineState,
   channel: string | null,
@@ -52,7 +56,10 @@ interface Slice {
   readonly more: boolean;
 }
 
-/** The next messages of all channels. A slice never splits a position. */
+/**
+ * Returns the next batch of messages after `from`, over all channels. The messages of one command always stay in one
+ * batch.
+ */
 function sliceMessages({ history, kernel }: MachineState, from: ChangePlace): Slice {
   const messages: StoredMessage[] = [];
   if (from.through >= kernel.position) return { messages, next: from, more: false };
@@ -146,7 +153,10 @@ class ChannelRouting implements ChangeRouting<MachineState> {
   }
 }
 
-/** `advice` is the error for a watch that is no subscription. */
+/**
+ * Creates the feed for subscriptions to topics and inboxes. Any other watch, such as one of a table, fails with the
+ * message `advice`.
+ */
 export function messageFeed(advice: string): ChangeFeed<MachineState> {
   return {
     watch: (body) => {

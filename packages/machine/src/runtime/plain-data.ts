@@ -19,8 +19,8 @@ const sealed = new WeakMap<object, Sealed>();
 const scalarSize = 8;
 
 /**
- * A root up to this size is not remembered. The next command replaces it, and a weak entry costs more than checking it
- * again.
+ * A top-level object up to this size gets no entry in `sealed`. The next command replaces the object anyway, and a
+ * `WeakMap` entry costs more than checking it again.
  */
 const forgottenRootSizeMax = 256;
 

@@ -34,7 +34,7 @@ function decoded(body: Uint8Array): unknown {
   return value?.ok === true ? value.value : null;
 }
 
-/** Each of these readers returns null for any other body. */
+/** Decodes a body that is an `Ask`. Like the readers below, it returns null for a body of another kind. */
 export function readAsk(body: Uint8Array): Ask | null {
   const value = decoded(body);
   if (!isRecord(value)) return null;

@@ -20,7 +20,7 @@ export type CommandRun =
   | {
       readonly type: 'applied';
       readonly held: HeldState;
-      /** JSON, or null for undefined. */
+      /** The command's result as JSON, or null if it is undefined. */
       readonly json: string | null;
       readonly effects: readonly CheckedEffect[];
     }
@@ -30,7 +30,10 @@ export type CommandRun =
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Null for undefined. Throws if the value has no JSON or too much of it. */
+/**
+ * Encodes a result as JSON, or returns null for undefined. Throws if the value cannot be encoded or exceeds
+ * `resultBytesMax`.
+ */
 export function resultJson(value: unknown): string | null {
   const json: string | undefined = JSON.stringify(value);
   if (json === undefined) return null;
@@ -54,7 +57,10 @@ function nameIn(effect: Fields, field: string): string {
   throw new TypeError(`${field} of ${effect['type']} must be well-formed text of 1 to ${nameLengthMax} characters`);
 }
 
-/** A deadline that has passed is due in the next op. Otherwise a timer that sets itself would never end its op. */
+/**
+ * Converts a timer's deadline to a timestamp later than the current op's, even if the deadline has passed. A timer that
+ * sets itself again would otherwise keep firing within one op.
+ */
 function deadlineUs(deadline: unknown, timestamp: number): number {
   const { at, afterMs }: Fields = isRecord(deadline) ? deadline : {};
   const wanted = at === undefined && typeof afterMs === 'number' ? timestamp + afterMs * 1000 : at;

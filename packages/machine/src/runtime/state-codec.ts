@@ -106,7 +106,8 @@ function heldFrom({ guard }: Program, machine: AnyMachine, bytes: Uint8Array): H
 }
 
 /**
- * Damage is an error result. Intact data of another machine or version throws, so that it is not repaired as damage.
+ * Decodes a checkpointed state. Damaged bytes give an error result. Intact data of another machine or version throws
+ * instead, so that the replica does not mistake it for damage and try to repair it.
  */
 export class MachineDecoder implements StateDecoder<MachineState> {
   private readonly program: Program;
@@ -115,7 +116,7 @@ export class MachineDecoder implements StateDecoder<MachineState> {
   private version: { readonly name: string; readonly version: number } | null = null;
   private pieces: Uint8Array[] = [];
   private bufferedBytes = 0;
-  /** The kind of the record whose bytes are awaited, or null if a header is. */
+  /** The kind of the record whose body is being read, or null while the next record's header is being read. */
   private kind: number | null = null;
   private awaitedBytes = recordHeaderBytes;
   private hasEnded = false;

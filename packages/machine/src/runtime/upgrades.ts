@@ -113,7 +113,7 @@ export function createUpgrader(program: Program, rollout: Rollout): (state: Mach
     // Upgrade only once every member has exactly this module's version. A newer module may skip the version that would
     // be installed.
     if (!rollout.peerVersions().every((peer) => peer === program.machine.version)) return null;
-    // A trial keeps a broken migration out of the log.
+    // Try the migration locally before proposing it, so that a broken one stays out of the log.
     const trial = firstState(program, next, installed);
     if (trial.ok) return body(from, next);
     retryAtUs = kernel.timestamp + migrationRetryUs;
