@@ -10,17 +10,21 @@ export interface Carried {
   readonly state: unknown;
   /** The protocol version that the state needs. */
   readonly version: number;
-  /** With a target: how many revocations from after it were kept, or null if the backup's end cannot be read. */
+  /**
+   * For a restore to an earlier position or time, the number of later revocations that were kept. Null if the backup's
+   * end cannot be read.
+   */
   readonly laterRevocations?: number | null;
 }
 
 /**
- * Adds later ids and revocations to a replayed state. `versionMax` is the newest protocol version that the restored
- * nodes allow. A fork or an export omits it, because this release reads the result.
+ * Adds to a replayed state the ids that were issued, and the access that was revoked, after the replay's target.
+ * `versionMax` is the newest protocol version that the restored nodes allow. A fork or an export omits it, because this
+ * release reads the result.
  */
 type Carry = (replay: Replay, versionMax?: number) => Carried;
 
-/** Items that a warning names. */
+/** The most items that a warning lists by name. */
 const namedMax = 20;
 
 const listed = (items: readonly unknown[]): string =>

@@ -55,7 +55,8 @@ export async function replayMostAdvanced(paths: readonly string[], options: Repl
     if (best === undefined || replay.op() > best.replay.op()) best = { source, replay };
   }
   const survivor = mostAdvanced(survivors);
-  // An archive holds only committed ops, so it outranks a log that disagrees with it.
+  // Use the best data directory only if its log continues the best archive's. An archive holds only committed ops, so
+  // it wins if the two disagree.
   if (survivor !== undefined && (best === undefined || continues(survivor, best.replay.op(), best.replay.id()))) {
     // Release the archive's state before the next one is built.
     best = undefined;

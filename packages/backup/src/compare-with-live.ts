@@ -5,15 +5,18 @@ import type { Range } from './archive/catalog.ts';
 import type { MissingOps } from './network/missing-ops.ts';
 import { runInSlices } from './segments/run-in-slices.ts';
 
-// A busy cluster has left the archive's last state behind before anybody can ask for its hash. The restored state is
-// therefore advanced by the few ops that the archive lacked, to a state whose hash a node gave before the restore
-// began.
+// The state hashes of a restored archive and of the live cluster at one position. A busy cluster is always ahead of its
+// archive, so a node is asked for its hash before the restore begins. The restored state is then advanced to that point
+// with the few ops that the archive lacked.
 
 export interface HashComparison {
   readonly position: number;
   readonly restored: string;
   readonly live: string;
-  /** `archive`: the nodes could not send the later ops, so `live` is the hash that they gave the archiver. */
+  /**
+   * Where `live` came from. It is `archive` if the nodes could not send the ops that the archive lacked, in which case
+   * a hash that they gave the archiver earlier is used.
+   */
   readonly source: 'node' | 'archive';
 }
 
@@ -41,7 +44,10 @@ function recordedHashes(replay: Replay, range: Range): HashComparison | null {
   return range.logs.some((log) => log.state === state) ? { restored: state.stateHash, ...recorded } : null;
 }
 
-/** `replay` must be at the end of `range`, and is advanced. */
+/**
+ * Compares a restored archive with the live cluster. `replay` must be at the end of `range`; this applies to it the ops
+ * that the archive lacks.
+ */
 export async function compareWithLive(
   replay: Replay,
   range: Range,

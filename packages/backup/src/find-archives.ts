@@ -12,13 +12,19 @@ export interface FoundArchive {
   /** The archive's ranges, of which there is at least one. */
   readonly ranges: readonly RangeRow[];
   readonly gaps: readonly GapRow[];
-  /** Changes while an archiver works. Null once it has stopped, or about a minute after it has died. */
+  /**
+   * A value that keeps changing while an archiver works. Null once the archiver has stopped, or about a minute after it
+   * has died.
+   */
   readonly pulse: string | null;
   /** Throws as a restore would if the catalog rules this target out. */
   readonly expectTarget: (until: ReplayOptions['until']) => void;
 }
 
-/** Null if the location holds no archive that can be restored yet. With keys, one that is not encrypted is an error. */
+/**
+ * Reads the catalog at a location. Returns null if there is no archive that can be restored yet. If `access` has
+ * encryption keys, finding an unencrypted archive is an error.
+ */
 export async function findArchive(location: string, access: StoreAccess): Promise<FoundArchive | null> {
   try {
     return await withStored<FoundArchive | null>(location, access, {

@@ -59,7 +59,10 @@ function describe(outcome: Outcome): string {
   return outcome.result !== undefined && 'skipped' in outcome.result && outcome.result.skipped ? 'skipped' : 'ok';
 }
 
-/** The last commands that match a filter. Only a replay gives positions, because a retried request takes none. */
+/**
+ * Collects the last commands that match a filter during a replay. Reading the log alone would not give their positions,
+ * because a retried request is logged again but takes no position.
+ */
 class Matches {
   count = 0;
   private found: FoundCommand[] = [];
@@ -75,7 +78,7 @@ class Matches {
     return this.found.slice(-this.options.last);
   }
 
-  /** The same machine, which also collects what it applies. */
+  /** Wraps a state machine so that every request that it applies is checked for matching commands. */
   observing(machine: StateMachine<unknown>): StateMachine<unknown> {
     return {
       ...machine,

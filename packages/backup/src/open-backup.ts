@@ -21,9 +21,9 @@ const writeBytes = 1_048_576;
 /** What to do with each kind of backup. */
 export interface BackupReader<T> {
   readonly archive: (open: OpenArchive) => Promise<T>;
-  /** The path is a data directory or a copy of one. It may be deleted afterwards. */
+  /** Reads a data directory or a copy of one. A downloaded copy may be deleted once this returns. */
   readonly directory: (path: string) => Promise<T>;
-  /** Keeps that directory until it closes. */
+  /** If given, a downloaded copy is not deleted until this workspace closes. */
   readonly workspace?: Workspace | undefined;
 }
 

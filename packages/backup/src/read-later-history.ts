@@ -43,8 +43,8 @@ async function mayRemoveBetween({ files }: Archive, { logs }: Range, fromOp: num
 }
 
 /**
- * Reads what a backup shows after `options.until`. Damage there does not stop a restore, because it is often the reason
- * for it.
+ * Reads the part of a backup after `options.until`, to find the ids that were issued and the access that was revoked
+ * there. Damage in that part does not stop a restore, because it is often why an earlier target was chosen.
  */
 export class LaterHistoryReader {
   readonly history = new LaterHistory();
@@ -75,7 +75,8 @@ export class LaterHistoryReader {
         replayBackup(path, { ...toEnd, ...noting, workspace }).then(this.noteAll),
       );
     } catch (error) {
-      // Tolerate only permanent errors. A temporary one could give the nodes of one cluster different states.
+      // Continue without the later history only after a permanent error. Each node may be restored separately, so
+      // tolerating a temporary error could give the nodes of one cluster different states.
       if (!(error instanceof CliFailure) || !['BackupDamaged', 'WrongMachine'].includes(error.report.code)) throw error;
       [this.problem] = error.message.split('\n');
     }
@@ -129,7 +130,10 @@ export class LaterHistoryReader {
     }
   }
 
-  /** The kernel, which notes each table and tenant just before it is removed, also in the middle of a request. */
+  /**
+   * Wraps the kernel so that each table or tenant is recorded in `history` just before a command removes it, even in
+   * the middle of a request.
+   */
   private notingRemovals(): StateMachine<unknown> {
     const kernel = stateMachineOf(null) as unknown as KernelStateMachine;
     const apply: typeof kernel.apply = (state, request) => {

@@ -19,7 +19,7 @@ export interface Rehearsal {
   readonly comparison: Result<LiveComparison, unknown>;
   /** When the archive's end was read, by `performance.now()`. */
   readonly readAt: number;
-  /** The time that a real restore would not have taken. */
+  /** The time spent on the comparison with the live cluster, which a real restore would not need. */
   readonly comparingMs: number;
 }
 
@@ -29,7 +29,10 @@ export interface ArchiveEnd {
   readonly op: number;
   /** The size of the base from which it starts. */
   readonly baseBytes: number;
-  /** `none` for a single backup. An archiver that was killed still counts as `running` in a bucket. */
+  /**
+   * The state of the archiver, or `none` for a one-off backup. In a bucket, an archiver that was killed still counts as
+   * `running`.
+   */
   readonly archiver: 'running' | 'stopped' | 'none';
 }
 
@@ -43,7 +46,8 @@ export async function endOfArchive(archive: Archive): Promise<ArchiveEnd> {
   const { catalog, pulse } = archive;
   const range = restoredRange(archive);
   const bases = range.bases.slice(-1);
-  // Prefer the lease's pulse, because for a bucket `isRunning` depends on this machine's clock.
+  // For an archive in a store, go by `pulse`, which is null once the archiver has stopped. There, `isRunning` would
+  // depend on this machine's clock.
   const isRunning = pulse === undefined ? await archive.isRunning() : pulse !== null;
   return {
     cluster: catalog.origin.cluster,
@@ -54,8 +58,8 @@ export async function endOfArchive(archive: Archive): Promise<ArchiveEnd> {
 }
 
 /**
- * Restores an archive to its end with due work held, and compares the result with the running cluster. It only reads
- * both.
+ * Restores an archive to its end, with timers and actions held so that none run, and compares the result with the
+ * running cluster. It changes neither the archive nor that cluster.
  */
 export async function rehearseRestore(
   location: string,

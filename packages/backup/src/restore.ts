@@ -24,9 +24,12 @@ export interface Restored extends Omit<ChosenSource, 'replay'> {
   /** When the old cluster ordered the last restored op, in ISO 8601. */
   readonly time: string;
   readonly stateHash: string;
-  /** With a target: how many revocations from after it were kept, or null if the backup's end cannot be read. */
+  /**
+   * For a restore to an earlier position or time, the number of later revocations that were kept. Null if the backup's
+   * end cannot be read.
+   */
   readonly laterRevocations?: number | null;
-  /** Absent for a custom state machine. */
+  /** The pending timers and actions in the restored state. Absent for a custom state machine. */
   readonly work?: RestoredWork;
 }
 
@@ -81,7 +84,10 @@ export async function formatFrom(config: NodeConfig, foundation: Foundation, mac
   }
 }
 
-/** Entries of a new file system or of an interrupted format. Formatting checks the latter and completes it. */
+/**
+ * Directory entries that do not count as data: `lost+found`, and the leftovers of an interrupted format, which the next
+ * format checks and completes.
+ */
 const ignorableEntry = /^(lost\+found|unfinished-.*|(headers|segment)-00000001\.wal)$/;
 
 export const isEmptyDirectory = (path: string): boolean =>

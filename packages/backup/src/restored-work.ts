@@ -3,14 +3,17 @@ import { countWork, type KernelState, withWorkHeld, type WorkCount } from '@kimb
 import type { NodeConfig } from '@kimberlite/node';
 import { counted, UsageFailure } from '@kimberlite/tooling';
 
-/** The pending work of a restored or forked state, by this machine's clock. */
+/** The pending timers and actions of a restored or forked state. This host's clock decides which count as due. */
 export interface RestoredWork {
   readonly timers: WorkCount;
   readonly actions: WorkCount;
   readonly held: boolean;
 }
 
-/** Throws if the new cluster could not hold its work, or could not release it. */
+/**
+ * Throws if `--hold`, which suspends timers and actions, cannot be used with the new cluster's state machine or
+ * protocol version.
+ */
 export function checkHold(hasMachine: boolean, configs: readonly NodeConfig[] = []): void {
   if (hasMachine) throw new UsageFailure('--hold does not apply to the timers of a custom state machine. Remove it.');
   const needed = features['held-work'];

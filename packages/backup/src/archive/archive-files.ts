@@ -40,9 +40,12 @@ export class ArchiveDamage extends Error {
 
 /** The files of an archive, wherever they are kept. */
 export interface ArchiveFiles {
-  /** An error with a `code` means that the file is missing or damaged. A `CliFailure` says nothing about the file. */
+  /**
+   * Streams a file from the offset `start`. A missing or damaged file throws an error with a `code`. A `CliFailure`
+   * means that the read failed for another reason, so the file itself may be intact.
+   */
   readonly read: (file: string, start: number) => AsyncIterable<Uint8Array>;
-  /** Undefined if the file is missing. */
+  /** Returns the file's size in bytes, or undefined if the file is missing. */
   readonly size: (file: string) => Promise<number | undefined>;
   /** Opens a pack for reading at any offset. Null unless it is on a local disk. */
   readonly openPack?: (file: string) => PackFile | null;
@@ -78,7 +81,10 @@ export interface StoredPrepare {
   readonly offset: number;
 }
 
-/** The intact prepares of a log file between two offsets. Throws `ArchiveDamage` at the first other bytes. */
+/**
+ * Yields the prepares of a log file between two offsets. Throws `ArchiveDamage` at the first bytes that are not an
+ * intact prepare.
+ */
 export async function* readPrepares(
   files: ArchiveFiles,
   log: LogFile,
@@ -124,7 +130,7 @@ export async function* readIntactBytes(files: ArchiveFiles, log: LogFile, start 
   yield take();
 }
 
-/** Null unless the bytes are the manifest with this checksum. */
+/** Decodes a checkpoint's manifest. Returns null if the bytes are malformed or do not match `checksum`. */
 export function checkedManifest(bytes: Uint8Array, checksum: string): CheckpointManifest | null {
   const manifest = nodeHasher(bytes) === checksum ? decodeManifest(bytes, nodeHasher) : null;
   return manifest?.ok === true ? manifest.value : null;

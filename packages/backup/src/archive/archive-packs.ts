@@ -52,7 +52,7 @@ export class ArchivePacks {
     return this;
   }
 
-  /** Whether a new base can use the stored copy. It must not depend on a damaged pack. */
+  /** Whether an undamaged pack holds the segment, so that a new base backup need not store it again. */
   has(name: Checksum): boolean {
     const place = this.segments.index.get(name);
     return place !== undefined && !this.damage.has(place.file);

@@ -28,7 +28,10 @@ export interface Archive extends ReadCatalog {
   readonly files: ArchiveFiles;
   /** Whether an archiver is extending it. */
   readonly isRunning: () => Promise<boolean>;
-  /** Changes while the archiver of a stored archive works, even if the cluster is idle. */
+  /**
+   * For an archive in an object store, a value that keeps changing while the archiver works, even if the cluster is
+   * idle.
+   */
   readonly pulse?: string | null;
   /** Bytes at the end of the last log file that hold no complete op. */
   readonly tornBytes: number;
@@ -54,7 +57,10 @@ export async function extendLog(files: ArchiveFiles, log: LogFile): Promise<numb
   return Math.max(0, size - log.bytes);
 }
 
-/** Only the spool of an encrypted archive needs `keys`. */
+/**
+ * Opens an archive in a local directory. `keys` are needed only if the directory is the spool of an encrypted archive,
+ * where files wait to be uploaded.
+ */
 export async function openArchive(path: string, keys: BackupKeys | null = null): Promise<Archive> {
   requireDirectory(path);
   const read = readCatalog(path);
@@ -115,10 +121,13 @@ export interface RangeRow {
   readonly firstOp: number;
   readonly lastOp: number;
   readonly firstPosition: number;
-  /** A lower bound if `positionOp` is below `lastOp`: the ops after it must be replayed to count their positions. */
+  /**
+   * The position at op `positionOp`. If that op is below `lastOp`, the range may reach further: only a replay can tell
+   * how many positions the later ops take.
+   */
   readonly lastPosition: number;
   readonly positionOp: number;
-  /** Null if the range starts with the cluster. */
+  /** The earliest time that can be restored, or null if the range goes back to the creation of the cluster. */
   readonly from: string | null;
   readonly to: string;
 }
@@ -144,7 +153,7 @@ export const describeRange = (row: RangeRow): string =>
   `positions ${row.firstPosition} to ${row.positionOp < row.lastOp ? 'at least ' : ''}${row.lastPosition}, ` +
   `from ${row.from ?? "the cluster's start"} to ${row.to}`;
 
-/** Ops that no restore can reach. The end is null while the ops after the gap have no base. */
+/** Ops that no restore can reach. `beforeOp` and `to` are null until a base backup has been taken after the gap. */
 export interface GapRow {
   readonly afterOp: number;
   readonly beforeOp: number | null;

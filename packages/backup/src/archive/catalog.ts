@@ -12,7 +12,10 @@ import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
 //   pack-ID.bin                       the segments of one or more bases
 //   log-OP.bin                        committed prepares from that op on, as they were sent, without padding
 
-/** An archive keeps the format that earlier releases read until a base has segments. */
+/**
+ * The catalog's format numbers. It is written as `flat`, which earlier releases can read, unless one of its bases has
+ * segments.
+ */
 const formats = { flat: 1, segmented: 3 } as const;
 /** Two copies, because every restore needs the catalog. The first is read unless it is damaged. */
 export const catalogFiles = ['archive.json', 'archive.copy.json'] as const;
@@ -31,7 +34,10 @@ const segments = z.object({
   bytes: count,
   /** The packs that hold this base's segments. Other bases may list the same packs. */
   packs: z.array(pack),
-  /** Changes with each erasure. Bases with different values share only packs that are fully used. */
+  /**
+   * An id that changes whenever the cluster erases data. If it differs from the previous base's, this base reuses only
+   * the packs that it needs in full, because the other packs may hold erased data.
+   */
   erasureId: z.string(),
   /** Identifies the keys with which a store's copies of the packs were encrypted. */
   keysId: z.string().nullable(),
@@ -43,9 +49,15 @@ const base = opMark.extend({
   segments: segments.optional(),
   verifiedAtMs: count,
 });
-/** The ops after `after` up to `end`, in `bytes` that are durable. `state` is the cluster's last report within them. */
+/**
+ * A log file, whose first `bytes` bytes are durable and hold the ops after `after` up to `end`. `state` is the last
+ * position and state hash that the cluster reported for one of these ops.
+ */
 export const logFileSchema = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
-/** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
+/**
+ * A run of consecutive ops; ops are missing between one range and the next. `completeTo` is a time, in microseconds, at
+ * which the cluster had committed nothing beyond the range's last op.
+ */
 const range = z.object({ bases: z.array(base), logs: z.array(logFileSchema).min(1), completeTo: count });
 const problems = z.array(z.object({ file: z.string(), offset: count, message: z.string() }));
 const verification = z.object({
@@ -61,7 +73,10 @@ export const catalogSchema = z.object({
   id: backupProtocol.archiveName.shape.id.optional(),
   origin,
   firstOp,
-  /** A node has shown another log under this cluster id, and none has continued the hash chain since. */
+  /**
+   * True once a node with this cluster id has sent a log that does not continue the archive's hash chain. It is cleared
+   * when a node continues the chain again.
+   */
   hasMetOtherLog: z.boolean(),
   /** The last verification of a base failed, or a scheduled one has found damage since. */
   isUnverified: z.boolean(),
@@ -99,7 +114,7 @@ export const hasBase = ({ bases }: Range): boolean => bases.length > 0;
 export const basesOf = ({ ranges }: Catalog): ArchivedBase[] => ranges.flatMap(({ bases }) => bases);
 export const hasSegments = (catalog: Catalog): boolean => basesOf(catalog).some((each) => each.segments !== undefined);
 
-/** What locates a base's data. */
+/** The fields of a base's catalog entry that are needed to find its files. */
 export type BaseFiles = Pick<ArchivedBase, 'op' | 'checkpoint' | 'segments'>;
 
 /** The size of each file that the bases need, by its name. */
@@ -127,7 +142,7 @@ export const encodeEnvelope = (version: number, content: unknown): string =>
 
 interface EnvelopeError {
   readonly code: 'damaged' | 'other-format';
-  /** Continues a sentence about the file. */
+  /** The problem, worded to follow the file's name in a sentence. */
   readonly text: string;
 }
 

@@ -29,7 +29,9 @@ import {
   noCipher,
 } from '../segments/file-cipher.ts';
 
-/** As much of a file as a cipher's header takes. Empty if the file is missing. */
+/**
+ * Reads the first `cipherHeaderBytes` of a file, where an encrypted file has its header. Empty if the file is missing.
+ */
 function startOf(path: string): Uint8Array {
   let file: number | undefined;
   try {
@@ -83,7 +85,7 @@ export class LocalFiles implements ArchiveFiles {
     return size === undefined ? undefined : size - headerBytes;
   }
 
-  /** Changes with the set of keys. */
+  /** A hash of the public keys that files are encrypted to, or null if files are not encrypted. */
   get keysId(): string | null {
     return this.keys && nodeHasher(Buffer.from(this.keys.recipients.toSorted().join()));
   }
@@ -123,7 +125,7 @@ export class LocalFiles implements ArchiveFiles {
     this.growing = { file, cipher };
   }
 
-  /** Extends the file that was cut last, which must have `offset` bytes. */
+  /** Appends to the log file that was last passed to `cut`. `offset` must be the current size of its content. */
   append(file: string, offset: number, bytes: Uint8Array): void {
     assert(this.growing?.file === file, 'only the last log file grows');
     // Do not open with the flag 'a', which would create a deleted file again and go on as if nothing were lost.
@@ -136,7 +138,7 @@ export class LocalFiles implements ArchiveFiles {
     }
   }
 
-  /** Writes a base or a closed log file, which gets its name once `fill` has appended all of it. */
+  /** Writes a base or a closed log file under a temporary name, and renames it once `fill` has appended all of it. */
   async create(file: string, fill: (append: (bytes: Uint8Array) => Promise<void>) => Promise<void>): Promise<void> {
     const temporary = join(this.path, file.startsWith('base-') ? 'unfinished-base' : 'unfinished-log');
     const cipher = newCipher(this.keys);

@@ -13,7 +13,10 @@ import type { ArchivedBase, Pack } from './catalog.ts';
  * size, and each replaced byte causes at most two to be copied.
  */
 const usedShareMin = 2 / 3;
-/** Small packs are merged above this count. Otherwise each base would add one that stays until its data is replaced. */
+/**
+ * If a base would use more small packs than this, it merges them. Without merging, every base would add a small pack
+ * that stays until its data is replaced.
+ */
 const smallPacksMax = 16;
 const smallPackBytes = packBytesMax / 32;
 /**

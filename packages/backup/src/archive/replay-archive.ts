@@ -70,7 +70,7 @@ async function loadFirstIntact(
   }
 }
 
-/** Names what a replay to the end of the archive leaves out, or what may change its result. */
+/** Warns of ops that a replay to the end of the archive will omit, and of anything that may change its result. */
 async function warnOfEnd(
   { catalog, tornBytes, isRunning }: Archive,
   reporter: Reporter,
@@ -92,8 +92,8 @@ async function warnOfEnd(
 }
 
 /**
- * A custom machine's replay that ends at `op` is checked against the next recorded state, which a second replay must
- * reach.
+ * Checks that a custom machine's code still reproduces the cluster's history. There may be no recorded state hash at
+ * `op`, where the main replay ended, so this replays again up to the next recorded hash and compares there.
  */
 async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp: number, op: number): Promise<void> {
   const base = bases.find((each) => each.op === baseOp);

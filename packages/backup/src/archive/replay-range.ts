@@ -16,7 +16,7 @@ export interface Replaying {
   readonly origin: backupProtocol.Origin;
   readonly stateMachine: StateMachine<unknown>;
   readonly until?: Until | undefined;
-  /** Accepts whatever state a custom machine's replay gives. */
+  /** Skips the comparison of a custom machine's replayed state with the state hashes that the cluster recorded. */
   readonly unchecked?: boolean | undefined;
   /** Called after each op and each part of a base. It may throw to end the replay. */
   readonly onProgress?: (op: number) => void;
@@ -97,7 +97,8 @@ export async function replayLogs(
   let sliceEndMs = 0;
   const replayFile = async (log: LogFile): Promise<'more' | 'done'> => {
     for await (const { prepare, offset } of readPrepares(files, log)) {
-      // A store returns megabytes at once, so reading alone would not let the archiver's other tasks run.
+      // Yield to the event loop regularly, so that the archiver's other tasks run. Awaiting reads is not enough,
+      // because an object store returns megabytes at once.
       if (performance.now() >= sliceEndMs) {
         await nextIteration();
         sliceEndMs = performance.now() + sliceMs;

@@ -50,7 +50,9 @@ export interface ArchiveVerdict {
   readonly problems: readonly Problem[];
 }
 
-/** Finds missing files and extra bytes, also where a replay does not read. */
+/**
+ * Compares each file's size with the catalog. This finds missing files and extra bytes that a replay would never read.
+ */
 export async function sizeProblems({ files, catalog }: Pick<Archive, 'files' | 'catalog'>): Promise<Problem[]> {
   const growing = logFileName(lastLog(lastRange(catalog)));
   const expected = [
@@ -115,7 +117,7 @@ export async function verifyFromBase(
   const options = { files, origin: catalog.origin, stateMachine: stateMachineOf(machine), spoolDir, onProgress };
   const problems: Problem[] = [];
   for (const range of catalog.ranges) await replayBases(options, range, Number.POSITIVE_INFINITY, problems, base);
-  // A read that was aborted is no damage.
+  // If the check was aborted, throw instead of reporting the interrupted reads as damage.
   signal.throwIfAborted();
   return problems;
 }

@@ -6,13 +6,13 @@ import { explainWrongMachine, useOriginalCode } from './machine.ts';
 
 interface Source {
   readonly path: string;
-  /** Null stands for the table kernel. */
+  /** The custom state machine to replay with, or null for the built-in table kernel. */
   readonly machine: LoadedMachine | null;
-  /** Skips the comparison with the directory's state marks. */
+  /** Skips the comparison with the state hashes that the node recorded in its `state-marks` file. */
   readonly unchecked?: boolean | undefined;
 }
 
-/** Like `replayLog`, but fails if a custom machine does not reproduce the states that the node has marked. */
+/** Like `replayLog`, but fails if a custom machine does not reproduce the state hashes that the node recorded. */
 export async function replayChecked(
   { path, machine, unchecked = false }: Source,
   options: ReplayLogOptions<unknown>,
@@ -33,7 +33,10 @@ export async function replayChecked(
   }
 }
 
-/** Replays as little as possible, because the checkpoints hold what the cluster really had. */
+/**
+ * Replays without comparing states. The machine's code may have changed, so a replay to the end starts at the newest
+ * checkpoint, which holds a state that the cluster really had.
+ */
 async function replayUnchecked(options: ReplayLogOptions<unknown>): Promise<ReplayedLog> {
   const replayed = await replayLog({ fromNewest: options.until === undefined, ...options });
   return { ...replayed, checkpoints: replayed.checkpoints.filter(({ isDifferent }) => isDifferent !== true) };
@@ -52,7 +55,8 @@ async function replayWithMarks(
   stateMarks: ReturnType<typeof marksInLog>,
 ): Promise<ReplayedLog> {
   const replayed = await replayLog(until === undefined ? { stateMarks, ...options } : { until, ...options });
-  // A replay that ends early is checked against the next mark, which a second replay must reach.
+  // A replay that ends early may stop between two state marks (recorded state hashes). To check it, replay a second
+  // time up to the next mark.
   const next = stateMarks.find(({ op }) => op >= replayed.op) ?? stateMarks.at(-1);
   if (next === undefined || replayed.stopped !== null || (until === undefined && next.op <= replayed.op))
     return replayed;

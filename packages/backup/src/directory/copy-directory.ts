@@ -10,7 +10,9 @@ import { warnOfOmittedOps } from './omitted-ops.ts';
 import { repairCopy } from './repair-copy.ts';
 import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
 
-/** A node that trims files while they are being opened may leave a gap in the copy, which is then taken again. */
+/**
+ * How often to try the copy. A running node may trim files while they are being opened, which leaves a gap in the copy.
+ */
 const attemptsMax = 5;
 
 /**
@@ -122,7 +124,10 @@ function problemOf(copy: CheckedCopy | null): string | null {
 /** The copied superblock has this name until the copy is complete, so that an interrupted backup cannot be restored. */
 const unfinishedSuperblock = 'unfinished-superblock';
 
-/** Recognises the files that a node only holds for archivers. They can take gigabytes, and no restore reads them. */
+/**
+ * Returns a test for log files that the node has trimmed but still keeps for archivers. The copy skips them: they can
+ * take gigabytes, and no restore reads them.
+ */
 async function trimmedIn(path: string): Promise<(file: string) => boolean> {
   const { chosen } = await withDirectory(path, (options) =>
     completed<SuperblockInspection>((done) => inspectSuperblock(options, done)),
@@ -132,8 +137,8 @@ async function trimmedIn(path: string): Promise<(file: string) => boolean> {
 
 /** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
 function copyAll(from: string, to: string, isSkipped: (file: string) => boolean): boolean {
-  // Copy the superblock before opening any other file. A later one might record an erasure as complete, while the copy
-  // still held the erased packs.
+  // Copy the superblock before opening any other file. A superblock that was copied later might record an erasure as
+  // complete, while the copy still held the erased packs.
   copyFileSync(join(from, 'superblock'), join(to, unfinishedSuperblock));
   const files = new HeldFiles(from);
   try {

@@ -18,7 +18,7 @@ import { Workspace } from '../segments/workspace.ts';
 import { completed, openDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
 
-/** Prepares that share a sync. Bounds the memory. */
+/** The most prepares that are appended before waiting for a sync. It bounds memory use. */
 const appendedAtOnceMax = 32;
 
 interface Range {
@@ -85,7 +85,7 @@ async function rewrite(
   assert(replay.id() === header.id, 'a verified copy replays up to its checkpoint');
   const { cluster, replica, geometry } = reader.superblock;
   const target = { ...source, disk, cluster, replica: replicaId(replica) };
-  // The payload stays empty until the end, so that an interrupted copy cannot be restored.
+  // Leave the superblock's payload empty until the end, so that an interrupted copy cannot be restored.
   await completed<void>((done) => formatLog({ ...target, geometry, superblock: new Uint8Array(0) }, done));
   const { log } = await completed<OpenedLog>((done) =>
     openLog({ ...target, onFatal, onFull: () => onFatal(noSpace()) }, done),

@@ -17,7 +17,7 @@ import { completed, withDirectory } from './directory.ts';
 
 export interface CheckpointRow {
   readonly op: number;
-  /** This and the next two are null if the file does not give them. */
+  /** `checksum`, `contentBytes` and `parts` are null if they cannot be read from the file. */
   readonly checksum: string | null;
   readonly contentBytes: number | null;
   readonly parts: number | null;

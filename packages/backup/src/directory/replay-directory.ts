@@ -80,7 +80,8 @@ async function replayWhole(
     },
   ).finally(reporter.endProgress);
   const { stopped, checkpoints } = replayed;
-  // An op without a header record was never completely written, so this node never acknowledged it.
+  // An op is lost only if the log has a header record at or after the op where the replay stopped. An op without a
+  // header record was never completely written, so this node never acknowledged it.
   const isLost = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
   const isMissing = stopped !== null && stopped.op <= certain;
   const problem = isLost || isMissing ? stopped : checkpoints[0];

@@ -19,7 +19,7 @@ export interface Survey {
   readonly certain: number;
   /** The ids of the ops after `certain`. */
   readonly uncertainIds: ReadonlyMap<number, string>;
-  /** The members. Null for a backup, and if the log ends by changing them. */
+  /** The replica group. Null if the directory is a backup copy, or if the log's last op changes the group. */
   readonly group: Group | null;
   readonly incarnation: number;
   /** Why the log may lack ops that the replica acknowledged, or is not to be trusted. */
@@ -29,7 +29,7 @@ export interface Survey {
 const readPrepare = (reader: LogReader, op: number): Promise<Prepare | null> =>
   new Promise((resolve) => reader.read(op, resolve));
 
-/** Reads no state, so it is quick for a directory of any size. */
+/** Summarizes a data directory's log. It does not load the state, so it is quick for a directory of any size. */
 export const surveyDirectory = (path: string): Promise<Survey> =>
   withDirectory(path, async (inspect) => {
     const { reader, durable, head, certain } = await openWholeLog(inspect);

@@ -17,7 +17,7 @@ type Problem = Omit<LogProblem, 'kind'> & {
 export interface VerifyDocument {
   readonly ok: boolean;
   readonly stateHash: string;
-  /** The op after which the state has that hash. */
+  /** The op after which the state had `stateHash`. */
   readonly stateHashOp: number;
   /**
    * The end of the log: the highest op this replica holds. On a node that was stopped, or is idle, all of it is
@@ -104,7 +104,8 @@ async function verifyOnce(
       problems.push({ file: checkpointFile(op), offset: 0, op, kind: 'checkpoint', message });
     }
   }
-  // An op above `certain` may be missing: the node fetches it from its peers, or it never committed.
+  // A replay that stops early is a problem only at or below `certain`, the highest op that is proven committed. A
+  // missing op above it either never committed, or the node will fetch it from its peers.
   if (stopped !== null && stopped.op <= certain && !problems.some(({ op }) => op === stopped.op)) {
     problems.push({ file: '', offset: 0, op: stopped.op, kind: 'replay', message: stopped.message });
   }

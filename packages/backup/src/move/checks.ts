@@ -4,7 +4,10 @@ import type { backupProtocol } from '@kimberlite/node';
 export interface NodeFacts extends backupProtocol.Profile {
   readonly replica: number;
   readonly functionsHash: string | undefined;
-  /** The range of its clock's lead over the mover's, given the request's round trip. */
+  /**
+   * How far the node's clock is ahead of this process's clock. It is a range, because the node read its clock at an
+   * unknown moment of the request's round trip.
+   */
   readonly leadMs: readonly [min: number, max: number];
 }
 

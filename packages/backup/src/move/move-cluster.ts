@@ -40,7 +40,7 @@ const flags = {
  */
 const onlyGrowthIsStopped = ({ problem }: StatusDocument): boolean => problem?.endsWith('so data cannot grow') === true;
 
-/** Waits through a failover. */
+/** Returns the cluster's status once it can commit, waiting for a failover to end if necessary. */
 async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
   for (const untilMs = performance.now() + connectTimeoutMs; ; await sleep(pollMs)) {
     const status = await statusOf(endpoints);
@@ -49,7 +49,7 @@ async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
   }
 }
 
-/** The caller closes the client. */
+/** Connects to the source or target cluster of a move. The caller must close the returned `client`. */
 export async function openCluster(side: MoveSide, endpoints: Endpoints): Promise<MoveCluster> {
   try {
     const { cluster: id, replicas } = await writableStatus(endpoints);
@@ -80,7 +80,7 @@ export async function moveRecord(
   return (rows[0] as MoveStatus | undefined) ?? null;
 }
 
-/** Null if the cluster does not serve the tenant. */
+/** Returns the sizes of a tenant's data and history, or null if the cluster does not serve the tenant. */
 export async function tenantSize(
   { client }: MoveCluster,
   tenantId: number,

@@ -30,22 +30,27 @@ const silenceMsMax = 300_000;
 const noteEveryMs = 5000;
 
 export interface MoveFigures {
-  /** The tenant's rows at the last part, and the bytes that this run stored. */
+  /**
+   * The tenant's row count when the last part of the copy was read. `bytes` is how much this run stored at the target.
+   */
   rows: number;
   bytes: number;
   fences: number;
-  /** The longest time from sending a fence until it was lifted or the target had activated the tenant. */
+  /**
+   * The longest pause of the tenant's writes: from sending the fence that blocks them, until the fence was lifted or
+   * the target had activated the tenant.
+   */
   pausedMs: number;
 }
 
 export interface DriverOptions {
   readonly tenantId: number;
-  /** Only an abort runs without the target. */
+  /** A client for each cluster. `target` can be null only when the move is being aborted. */
   readonly clients: { readonly source: Client; readonly target: Client | null };
   readonly parts: TenantParts;
   readonly throttle: Throttle;
   readonly reporter: Reporter;
-  /** Stops the mover, but not while it is switching. */
+  /** Stops the move, except in the `switching` stage, when neither cluster may be serving the tenant. */
   readonly stop: AbortSignal;
   /** Stops the move even during the switch, once a cluster has failed to answer. */
   readonly insist: AbortSignal;

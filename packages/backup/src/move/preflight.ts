@@ -34,7 +34,10 @@ export interface Preflight extends Redirect {
 
 const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''));
 
-/** The endpoints that the operator gave, unless they are a tunnel, which clients cannot use. */
+/**
+ * The endpoints at which clients can reach a cluster. They are the ones that the operator gave, unless those are all
+ * local while the nodes report remote ones: the operator is then using a tunnel, which clients cannot use.
+ */
 export function endpointsForClients({ endpoints, nodes }: MoveCluster): readonly string[] {
   const remote = nodes.flatMap(({ endpoint }) => (endpoint === null || isLocal(endpoint) ? [] : endpoint));
   return endpoints.urls.every(isLocal) && remote.length > 0 ? [...new Set(remote)] : endpoints.urls;
@@ -93,7 +96,10 @@ async function clusterAt({ id, endpoints }: MoveCluster, url: string): Promise<'
   }
 }
 
-/** Asks each endpoint separately, because a survey reports only one cluster. Some may be down, as nodes can be. */
+/**
+ * Checks that the endpoints to which clients will be redirected lead to the target. Each is asked separately, because a
+ * status request to several endpoints reports only one cluster. It is no problem if only some of them are down.
+ */
 async function endpointProblems({ source, target, advertised }: Redirect): Promise<readonly string[]> {
   if (advertised.some(isLocal) && !endpointsForClients(source).some(isLocal))
     return [`Clients on other machines cannot reach ${advertised.find(isLocal)}. Pass their endpoints as --advertise.`];

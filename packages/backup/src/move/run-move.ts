@@ -17,13 +17,13 @@ import { TenantParts } from './tenant-parts.ts';
 import { Throttle } from './throttle.ts';
 
 export interface MoveOptions extends Pick<DriverOptions, 'tenantId' | 'reporter' | 'stop' | 'insist'> {
-  /** `resume` is like `move`, but never begins one. */
+  /** `move` begins a move or continues the recorded one. `resume` only continues a recorded move. */
   readonly action: 'move' | 'resume' | 'abort';
   readonly source: Endpoints;
-  /** @default the endpoints that the source has recorded */
+  /** The target's endpoints. @default the endpoints that the source has recorded */
   readonly to: readonly string[] | undefined;
   readonly loginAt: (urls: readonly string[]) => Endpoints;
-  /** @default `to` */
+  /** The endpoints to which the tenant's clients are redirected. @default `to` */
   readonly advertised: readonly string[] | undefined;
   readonly skipped: readonly CheckName[];
   readonly isTargetLost: boolean;

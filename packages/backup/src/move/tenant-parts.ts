@@ -21,7 +21,8 @@ export class TenantParts {
   constructor(endpoints: Endpoints, cluster: string, tenantId: number, version = 0) {
     this.version = version;
     this.tenantId = tenantId;
-    // The mover retries by itself, after it has checked that the move is still under way.
+    // If no node can serve a read, fail instead of retrying. The mover retries by itself, after it has checked that the
+    // move is still under way.
     const onStuck = (reasons: string): never => {
       this.knowsNodes = false;
       throw fail('Unavailable', reasons);
@@ -34,8 +35,8 @@ export class TenantParts {
     if (!this.knowsNodes) await this.sources.refresh();
     this.knowsNodes = true;
     return this.sources.use(signal, async (node) => {
-      // Skip backups without asking them. One that hangs would use up the time for which the tenant's writes are
-      // fenced.
+      // If the read needs the primary, skip backups without asking them. A backup that hangs would use up the short
+      // time for which the tenant's writes may be blocked.
       if (needsPrimary && node.replica !== this.sources.primary)
         throw new SourceError('Unavailable', 'it is not the primary');
       if (this.open?.cursor === cursor && this.open.node.replica === node.replica) {
@@ -55,7 +56,7 @@ export class TenantParts {
     this.open = null;
   }
 
-  /** Null at the end of the stream. */
+  /** Returns the next part of the open stream, or null if the stream has ended. */
   private async next(): Promise<PartRead | null> {
     const { open } = this;
     const next = await open?.parts.next();

@@ -7,8 +7,8 @@
 import type { MoveSide } from '@kimberlite/kernel';
 
 /**
- * A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as
- * load.
+ * The number of recent steps whose fastest is the baseline. Only time above the baseline counts as load, so that
+ * network latency and the kind of data do not.
  */
 const comparedSteps = 64;
 /**
@@ -16,7 +16,7 @@ const comparedSteps = 64;
  * fast step to compare with yet.
  */
 const firstSteps = 16;
-/** The copy rests for this many times a step's delay. The limit keeps a failover from causing a long rest. */
+/** The copy rests for this many times a step's delay. `restMsMax` keeps a failover from causing a long rest. */
 const restFactor = 2;
 const restMsMax = 1000;
 /**

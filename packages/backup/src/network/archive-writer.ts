@@ -78,7 +78,10 @@ export class ArchiveWriter {
     return writer;
   }
 
-  /** Clears what a crash left. `warn` is called if the last file has lost durable bytes. */
+  /**
+   * Opens an existing archive for appending, and cleans up after a crash. `warn` is called if the last log file is
+   * shorter than the catalog says.
+   */
   static async resume(path: string, warn: (text: string) => void, spool?: Spool): Promise<ArchiveWriter> {
     const { catalog } = await openArchive(path, spool?.destination.access.keys);
     const writer = new ArchiveWriter(path, catalog, spool);
@@ -107,7 +110,7 @@ export class ArchiveWriter {
     return this.spool?.files(signal) ?? this.local;
   }
 
-  /** The prepares must be committed and continue the log. They are durable when this returns. */
+  /** Appends prepares, which must be committed and continue the log. They are durable when this returns. */
   append(prepares: readonly Prepare[]): void {
     const last = prepares.at(-1);
     if (last === undefined) return;
@@ -118,7 +121,8 @@ export class ArchiveWriter {
     log.bytes += bytes.length;
     this.appendedBytes += bytes.length;
     log.end = markOf(last.header);
-    // Reset this time, which belonged to the previous op. A wrong clock may have put it after the new op's.
+    // `completeTo` was a time at which the previous op was still the cluster's last. Reset it, because a wrong clock
+    // may have put it after the new op's timestamp.
     this.range.completeTo = 0;
     this.noteHistory('same');
   }
@@ -159,7 +163,7 @@ export class ArchiveWriter {
     this.save();
   }
 
-  /** Lists a verified base, in place of an earlier copy. */
+  /** Adds a verified base to the catalog. It replaces any base of the range at the same or a later op. */
   addBase(range: Range, base: ArchivedBase): void {
     range.bases = [...range.bases.filter(({ op }) => op < base.op), base];
     this.catalog.isUnverified = false;

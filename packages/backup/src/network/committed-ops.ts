@@ -8,7 +8,10 @@ import { SourceError } from './node-requests.ts';
  * build on it, or if it leads to an op that the node has applied.
  */
 export class CommittedOps {
-  /** Bytes that `take` would return, and those of at most `pipelineMax` more prepares. */
+  /**
+   * The size of the buffered prepares: those that `take` would return, and at most `pipelineMax` that are not yet
+   * proven committed.
+   */
   bytes = 0;
   private readonly start: backupProtocol.OpMark;
   private last: Pick<backupProtocol.OpMark, 'op' | 'id'>;

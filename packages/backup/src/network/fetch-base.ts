@@ -36,8 +36,8 @@ const pollMs = 20;
 type CheckpointName = NonNullable<backupProtocol.Offer['checkpoint']>;
 
 /**
- * Writes a checkpoint's manifest and parts, and returns its root. They are the same on every node, so another can
- * continue.
+ * Downloads a checkpoint's manifest and parts into `append`, and returns the name of its root segment. Every node has
+ * the same bytes, so another node can continue a download that fails.
  */
 async function receive(
   { sources, signal }: Fetching,
@@ -72,7 +72,7 @@ async function receive(
   return root;
 }
 
-/** Returns null if the nodes have dropped the checkpoint. */
+/** Downloads the offered checkpoint and its segments. Returns null if the nodes have dropped the checkpoint. */
 async function download(
   fetching: Fetching,
   packs: ArchivePacks,
@@ -114,7 +114,7 @@ async function openReusable({ writer, signal }: Fetching, workspace: Workspace):
 export interface FetchedBase {
   readonly offer: backupProtocol.Offer;
   readonly range: Range;
-  /** Null unless the state is in segments. */
+  /** The name of the state's root segment, or null if the state is not stored in segments. */
   readonly root: Checksum | null;
   readonly packs: ArchivePacks;
   readonly workspace: Workspace;

@@ -5,7 +5,10 @@ import { CommittedOps } from './committed-ops.ts';
 import { requestFrames, requestOffer, SourceError, type SourceNode } from './node-requests.ts';
 import { type Sources, Trimmed } from './sources.ts';
 
-/** Received ops share a sync until the stream has caught up, or this much is waiting. */
+/**
+ * Received ops are buffered and then written with one sync, once the stream has caught up or this many bytes are
+ * waiting.
+ */
 const unsyncedBytesMax = 16_777_216;
 
 export interface Fetching {
@@ -15,9 +18,9 @@ export interface Fetching {
 }
 
 export interface LogEvents {
-  /** The archive durably holds all that its source had applied. */
+  /** Called when the archive durably holds every op that the sending node had applied. */
   readonly onCurrent: () => void;
-  /** The ops between these two are lost to the archive. */
+  /** Called when the archive has to skip ops: its log ends at `last` and continues after `next`. */
   readonly onGap: (last: backupProtocol.OpMark, next: backupProtocol.OpMark) => void;
 }
 
@@ -52,21 +55,27 @@ async function fetchStream({ writer, signal }: Fetching, node: SourceNode, event
   store();
 }
 
-/** Why a node may have another history than the archive, where the hash chain cannot tell. Null if it has the same. */
+/**
+ * Checks that a node has the same history as the archive by comparing the ids of their first ops, for when the hash
+ * chain cannot link the two. Returns the reason to doubt it, or null if there is none.
+ */
 export function doubtAbout(
   catalog: Catalog,
   { firstOp }: backupProtocol.Offer,
   oldestId: string | null = null,
 ): string | null {
-  // Nodes before release 0.6.0 could learn the id late, so an archive may have the op although its catalog lacks the
-  // id.
+  // If the catalog lacks the id of the cluster's first op, use the id of the archive's oldest op, provided that it
+  // matches the node's. Nodes before release 0.6.0 could learn the id late, so the catalog may never have received it.
   const own = catalog.firstOp ?? (firstOp === oldestId ? oldestId : null);
   if (firstOp === null || own === null) return "its or the archive's first op is unknown";
   if (firstOp !== own) return 'it began with another first op';
   return catalog.hasMetOtherLog ? 'an earlier archiver has met another log under this cluster id' : null;
 }
 
-/** Asks for a start at or after `op`, from a node about which there is no `doubt`. */
+/**
+ * Asks the nodes for a checkpoint to start from, at or after `op`. A node is skipped if `doubt` returns a reason to
+ * distrust its offer.
+ */
 export const offerFrom = (
   { sources, signal }: Fetching,
   op: number,

@@ -56,7 +56,7 @@ export async function fetchSegments(fetching: Fetching, packs: ArchivePacks, roo
     dropped += await fetchBatch(download, 'branches', batch);
     for (const name of batch) {
       const bytes = packs.segments.find(name);
-      // The base's verification reports a branch that is stored and cannot be read.
+      // Skip a branch that is missing or cannot be read. If it was stored, the verification of the base will report it.
       const links = bytes && decodeLinks(bytes);
       for (const branch of links?.branches ?? []) branches.push(branch);
       for (const leaf of links?.leaves ?? []) if (!packs.has(leaf)) leaves.push(leaf);

@@ -32,7 +32,10 @@ const baseRetryMsMax = 60_000;
 const baseRetryMs = ({ baseEveryMs }: Following): number => Math.min(baseEveryMs, baseRetryMsMax);
 /** The pause after the disk was full. It is long, because the next attempt downloads as much again. */
 const diskRetryMs = 600_000;
-/** How long the start waits for a node's time. Fetching the log matters more than pruning. */
+/**
+ * How long a starting archiver waits for its first pruning, which needs the current time from a node. The wait is
+ * short, because fetching the log matters more.
+ */
 const firstPruneWaitMs = 2000;
 const pollMs = 250;
 /** An outage is reported once it outlasts a failover, and then periodically. */
@@ -79,7 +82,7 @@ interface Following extends Fetching, FollowOptions {
  */
 const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(error) || failedWith(error, 'WrongKey');
 
-/** A failure names the log file that caused it, if one is damaged. */
+/** The result of taking a base backup. If a damaged log file caused the failure, `damaged` is that file. */
 type BaseOutcome =
   | { readonly ok: true }
   | { readonly ok: false; readonly damaged?: LogFile | undefined; readonly retryMs?: number };
@@ -118,7 +121,10 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
   }
 }
 
-/** Takes a base, unless the store or the disk makes it wait. */
+/**
+ * Takes a base backup. If the store is unreadable or disk space is low, reports that and fails so that it is retried
+ * later.
+ */
 async function tryBase(following: Following): Promise<BaseOutcome> {
   const { writer, spool, signal } = following;
   try {
@@ -263,7 +269,8 @@ async function extend(following: Following): Promise<never> {
       ...storeTasks,
     ]);
     const { range } = writer;
-    // A gap has begun a new range meanwhile, which does not need the file.
+    // Do not repair the damaged file if a gap has begun a new range meanwhile, because that range does not need the
+    // file.
     if (!range.logs.includes(damaged)) continue;
     await writer.rewind(damaged, signal);
     const message = `${logFileName(damaged)} is damaged. Fetching the log after op ${writer.log.end.op} again, if the cluster still has it.`;
@@ -312,7 +319,7 @@ export async function follow(options: FollowOptions): Promise<never> {
   } catch (error) {
     if (signal.aborted) writer.save();
     if (spool === undefined || !writer.isRestorable || failedWith(error, 'TakenOver', 'SpoolDamaged')) throw error;
-    // Only the upload frees a full spool, so it gets all the time that it needs.
+    // If the disk is full, the last upload runs without its usual timeout, because only that upload can free the spool.
     const isFull = isDiskFull(error);
     if (isFull) onEvent({ event: 'problem', message: 'The disk is full. Ending once the spool is uploaded.' });
     // A failure of this upload must not replace the original error.
@@ -338,7 +345,10 @@ interface Shipping {
   readonly metrics: MetricsReporter;
 }
 
-/** Uploads the archive, and only then counts its successes. */
+/**
+ * Uploads the archive, and then records in the metrics that everything archived before the upload has reached the
+ * store.
+ */
 async function shipArchive({ writer, spool, metrics }: Shipping, signal: AbortSignal): Promise<void> {
   const success = metrics.localSuccess();
   await spool.ship(writer.catalog, signal);
@@ -363,7 +373,7 @@ async function keepShipping(shipping: Shipping, uploadEveryMs: number, signal: A
   }
 }
 
-/** The upload of an archiver that is ending. */
+/** Uploads what remains in the spool when the archiver is about to exit. */
 async function shipRest(
   { catalog, log }: ArchiveWriter,
   spool: Spool,

@@ -28,7 +28,10 @@ export async function holdLease(writer: ArchiveWriter, spool: Spool, turn: Turn,
   }
 }
 
-/** Lets a standby take over at once, unless the last upload has done so. */
+/**
+ * Gives up the lease, so that a standby can take over at once. If the final upload has emptied the spool, it has
+ * already given up the lease.
+ */
 export async function resign(spool: Spool): Promise<void> {
   if (spool.isEmptied) return;
   const signal = AbortSignal.timeout(resignMsMax);

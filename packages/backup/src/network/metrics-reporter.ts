@@ -29,7 +29,8 @@ type Identity = backupProtocol.ArchiveName &
   Pick<backupProtocol.Report, 'archiver' | 'store' | 'generation' | 'uploadEveryMs'>;
 
 /**
- * Reports an archive's successes and gaps to every reachable node: for its metrics, and so that it holds the later log.
+ * Reports an archive's progress and gaps to every reachable node. A node shows them in its metrics, and keeps the part
+ * of its log that has not been archived yet.
  */
 export class MetricsReporter {
   /** Why the last attempt at each task failed. */
@@ -45,7 +46,10 @@ export class MetricsReporter {
   /** For each replica, how many of the archive's gaps it has already counted. */
   private readonly counted = new Map<number, number>();
 
-  /** A single backup has no `name`, because it needs no later log. */
+  /**
+   * `name` identifies the archive for which the nodes must keep their log. A one-off backup omits it, because it will
+   * not need later ops.
+   */
   constructor(writer: ArchiveWriter, sources: Sources, name?: Identity) {
     this.name = name;
     this.writer = writer;
@@ -86,7 +90,8 @@ export class MetricsReporter {
 
   /**
    * The last op that would survive the loss of this host's spool. Null until the archive is usable and the cluster has
-   * continued it, so that a failed start or wrong endpoints leave nothing to retire.
+   * continued it. After a failed start or with wrong endpoints, the nodes therefore do not begin to keep their log for
+   * this archive.
    */
   private get storedOp(): number | null {
     const { isRestorable, isContinued, spool, log } = this.writer;
@@ -94,7 +99,10 @@ export class MetricsReporter {
     return Math.min(log.end.op, spool?.storedOp ?? Infinity);
   }
 
-  /** A node that misses a report gets the next. Reports go one at a time, so that no gap counts twice. */
+  /**
+   * Sends a report to every reachable node, without retrying: a node that misses it gets the next. Reports are sent one
+   * at a time, so that no node counts a gap twice.
+   */
   send(isLast = false): Promise<void> {
     this.sending = this.sending.then(() => this.sendNow(isLast));
     return this.sending;
@@ -134,7 +142,8 @@ export class MetricsReporter {
     for (;;) {
       const sent = news();
       await this.send();
-      // An archiver that is cut off from the store can learn only from the nodes that another has taken over.
+      // Stop if a node has answered that another archiver has taken over. An archiver that cannot reach the store has
+      // no other way to learn that.
       if (this.isDisplaced) throw takenOver(this.name?.location ?? this.writer.path);
       const dueMs = performance.now() + reportEveryMs;
       while (news() === sent && performance.now() < dueMs) await sleep(pollMs, undefined, { signal });

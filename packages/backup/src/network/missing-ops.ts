@@ -17,9 +17,12 @@ const stuckMsMax = 10_000;
 /** What a running cluster has committed after the end of an archive. */
 export interface MissingOps {
   readonly prepares: readonly Prepare[];
-  /** A node's state after them. Null if they are incomplete: the nodes have trimmed them, or they are too large. */
+  /**
+   * The node's state after `prepares`. Null if `prepares` is incomplete, because the nodes have trimmed the ops or they
+   * exceed `missingBytesMax`.
+   */
   readonly state: backupProtocol.Progress | null;
-  /** When they were asked for, on the cluster's clock. */
+  /** When the ops were requested, on the cluster's clock. */
   readonly askedAtMs: number;
 }
 
@@ -44,8 +47,8 @@ async function fetchFrom(
 }
 
 /**
- * Rejects unless the cluster has a quorum and continues the archive after `end`. The nodes keep no record of the
- * request.
+ * Fetches the ops that the cluster has committed after `end`. Rejects unless the cluster has a quorum and its log
+ * continues the archive. The nodes keep no record of the request.
  */
 export async function fetchMissingOps(
   endpoints: Endpoints,

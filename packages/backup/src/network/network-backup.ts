@@ -25,7 +25,7 @@ const takeoverMsDefault = 20_000;
 /** The longest that a failed archiver waits before it tries to take over again. The wait doubles with each failure. */
 const setbackMsMax = 300_000;
 
-/** `path` may be an `s3://` URL. */
+/** The options as a caller gives them, before the destination is opened. Here `path` may be an `s3://` URL. */
 type Requested<Options> = Omit<Options, 'signal' | 'spool'> &
   StoreSettings &
   Pick<FollowOptions, 'turn'> & { readonly access?: StoreAccess };
@@ -33,10 +33,10 @@ type Claimed = Pick<BackupOptions, 'path' | 'spool' | 'signal'>;
 
 /** Where a backup is written. */
 interface Target {
-  /** Names the disks that can fill. */
+  /** The paths to name in the error if a disk fills up. */
   readonly disks: string;
   readonly open: (signal: AbortSignal) => Promise<Claimed>;
-  /** Whether a restore could use it. */
+  /** Whether enough of the backup has been written for a restore to use it. */
   readonly isUsable: () => boolean;
   readonly release: (error: unknown, signal: AbortSignal) => Promise<void>;
 }
@@ -152,7 +152,10 @@ export interface TurnOptions {
   readonly takeoverMs: number | undefined;
 }
 
-/** Like `archiveCluster`, but stands by while another archiver works, and after any failure that it can name. */
+/**
+ * Like `archiveCluster`, but waits as a standby while another archiver holds the lease. If archiving fails with a
+ * `CliFailure`, it becomes a standby again instead of exiting.
+ */
 export async function archiveInTurns(options: Requested<FollowOptions> & TurnOptions): Promise<void> {
   const {
     path,

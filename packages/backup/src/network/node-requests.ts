@@ -116,7 +116,7 @@ export const requestProfile = async (
 ): Promise<backupProtocol.Profile> =>
   documentOf(await post(node, backupProtocol.paths.profile, { tenant }, signal), backupProtocol.profile);
 
-/** Returns whether the node knows of a later writer of the same store. */
+/** Sends a report to one node. Returns true if the node knows that a newer archiver has taken over the store. */
 export async function sendReport(
   node: SourceNode,
   report: backupProtocol.Report,
@@ -139,7 +139,10 @@ export async function requestArchives(
 
 export type Frame = Uint8Array | backupProtocol.Progress;
 
-/** Removes the next frame from the queue. Returns null if it is incomplete, and throws a refusal. */
+/**
+ * Removes the next frame from the queue, or returns null if it is incomplete. Throws if the frame is a refusal by the
+ * node.
+ */
 function takeFrame(queue: ByteQueue): Frame | null {
   const { frameHeadBytes, frameKinds, note } = backupProtocol;
   if (queue.length < frameHeadBytes) return null;

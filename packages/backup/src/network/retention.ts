@@ -24,7 +24,10 @@ function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range;
   return all.findLast(({ base }) => base.timestamp <= cutoff) ?? all[0];
 }
 
-/** Copies the ops after `after` to a file of their own. The earlier ones may hold erased data. */
+/**
+ * Copies the ops after `after` to a new log file, so that the old file, whose earlier ops may hold erased data, can be
+ * deleted.
+ */
 async function copyTail(
   { local }: ArchiveWriter,
   files: ArchiveFiles,

@@ -20,13 +20,15 @@ import type { ArchiveWriter } from './archive-writer.ts';
 
 /** The most problems that the catalog records. `kimberlite verify` lists them all. */
 const problemsMax = 20;
-/** A pass is overdue after half of its period, but not sooner than this. */
+/** A verification pass counts as overdue once it is late by half of its period, or by this long if that is more. */
 const graceMsMin = 600_000;
 
 type Pass = NonNullable<Verification['pass']>;
 const newPass = (followsRepair: boolean): Pass => ({ beforeOp: null, problems: [], followsRepair });
 
-/** Keeps the last result if the period changes. An archiver without a period ends the schedule. */
+/**
+ * Sets the period of the scheduled verification, keeping its last result. An undefined `everyMs` removes the schedule.
+ */
 export function schedule(catalog: Catalog, everyMs: number | undefined, nowMs: number): void {
   if (everyMs === undefined) delete catalog.verification;
   else catalog.verification = { scheduledAtMs: nowMs, last: null, pass: null, ...catalog.verification, everyMs };

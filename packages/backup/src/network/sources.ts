@@ -12,7 +12,10 @@ import {
 import { SourceError, type SourceNode } from './node-requests.ts';
 
 const retryMs = 250;
-/** How long a node that may still have trimmed data is waited for. It covers a view change. */
+/**
+ * If some nodes have trimmed the requested data, how long to wait for an unavailable node that may still have it. It
+ * covers a view change.
+ */
 const trimmedWaitMs = 3000;
 
 /** No node that answers has the requested ops or checkpoint any more. */
@@ -78,7 +81,10 @@ export class Sources {
   private readonly options: SourcesOptions;
   private status: StatusDocument | null = null;
   private problem = '';
-  /** When each replica last failed, as a count. The one that failed longest ago is tried first. */
+  /**
+   * For each replica, the value of `failures` at its last failure. Of the replicas that have failed, the one that
+   * failed longest ago is tried first.
+   */
   private readonly failedAt = new Map<number, number>();
   private failures = 0;
 

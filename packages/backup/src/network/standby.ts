@@ -11,8 +11,8 @@ import { requestOffer, sendReport } from './node-requests.ts';
 import { Sources } from './sources.ts';
 
 /**
- * The longest interval between polls of the store. Each poll is a billed request, but a stopped archiver has no
- * successor until the next one.
+ * The longest interval between polls of the store. It is a compromise: each poll is a billed request, but a standby
+ * notices that the archiver has stopped only at its next poll.
  */
 const pollMsMax = 2000;
 const pollsPerTimeout = 10;
@@ -33,7 +33,10 @@ export interface StandbyOptions extends Omit<Turn, 'pulse'> {
   readonly onWriter: (name: string | null) => void;
 }
 
-/** An archiver that waits for its turn. It reads one small object now and then, and fetches nothing. */
+/**
+ * An archiver that waits to take over from the active one. It only polls the store's small catalog object, and
+ * downloads no log.
+ */
 export class Standby {
   private readonly destination: Destination;
   private readonly options: StandbyOptions;
@@ -83,15 +86,15 @@ export class Standby {
       last = { pulse, atMs, silentMs };
       const isOwn = this.noteWriter(head);
       if (silentMs < limitMs / 2) continue;
-      // While the cluster cannot be reached, stay at half of the timeout, so that the holder has the other half to
-      // resume afterwards. If the last writer's spool is on this host, take over anyway: it can be uploaded without the
-      // cluster.
+      // While the cluster is unreachable, hold the counted silence at half of the timeout, so that the lease's holder
+      // has the other half to resume once the cluster is back. The exception is when the last writer's spool is on this
+      // host: taking over lets it be uploaded, which does not need the cluster.
       if (!isOwn && !(await this.canFetch(signal))) last.silentMs = limitMs / 2;
       else if (silentMs >= limitMs) return { holder, timeoutMs, pulse };
     }
   }
 
-  /** Undefined if the catalog cannot be read. */
+  /** Reads the store's catalog object. Returns null if there is none, and undefined if it cannot be read. */
   private async read(signal: AbortSignal): Promise<Head | null | undefined> {
     try {
       const found = await readHead(this.destination.store, signal);
@@ -107,8 +110,8 @@ export class Standby {
   }
 
   /**
-   * Returns whether the catalog came from this host's spool. A spool that was displaced is set aside, to free its
-   * space.
+   * Records who writes the store, and returns whether that writer used this host's spool. If it used another, the local
+   * spool can no longer be continued, and is set aside so that its space can be freed.
    */
   private noteWriter(head: Head | null): boolean {
     if (head === null) return false;
@@ -150,7 +153,10 @@ export class Standby {
     this.destination.warn(problem);
   }
 
-  /** The reports also show this archiver's token to the nodes, which warn before it expires. */
+  /**
+   * Reports this standby to the nodes periodically. That also lets them see its token, and warn before the token
+   * expires.
+   */
   private async keepReporting(signal: AbortSignal): Promise<never> {
     // Wait for the first read of the store, because a report without a problem claims that this standby could take
     // over.

@@ -19,7 +19,7 @@ import { firstOf } from '../store/tasks.ts';
 const stuckMsMax = 20_000;
 
 export interface BackupOptions {
-  /** A claimed directory. */
+  /** The archive's directory, which the caller has locked. */
   readonly path: string;
   /** Set if the directory is the spool of a store. */
   readonly spool?: Spool | undefined;

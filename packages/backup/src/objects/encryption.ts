@@ -13,7 +13,10 @@ export const notEncrypted = (location: string): CliFailure =>
     'Choose a new location for an encrypted backup, or remove --key-file and KIMBERLITE_BACKUP_KEY_FILE.',
   );
 
-/** Passes the chunks through age. `explain` translates age's own errors, and those of the source are rethrown. */
+/**
+ * Passes the chunks through a stream of the `age` encryption library. `explain` translates that library's errors, while
+ * errors from reading `chunks` are rethrown unchanged.
+ */
 async function* through(
   chunks: Chunks,
   transform: (input: ReadableStream<Uint8Array>) => Promise<AsyncIterable<Uint8Array>>,
@@ -34,7 +37,7 @@ async function* through(
   } catch (error) {
     throw sourceError ?? explain(error);
   } finally {
-    // age does not cancel its input after a bad header.
+    // Close the source here, because the `age` library does not cancel its input after a bad header.
     await source.return();
   }
 }

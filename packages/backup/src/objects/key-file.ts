@@ -28,7 +28,7 @@ function whatIs(line: string): string {
   return /^AGE-SECRET-KEY-/i.test(line) ? 'is an incomplete or mistyped key' : 'is not an age secret key';
 }
 
-/** Errors never quote the text, which is secret. */
+/** Parses an `age` identity file. Errors never quote its text, which is secret. */
 export async function parseKeyFile(file: string, bytes: Uint8Array): Promise<BackupKeys> {
   const age = await import('age-encryption');
   const fix = 'Give a file from `kimberlite backup --new-key FILE` or `age-keygen`, with a line AGE-SECRET-KEY-1….';

@@ -30,7 +30,7 @@ export function parseS3Url(url: string): BucketPath {
   const [, bucket, path = ''] = /^s3:\/\/([a-z\d][\w.-]*[a-z\d])(?:\/(.*))?$/i.exec(url) ?? [];
   const segments = path.split('/').filter((segment) => segment !== '');
   if (bucket === undefined || segments.some((segment) => /^\.\.?$|\p{Cc}/u.test(segment))) {
-    // The text is not repeated, because a URL may contain a secret.
+    // Do not quote the URL in the error, because it may contain a secret.
     throw new UsageFailure(
       'A backup URL must have the form s3://bucket/prefix. Set the server with AWS_ENDPOINT_URL, and the credentials with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
     );
@@ -57,7 +57,10 @@ export interface StoreSettings {
   readonly isSingleWriter?: boolean | undefined;
 }
 
-/** Sends no request. The S3 client is loaded only here, so that other commands start without it. */
+/**
+ * Opens a bucket or a directory as an object store, without sending any request. The S3 client is loaded only here, so
+ * that other commands start without it.
+ */
 export async function openStore(
   location: string,
   access: StoreAccess,

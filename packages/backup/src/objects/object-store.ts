@@ -28,7 +28,7 @@ export interface Versioned {
 export interface ObjectStore {
   /** The URL or path, for messages. */
   readonly location: string;
-  /** Throws `UnreadableObject`. */
+  /** Streams an object. Throws `UnreadableObject` if it is missing or damaged. */
   readonly read: (name: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
   /**
    * Stores an object. One above 64 GiB needs an estimate of its size in `bytesAbout`, which may be too low by a tenth.
@@ -37,16 +37,19 @@ export interface ObjectStore {
   /** Succeeds if the object is missing. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<void>;
   readonly list: (signal: AbortSignal) => AsyncIterable<string>;
-  /** The names of the prefixes directly below a bucket's. */
+  /** Lists the folders (key prefixes) directly below the store's location. Only a bucket has this method. */
   readonly folders?: (signal: AbortSignal) => AsyncIterable<string>;
   /** Frees what unfinished writes of the matching names have left. */
   readonly abortWrites: (matches: (name: string) => boolean, signal: AbortSignal) => Promise<void>;
-  /** Throws as `readCatalog` does if the object is encrypted and the store has no keys, or the reverse. */
+  /**
+   * Throws if the object is encrypted and the store has no keys, or the reverse. The errors are those of `readCatalog`.
+   */
   readonly expectSameKind?: (name: string, signal: AbortSignal) => Promise<void>;
   readonly readCatalog: (signal: AbortSignal) => Promise<Versioned | null>;
   /**
-   * Writes the catalog if it has this version, or for null if it is missing. Returns the new version, or null if the
-   * condition failed. It also fails when a retry meets the result of its own first attempt.
+   * Writes the catalog only if the stored one has `version`, or is missing when `version` is null. Returns the new
+   * version, or null if that condition failed. Null does not prove that nothing was written: a retry also fails the
+   * condition if its first attempt succeeded unnoticed.
    */
   readonly replaceCatalog: (bytes: Uint8Array, version: string | null, signal: AbortSignal) => Promise<string | null>;
   readonly close: () => void;

@@ -18,7 +18,10 @@ const connectMsMax = 5000;
 const defaultsMode = 'standard';
 const regionDefault = 'us-east-1';
 
-/** An empty variable counts as unset, and a secret that came from a file may end with a newline. */
+/**
+ * Reads an environment variable, treating an empty one as unset. It is trimmed, because a secret that came from a file
+ * may end with a newline.
+ */
 const variable = (env: Env, name: string): string | undefined => env[name]?.trim() || undefined;
 
 function sharedFiles(env: Env) {
@@ -75,7 +78,7 @@ function endpointOf(env: Env, profile: Profile | undefined): string | undefined 
 
 export interface Connection {
   readonly client: S3Client;
-  /** Undefined for AWS. */
+  /** The URL of an S3-compatible server, or undefined for AWS itself. */
   readonly endpoint: string | undefined;
 }
 
@@ -95,7 +98,8 @@ export async function connectToS3(env: Env, usesMetadata: boolean): Promise<Conn
     defaultsMode,
     // Turn off the SDK's retries. The caller has its own, which also cover a body that breaks off.
     maxAttempts: 1,
-    // Many stores lack the newer checksums. Writes carry Content-MD5, and an archive has checksums of its own.
+    // Use the SDK's newer checksums only where required, because many stores lack them. Writes carry Content-MD5, and
+    // an archive has checksums of its own.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,

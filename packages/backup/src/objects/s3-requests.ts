@@ -6,7 +6,10 @@ const answerMsMax = 20_000;
 const bytesPerMsMin = 64;
 const backoffMsMin = 100;
 const backoffMsMax = 5000;
-/** How long a request is retried. A store that has never answered probably has a wrong address. */
+/**
+ * How long a request is retried. The shorter `firstRetryMsMax` applies if the store has never answered, because its
+ * address is then probably wrong.
+ */
 const retryMsMax = 60_000;
 const firstRetryMsMax = 10_000;
 const warningAfterMs = 3000;
@@ -24,7 +27,10 @@ export const statusOf = (error: unknown): number | undefined =>
   (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode;
 export const nameOf = (error: unknown): string => (error as Error).name;
 
-/** False for the page of a gateway, and for an error whose body broke off. */
+/**
+ * Whether the error carries an S3 error code. A gateway's error page has none, nor has an answer whose body was cut
+ * off.
+ */
 const hasErrorCode = (error: unknown): boolean =>
   Object.hasOwn(Object(error), '$fault') && !/^(Unknown|NotFound$|\d)/.test(nameOf(error));
 
@@ -39,8 +45,8 @@ function describe(error: unknown): string {
 }
 
 /**
- * Whether a request is worth retrying. A store can also report an error in the body of a 200 answer. 501 names a
- * feature that it lacks.
+ * Whether a failed request is worth retrying. That includes an error in the body of a 200 answer, but not status 501,
+ * which means that the store lacks a feature.
  */
 function isTransient(error: unknown): boolean {
   const status = statusOf(error);
@@ -63,7 +69,7 @@ function refusal(subject: string, error: unknown): CliFailure {
   return fail('StoreRefused', `${subject} refused a request: ${describe(error)}.`, fix);
 }
 
-/** Settles at the deadline or the abort, even if `attempt` ignores its signal. */
+/** Runs `attempt`, but rejects after `ms` or when `signal` aborts, even if `attempt` ignores its own signal. */
 async function within<T>(ms: number, signal: AbortSignal, attempt: Attempt<T>): Promise<T> {
   signal.throwIfAborted();
   const stop = new AbortController();

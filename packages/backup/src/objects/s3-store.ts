@@ -75,7 +75,7 @@ function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal
       const totalBytes = Number(/\/(\d+)$/.exec(answer.ContentRange ?? '')?.[1] ?? bytes.length);
       return { bytes, totalBytes, version: answer.ETag ?? '' };
     } catch (error) {
-      // An empty object has no range.
+      // Treat status 416 (range not satisfiable) as an empty object, which has no byte range to return.
       if (statusOf(error) === 416) return { bytes: new Uint8Array(), totalBytes: 0, version: '' };
       return unless(isGone)(error);
     }
@@ -141,7 +141,8 @@ async function write(s3: Bucket, name: string, parts: ReturnType<typeof partsOf>
     const complete = new CompleteMultipartUploadCommand({ UploadId, MultipartUpload: { Parts }, ...object });
     // Allow as much time as for uploading a part, because the store can take minutes to join the parts.
     const done = await request(signal, partBytes, (options) => client.send(complete, options).catch(unless(isGone)));
-    // The upload is also gone if an attempt succeeded and its answer was lost.
+    // If the store no longer knows the upload, check whether the object exists in full before failing. An earlier
+    // attempt may have completed the upload, with its answer lost.
     if (done === null && (await get(s3, name, totalBytes - 1, signal))?.totalBytes !== totalBytes)
       throw fail('StoreUnavailable', `The store has dropped the upload of ${name}.`, 'Try again.');
   } catch (error) {
@@ -163,7 +164,7 @@ async function* list(
       kind === 'objects'
         ? page.Contents?.map(({ Key }) => Key)
         : page.CommonPrefixes?.map(({ Prefix }) => Prefix?.slice(0, -1));
-    // A console creates a folder as an object with the name of the prefix.
+    // Skip the empty name. A web console creates a folder as an object whose key is the prefix itself.
     yield* (keys ?? []).map((key = '') => key.slice(prefix.length)).filter((name) => name !== '');
     ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
   } while (ContinuationToken !== undefined);

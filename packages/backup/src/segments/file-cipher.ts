@@ -38,7 +38,10 @@ function derive(identity: string, salt: Uint8Array): FileCipher {
   };
 }
 
-/** Uses the last key of the file, because an operator appends a new key and later removes the old one. */
+/**
+ * Creates the cipher for a new file from the last key in the key file. That is the newest, because an operator rotates
+ * keys by appending a new one and later removing the old one.
+ */
 export function newCipher(keys: BackupKeys | null): FileCipher {
   const identity = keys?.identities.at(-1);
   return identity === undefined ? noCipher : derive(identity, randomBytes(saltBytes));

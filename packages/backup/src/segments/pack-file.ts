@@ -18,7 +18,7 @@ export const encodeRecord = ({ name, bytes }: Segment): Uint8Array =>
 export interface PackFile {
   /** The bytes that were appended. */
   readonly appendedBytes: () => number;
-  /** Returns the offset of the segment's bytes. */
+  /** Appends a segment, and returns the offset of its bytes in the pack. */
   readonly append: (segment: Segment) => number;
   /** Reads bytes without verifying them. The result is shorter than requested if the file ends first. */
   readonly read: (offset: number, lengthBytes: number) => Uint8Array;

@@ -2,8 +2,8 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Steps } from '@kimberlite/vsr';
 
 /**
- * Slices are short, because an archiver must keep fetching the log, which takes several iterations of the event loop
- * for each batch.
+ * How long work runs before it yields to the event loop. It is short because an archiver must keep fetching the log,
+ * which takes several event-loop iterations for each batch.
  */
 export const sliceMs = 2;
 

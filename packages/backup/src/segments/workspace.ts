@@ -28,7 +28,10 @@ export class Workspace {
     this.closers.push(close);
   }
 
-  /** The file has no name and a key that only this process knows, so not even a crash leaves data behind. */
+  /**
+   * Creates a temporary pack. Its file is unlinked at once and encrypted with a key that only this process knows, so
+   * not even a crash leaves readable data behind.
+   */
   createPack(): PackFile {
     const descriptor = this.createFile();
     const pack = descriptor === null ? packInMemory() : packOnDisk(descriptor, temporaryCipher());
@@ -63,7 +66,10 @@ export class Workspace {
     for (const close of this.closers.splice(0).reverse()) await close();
   }
 
-  /** Null if the directory is not writable. Reading a backup must still work then, as in a read-only container. */
+  /**
+   * Opens an unlinked temporary file. Returns null if the directory is not writable, as in a read-only container; the
+   * caller then uses memory instead.
+   */
   private createFile(): number | null {
     const path = join(this.directory, `unfinished-scratch-${randomBytes(8).toString('hex')}`);
     try {

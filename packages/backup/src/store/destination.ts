@@ -16,7 +16,7 @@ export const needsStore = (location: string, access: StoreAccess | undefined): a
 export interface Destination {
   readonly store: ObjectStore;
   readonly spoolPath: string;
-  /** A node may use the spool's disk, and its needs come first. */
+  /** Whether a node may be using the same disk as the spool. The archiver must then leave it enough free space. */
   readonly sharesDisk: boolean;
   readonly access: StoreAccess;
   readonly warn: (text: string) => void;
@@ -49,7 +49,10 @@ function createPrivate(path: string): void {
   chmodSync(path, 0o700);
 }
 
-/** A bucket has no lock; its writers fence each other through the catalog. */
+/**
+ * Locks a store that is a local directory. A bucket is not locked: its writers exclude each other by conditional writes
+ * of the catalog.
+ */
 async function lockLocation(location: string, spoolPath: string): Promise<() => Promise<void>> {
   if (isUrl(location)) return async () => {};
   if (isArchive(location)) throw notEncrypted(location);

@@ -9,9 +9,15 @@ import { fail } from '@kimberlite/tooling';
 import type { Destination } from './destination.ts';
 import { firstOf } from './tasks.ts';
 
-/** Left to a node on the same disk, which begins to refuse writes with a little over 1 GiB. */
+/**
+ * The free space that is left to a node on the same disk. A node begins to refuse writes when a little over 1 GiB is
+ * free.
+ */
 const reserveBytes = 4 * 2 ** 30;
-/** What may be taken of the reserve, so that a small database on a small disk is still archived. */
+/**
+ * Even within `reserveBytes`, the archiver may take this share of the free space, up to `bytesMax`, so that a small
+ * database on a small disk is still archived.
+ */
 const allowance = { share: 1 / 4, bytesMax: 256 * 2 ** 20 } as const;
 const pollMs = 250;
 

@@ -25,10 +25,16 @@ import { type Files, readHead, readStored, splitCatalog } from './stored-catalog
 import { storedFiles } from './stored-files.ts';
 import { type Contents, findLead, unsentRanges } from './unsent-ops.ts';
 
-/** How long the store's current writer gets to fetch the same ops from the cluster, which makes a copy needless. */
+/**
+ * Before ops that were never uploaded are saved as a local backup, wait this long for the store's current writer to
+ * fetch them from the cluster, which makes that backup unnecessary.
+ */
 const catchUpMsMax = 5000;
 const pollMs = 250;
-/** The pause between a standby's attempts doubles, because each may download a base. */
+/**
+ * The first pause between attempts to save ops that were never uploaded. It doubles up to `retryMsMax`, because each
+ * attempt may download a base.
+ */
 const retryMsMin = 1000;
 const retryMsMax = 3_600_000;
 
@@ -159,14 +165,14 @@ async function hasPassed({ store, access }: Destination, path: string, signal: A
 }
 
 /**
- * Runs `keepUnsent` whenever the store has got beyond the spools that were set aside. A successor nearly always fetches
- * the same ops, and a copy that is made sooner would leave a whole backup on a node's disk.
+ * Runs `keepUnsent` only once the store's log has reached the end of the spools that were set aside. The next archiver
+ * nearly always fetches their ops again, so running sooner would leave an unnecessary backup on a node's disk.
  */
 export async function keepUnsentOncePassed(destination: Destination, signal: AbortSignal): Promise<never> {
   for (let waitMs = retryMsMin; ; await sleep(waitMs, undefined, { signal })) {
     const paths = setAsideIn(destination.spoolPath);
     waitMs = paths.length === 0 ? retryMsMin : Math.min(2 * waitMs, retryMsMax);
-    // `keepUnsent` reports a spool that cannot be read.
+    // Count a spool that cannot be read as passed, so that `keepUnsent` runs and reports it.
     const passed = paths.map((path) => hasPassed(destination, path, signal).catch((error) => !isStoreProblem(error)));
     if ((await Promise.all(passed)).every(Boolean) && !signal.aborted)
       await keepUnsent(destination, signal, { isRoutine: true });

@@ -16,9 +16,15 @@ import { storedFiles } from './stored-files.ts';
 const startWaitMs = 2000;
 
 export interface SpoolOptions {
-  /** Continues an archive that the store has, and waits out the store's outages. */
+  /**
+   * Whether this is a continuous archiver (`--follow`), which extends the store's existing archive and waits out the
+   * store's outages.
+   */
   readonly isFollowing: boolean;
-  /** Set for a standby, which must not displace a writer that works. */
+  /**
+   * The lease that a standby is taking over. If it is set, opening fails instead of displacing a writer that is still
+   * active.
+   */
   readonly turn?: Turn | undefined;
   /**
    * Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. `isInUse` means that

@@ -43,7 +43,7 @@ export const probeStore = (location: string, access: StoreAccess): Promise<void>
 
 export interface ResolvedStore {
   readonly region: string;
-  /** Undefined for AWS. */
+  /** The URL of an S3-compatible server, or undefined for AWS itself. */
   readonly endpoint: string | undefined;
   readonly key: { readonly id: string; readonly secret: string; readonly isTemporary: boolean } | null;
 }

@@ -21,8 +21,8 @@ import {
   type Stored,
 } from './stored-catalog.ts';
 
-// The catalog only says which index is current and which pieces the last log file has. The objects' names and the log's
-// hash chain give both again.
+// Rebuilds a store's lost or damaged catalog object. That object only says which index is current and which pieces the
+// last log file has. Both can be derived from the objects' names and the log's hash chain.
 
 /**
  * A rebuilt catalog skips this many generations. Its generation must exceed every earlier writer's, and the objects'
@@ -31,11 +31,14 @@ import {
 const generationsSkipped = 1000;
 
 export interface FoundStored extends Stored {
-  /** Set if the catalog was rebuilt. `damage` is null if it is missing. */
+  /**
+   * Set if the catalog was rebuilt. `damage` says what was wrong with the stored catalog, or is null if there was none
+   * in the store.
+   */
   readonly rebuilt?: { readonly warning: string; readonly damage: string | null };
 }
 
-/** `reach` says what the objects hold. */
+/** A backup's contents as rebuilt from its objects. `reach` describes them in the warning to the operator. */
 type Contents = Pick<Stored, 'catalog' | 'files'> & { readonly content: Head['content']; readonly reach: string };
 
 /** The objects that any backup has written to the store. */
@@ -50,7 +53,10 @@ const unlessUnreadable = (error: unknown): null => {
   throw error;
 };
 
-/** A killed or fenced writer leaves earlier indexes behind. Each describes the archive as it was. */
+/**
+ * Finds the newest readable index object. There can be several, because a writer that is killed or displaced leaves
+ * earlier ones behind.
+ */
 async function newestIndex(store: ObjectStore, objects: readonly ObjectName[], signal: AbortSignal) {
   const names = new Set(objects.map(({ name }) => name));
   const found: (Index & { readonly name: string; readonly rank: readonly number[] })[] = [];
@@ -124,7 +130,10 @@ async function rebuildArchive(
   };
 }
 
-/** The superblock is uploaded last, so a writer that has stored it has stored every file. */
+/**
+ * Rebuilds the file list of a stored copy of a data directory. It uses the latest writer that stored a superblock: that
+ * file is uploaded last, so that writer's copy is complete.
+ */
 async function rebuildCopy(
   store: ObjectStore,
   objects: readonly ObjectName[],
@@ -155,7 +164,7 @@ async function rebuildCopy(
  */
 const rebuilds = new WeakMap<ObjectStore, { readonly listing: string; readonly contents: Contents | null }>();
 
-/** Null unless the objects are those of one complete backup. */
+/** Rebuilds the catalog from the store's objects. Returns null unless they all belong to one complete backup. */
 export async function rebuildStored(
   store: ObjectStore,
   signal: AbortSignal,

@@ -4,8 +4,9 @@ import type { StoreWriter } from './store-writer.ts';
 import { bytesOf, type Piece } from './stored-catalog.ts';
 
 /**
- * This many pieces of one level become one of the next. A file that grows each second for a month then has at most 130
- * pieces, and each byte is uploaded at most six times.
+ * A growing log file is uploaded in pieces, and this many pieces of one level are merged into one piece of the next
+ * level. A file that grows each second for a month then has at most 130 pieces, and each byte is uploaded at most six
+ * times.
  */
 const piecesPerLevel = 32;
 
@@ -24,7 +25,7 @@ export interface ShippedLog {
   readonly log: LogFile;
   /** What the store has of the file. */
   readonly pieces: readonly Piece[];
-  /** A file that no longer grows becomes one object. */
+  /** Whether the file is still growing. Once it is not, its pieces are merged into one object. */
   readonly isOpen: boolean;
 }
 

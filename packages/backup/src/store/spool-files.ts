@@ -18,9 +18,10 @@ import type { Destination } from './destination.ts';
 import { randomName } from './store-writer.ts';
 import { bytesOf, type Stored } from './stored-catalog.ts';
 
-// A spool holds `archive`, an archive without the files that the store already has, and `id`, which the store's
-// catalog repeats until a writer with another spool takes over. An `archive` that cannot be continued is renamed to
-// `unsent-…`, and stays until `keepUnsent` has dealt with it.
+// A spool is the local directory in which files wait for their upload. It holds:
+// - `archive`: an archive without the files that the store already has.
+// - `id`: the spool's id, which the store's catalog also records until a writer with another spool takes over.
+// - `unsent-…`: a former `archive` that could not be continued, until `keepUnsent` has saved or deleted it.
 
 export const archiveIn = (spoolPath: string): string => join(spoolPath, 'archive');
 const idIn = (spoolPath: string): string => join(spoolPath, 'id');
@@ -76,7 +77,10 @@ export async function copyIntact(files: ArchiveFiles, log: LogFile, to: LocalFil
   await to.write(logFileName(log), intact());
 }
 
-/** Deletes an archive of the spool. The rename keeps a crash from leaving a part that looks like lost files. */
+/**
+ * Deletes an archive of the spool. It is renamed first, so that a crash cannot leave a partly deleted archive that
+ * seems to have lost files.
+ */
 export function removeArchive(spoolPath: string, path = archiveIn(spoolPath)): void {
   const removed = join(spoolPath, 'removed');
   rmSync(removed, { recursive: true, force: true });
@@ -105,8 +109,8 @@ export const keptPathOf = (spoolPath: string, setAsidePath: string): string =>
   join(dirname(spoolPath), keptPrefix + basename(setAsidePath));
 
 /**
- * The path of such a backup, if there is any. Only the operator removes them, because each may be the only copy of its
- * ops.
+ * Returns the path of a local backup that was made from ops that were never uploaded, if there is one. Only the
+ * operator removes these backups, because each may be the only copy of its ops.
  */
 export function findKept(spoolPath: string): string | undefined {
   try {

@@ -130,7 +130,10 @@ export class Spool {
     return { read: (file, start) => sourceOf(file).read(file, start), size: (file) => sourceOf(file).size(file) };
   }
 
-  /** Makes the first of these files local again, so that it can be cut. The others are about to be dropped. */
+  /**
+   * Prepares to truncate the log within the first of `logs`, by downloading that file if the spool lacks it. The stored
+   * copies of all of `logs` are marked as outdated, since the later files are about to be dropped.
+   */
   async reopen(logs: readonly [LogFile, ...LogFile[]], signal: AbortSignal): Promise<void> {
     const [log] = logs;
     if (!existsSync(join(this.path, logFileName(log))))
@@ -162,7 +165,7 @@ export class Spool {
     }
   }
 
-  /** Makes the store hold at least what the catalog names at this call. */
+  /** Uploads everything that `catalog` lists at the time of the call, and then the catalog itself. */
   ship(catalog: Catalog, signal: AbortSignal, { isLast = false } = {}): Promise<void> {
     const shipped = this.shipping.then(async () => {
       while (!(await this.patiently(() => this.tryToShip(catalog, isLast, signal), signal)));
@@ -179,7 +182,7 @@ export class Spool {
         return await work();
       } catch (error) {
         if (!this.waitsOutProblems || !isStoreProblem(error)) throw error;
-        // The store's requests have already warned of an outage.
+        // Do not warn of `StoreUnavailable`, because the code that retries each request has already done so.
         if (error.report.code !== 'StoreUnavailable' && performance.now() - this.warnedAtMs >= warningEveryMs) {
           this.warnedAtMs = performance.now();
           this.destination.warn(`${error.message}\nStill trying, and keeping the log in the spool.`);
@@ -189,7 +192,10 @@ export class Spool {
     }
   }
 
-  /** Returns false if a file was pruned while it waited for its upload. */
+  /**
+   * Makes one attempt to upload the archive. Returns false if it must be repeated, because a file was pruned while it
+   * waited for its upload.
+   */
   private async tryToShip(live: Catalog, isLast: boolean, signal: AbortSignal): Promise<boolean> {
     const writer = await this.writer(signal);
     if (!live.ranges.some(hasBase)) return true;
@@ -204,7 +210,10 @@ export class Spool {
     }
   }
 
-  /** Records each finished upload at once, so that a failure does not repeat it. */
+  /**
+   * Uploads the catalog's files that the store lacks. Each finished upload is recorded at once, so that a retry after a
+   * failure does not repeat it.
+   */
   private async upload(writer: StoreWriter, catalog: Catalog, signal: AbortSignal): Promise<Files> {
     const { pieces, ahead } = this;
     const [local, bases, logs] = [this.local, baseFilesOf(catalog), logsOf(catalog)];

@@ -56,8 +56,8 @@ async function reconcile(
 }
 
 /**
- * Downloads the packs that the spool lacks, and uploads those that the store has lost. `isSuspect` reads all of them
- * back.
+ * Downloads the packs that the spool lacks, and uploads those that the store has lost. With `isSuspect`, every stored
+ * pack is read back and checked, even if it was checked recently.
  */
 export async function reconcilePacks(
   spool: Spool,

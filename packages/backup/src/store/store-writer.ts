@@ -89,8 +89,8 @@ export class StoreWriter {
     signal: AbortSignal,
   ): Promise<{ readonly writer: StoreWriter; readonly stored: Stored }> {
     const { head, version } = await replaceHead(store, claim, signal);
-    // Test the store with two writes whose conditions are false. If it ignores a condition, it only gets the catalog
-    // that it already has.
+    // Check that the store enforces conditional writes, by sending two whose conditions are false. That is harmless if
+    // it does not, because they write the catalog that it already has.
     for (const unmet of [null, `"${'0'.repeat(32)}"`]) {
       if ((await store.replaceCatalog(encodeHead(head), unmet, signal)) !== null)
         throw conditionsFail(store.location, 'ignores the conditions of a write');
@@ -103,7 +103,10 @@ export class StoreWriter {
     return { writer, stored };
   }
 
-  /** A name that no writer has used. The next `publish` that does not keep it makes it garbage. */
+  /**
+   * Returns an object name that no writer has used. The object is marked for deletion by the first `publish` whose
+   * `kept` omits the name.
+   */
   newName(label: string): string {
     const name = `${label}.${this.head.id}-${this.head.generation}-${randomName()}`;
     this.held.add(name);
@@ -131,12 +134,15 @@ export class StoreWriter {
     }
   }
 
-  /** Orders this writer among those of the same stored backup. */
+  /**
+   * The stored backup's id and this writer's generation. Of two writers of one backup, the later has the higher
+   * generation.
+   */
   get term(): { readonly store: string; readonly generation: number } {
     return { store: this.head.id, generation: this.head.generation };
   }
 
-  /** Shows the standbys that this writer works. */
+  /** Renews the lease, which shows the standbys that this writer is still active. */
   renew(signal: AbortSignal): Promise<void> {
     return this.change(
       ({ lease }) => ({ activeAtMs: Date.now(), lease: lease && { ...lease, beat: lease.beat + 1 } }),
@@ -148,7 +154,10 @@ export class StoreWriter {
     return this.change(() => ({ activeAtMs: null }), signal);
   }
 
-  /** Changes go one at a time, so that a renewal cannot put older content back. */
+  /**
+   * Applies changes to the stored catalog, one call at a time, so that a lease renewal cannot overwrite newer content
+   * with older.
+   */
   private change(changes: (head: Head) => Partial<Head>, signal: AbortSignal): Promise<void> {
     const changed = this.changing.then(() => {
       this.head = { ...this.head, ...changes(this.head), sequence: this.head.sequence + 1 };
@@ -162,7 +171,8 @@ export class StoreWriter {
     const { store, head } = this;
     for (let attempt = 0; attempt < replaceAttemptsMax; attempt++) {
       const version = await store.replaceCatalog(encodeHead(head), this.version, signal);
-      // The condition also fails after a write of this process whose answer was lost.
+      // If the conditional write failed, read the catalog to see who changed it. It may have been this process, in a
+      // write whose answer was lost.
       const found = version === null ? await readHead(store, signal) : { head, version };
       if (found?.head.writer !== head.writer) throw takenOver(store.location);
       this.version = found.version;
@@ -176,7 +186,7 @@ export class StoreWriter {
     const names = [...this.garbage];
     for (let i = 0; i < names.length; i += removedAtOnceMax) {
       const some = names.slice(i, i + removedAtOnceMax);
-      // Each request adds a listener to the signal, and Node would report more than ten as a leak.
+      // Lift the signal's listener limit. Each request adds a listener, and Node would report more than ten as a leak.
       setMaxListeners(0, signal);
       await Promise.all(some.map((name) => this.store.remove(name, signal)));
       for (const name of some) this.garbage.delete(name);

@@ -23,7 +23,7 @@ import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } 
 const format = 2;
 /** The format of an index that lists a base with segments. */
 const segmentedFormat = 4;
-/** How often a reader follows a writer that has replaced an object since the catalog was read. */
+/** How often a reader reloads the catalog and tries again when an object is gone because the writer has replaced it. */
 export const rereadsMax = 5;
 
 const count = z.number().int().nonnegative();
@@ -45,11 +45,11 @@ const head = z.object({
   spool: z.string(),
   /** Makes the content of each write unique, so that the store gives each a new version. */
   sequence: count,
-  /** Null once the writer has ended. */
+  /** When the writer last recorded that it was active, or null once it has ended. */
   activeAtMs: count.nullable(),
   /** Set by a writer that takes turns with others; see lease.ts. Earlier releases ignore it. */
   lease: z.object({ holder: z.string(), timeoutMs: count, beat: count }).optional(),
-  /** Null until the backup is complete. */
+  /** What the backup consists of, or null until the backup is complete. */
   content: z
     .discriminatedUnion('type', [
       z.object({ type: z.literal('archive'), index: plainName, tail }),
@@ -76,7 +76,7 @@ export const bytesOf = (pieces: readonly Piece[]): number => pieces.reduce((sum,
 /** A backup as one version of its catalog describes it. */
 export interface Stored {
   readonly head: Head;
-  /** Null for a copy of a data directory, and until the backup is complete. */
+  /** The archive's catalog. Null for a copy of a data directory, and until the backup is complete. */
   readonly catalog: Catalog | null;
   readonly files: Files;
 }
@@ -134,7 +134,7 @@ export const readHead = (store: ObjectStore, signal: AbortSignal): Promise<Found
 
 export type Index = z.infer<typeof index>;
 
-/** Throws `UnreadableObject`. */
+/** Reads an index object. Throws `UnreadableObject` if it is missing or damaged. */
 export const readIndex = async (store: ObjectStore, name: string, signal: AbortSignal): Promise<Index> =>
   decode(store, name, await joined(store.read(name, signal)), index);
 

@@ -18,7 +18,8 @@ import {
   type Range,
 } from '../archive/catalog.ts';
 
-// Compares a spool with a stored archive that it no longer continues. The id of an op covers every op before it.
+// Finds the ops of a spool that the stored archive lacks, after another writer has taken the store over. Ops form a
+// hash chain, so two logs that have the same id at one op also agree on every op before it.
 
 export type Contents = Pick<Archive, 'catalog' | 'files'>;
 
@@ -39,7 +40,8 @@ async function holdsOp(files: ArchiveFiles, { logs }: Range, { op, id }: backupP
 function localRanges({ path, catalog }: Archive, stored: Contents | null): Range[] {
   const storedFiles = filesOfBases(stored === null ? [] : basesOf(stored.catalog));
   const hasPack = (file: string): boolean => storedFiles.has(file) || existsSync(join(path, file));
-  // A base may share packs that have left the spool.
+  // A base is complete if each of its packs is in the spool or in the store, since it may share packs that were
+  // uploaded earlier.
   const isComplete = (base: ArchivedBase): boolean =>
     existsSync(join(path, baseFileName(base))) && (base.segments?.packs ?? []).map(packFileName).every(hasPack);
   return catalog.ranges.flatMap((range) => {
@@ -79,7 +81,7 @@ export async function unsentRanges(spool: Archive, stored: Contents | null): Pro
   const unsent: Range[] = [];
   for (const range of localRanges(spool, stored)) {
     const whole = spool.catalog.ranges.find(({ logs }) => logs.includes(firstLog(range)));
-    // No restore reaches the ops before a range's first base.
+    // Ignore the ops before the range's first base, because they cannot be restored anyway.
     const firstOp = Math.max(firstLog(range).after.op, whole?.bases[0]?.op ?? 0);
     if (stored === null || !(await isStored(stored, firstOp, lastLog(range).end))) unsent.push(range);
   }
