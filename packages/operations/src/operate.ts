@@ -85,7 +85,10 @@ interface AdminRequest {
   readonly ca: string | undefined;
 }
 
-/** Unlike `fetch`, it can trust a private CA, and it follows no redirect. */
+/**
+ * Posts an action to a node's admin port, without following redirects. It avoids `fetch`, which cannot be given a
+ * private CA.
+ */
 function post(adminUrl: string, { cluster, route, token, ca }: AdminRequest): Promise<IncomingMessage> {
   const headers = { [actionHeader]: cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
   const options = { method: 'POST', headers, ca, agent: false, signal: AbortSignal.timeout(actionTimeoutMs) };

@@ -31,7 +31,10 @@ async function failuresOf(host: Host): Promise<readonly CliFailure[]> {
   return failures;
 }
 
-/** Checks what every later command needs: the login, sudo, Linux, systemd and Node.js. A host may be down. */
+/**
+ * Checks what every later command needs: the login, sudo, Linux, systemd and Node.js. Does not throw if the only
+ * failures are unreachable hosts.
+ */
 export async function requireBasics(hosts: readonly Host[]): Promise<void> {
   const failures = (await Promise.all(hosts.map(failuresOf))).flat();
   const first = failures.find((failure): boolean => !isUnreachable(failure));

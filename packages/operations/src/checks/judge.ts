@@ -1,4 +1,5 @@
-// Turns measurements into findings. A host whose node exists gets only warnings, because the run may be its repair.
+// Turns measurements of the hosts into findings. A host that already has a node gets only warnings, because a fatal
+// finding would stop a command that may be repairing that node.
 import type { Finding } from './finding.ts';
 import type { ClockRange } from './probe.ts';
 import { type BrokenLink, type Domain, isWeb, type Measured, type Survey } from './survey.ts';
@@ -131,7 +132,7 @@ function domainFindings({ name, records }: Domain, hosts: readonly Measured[]): 
 }
 
 export interface ClusterFacts {
-  /** What a working node has on its disk. */
+  /** The size of the data on a working node's disk. */
   readonly dataBytes: number;
   /** Whether every member works, so that the run repairs nothing. */
   readonly isHealthy: boolean;

@@ -13,11 +13,11 @@ export interface Machine {
   readonly directory: string;
   readonly freeBytes: number;
   readonly isInMemory: boolean;
-  /** False only if systemd says so. */
+  /** Whether the clock is synchronized. It is assumed to be, unless systemd reports that it is not. */
   readonly isClockSynchronized: boolean;
 }
 
-/** The program's functions. A `string` is the code of an error. */
+/** The functions that the probe program offers on a host. A `string` in a result is an error code. */
 interface Calls {
   now(): number;
   machine(dataDir: string): Machine;
@@ -121,7 +121,7 @@ export class Probe {
     return { minMs, maxMs };
   }
 
-  /** Resolves once its ports are free again. */
+  /** Ends the probe, and resolves once the ports on which it listened are free again. */
   close(): Promise<void> {
     this.session.close();
     return this.session.ended;

@@ -25,7 +25,7 @@ export interface Candidate {
 }
 
 export interface Measured extends Candidate {
-  /** Undefined if the probe has failed. */
+  /** The host's memory, disk and clock settings. Undefined if the program that measures them has failed. */
   readonly machine: Machine | undefined;
   readonly clock: ClockRange;
   /** The median time of a durable write, or an error code. Measured only on a fresh host. */
@@ -36,7 +36,7 @@ export interface Measured extends Candidate {
 }
 
 export interface BrokenLink {
-  /** Null for this machine. */
+  /** The host that failed to connect. Null stands for the machine that runs the command. */
   readonly from: Candidate | null;
   readonly to: Candidate;
   readonly listener: Listener;
@@ -59,7 +59,7 @@ export interface Domain {
 export interface Survey {
   readonly hosts: readonly Measured[];
   readonly brokenLinks: readonly BrokenLink[];
-  /** Empty unless a host is about to begin serving them. */
+  /** The results of checking the cluster's public domains. Empty unless a host is about to begin serving them. */
   readonly domains: readonly Domain[];
 }
 

@@ -28,7 +28,10 @@ export type StoreVariables = { readonly [Name in (typeof storeVariables)[number]
 /** Each cluster has a prefix of its own, so a restored one never touches the archive from which it came. */
 export const archiveLocation = (to: string, clusterId: string): string => `${s3Url(parseS3Url(to))}/${clusterId}`;
 
-/** Errors never quote the text, which is secret. */
+/**
+ * Reads the object store's `AWS_` variables from the cluster's directory. Errors never quote the file, because it holds
+ * secrets.
+ */
 export function readStoreVariables(directory: Directory): StoreVariables {
   if (!directory.has(archiveFiles.store)) return {};
   const invalid = (problem: string): Error =>

@@ -55,8 +55,8 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
       throw fail('WrongCluster', `${location} holds the archive of cluster ${found}.`, elsewhere);
     // Probe outside the cluster's own prefix. Some stores keep an emptied prefix, which would look like an archive.
     if (!usesRole && requests.dryRun !== true) await probeStore(backup.to, access);
-    // Warn of other archives in the bucket only if the backup key is new. They then cannot be from this directory's
-    // earlier clusters.
+    // Warn of other archives in the bucket only if this run created the backup key. With an older key they are
+    // expected: they may belong to clusters that were set up from this directory before.
     const clusters =
       cluster.isNew && directory.changed.includes(archiveFiles.key) ? await clustersBelow(backup.to, access) : [];
     // Some stores list this cluster's empty folder after the probe.
@@ -81,7 +81,7 @@ export async function checkBucket(cluster: Cluster, backup: BackupSpec): Promise
   }
 }
 
-/** Null if this machine cannot read the store. */
+/** Reads the state of the cluster's archive from the object store. Null if this machine cannot read the store. */
 const storeState = async (cluster: Cluster, backup: BackupSpec): Promise<StoreState | null> =>
   readStoreState(...(await storeOf(cluster, backup))).catch((error: unknown) => {
     if (error instanceof CliFailure) return null;

@@ -12,7 +12,10 @@ export type BackupSpec = NonNullable<ClusterSpec['backup']>;
 const { unit, user, configDirectory, environment, stateDirectory } = layout.archiver;
 
 const retainDefault = '7d';
-/** Verify only weekly by default, because that downloads every base, and stores charge for downloads. */
+/**
+ * How often the archiver verifies the archive by default. Only weekly, because verification downloads every base
+ * backup, and object stores charge for downloads.
+ */
 const verifyEveryDefault = '7d';
 
 export const archiverPaths = {
@@ -46,7 +49,7 @@ const configOf = ({ spec }: Cluster, member: Member) => ({ ...member.base, ...sp
 export const endpointList = (cluster: Cluster): string =>
   cluster.members.flatMap((member) => configOf(cluster, member)['advertisedClient'] ?? []).join(',');
 
-/** In the syntax of systemd's `EnvironmentFile`. */
+/** Formats the variables as a systemd `EnvironmentFile`. */
 function environmentText(variables: Readonly<Record<string, string>>): string {
   const lines = Object.entries(variables).map(([name, value]) => `${name}="${value.replace(/["\\$`]/g, '\\$&')}"`);
   return [generatedNote, ...lines, ''].join('\n');
@@ -101,8 +104,8 @@ export function archiverSettings(cluster: Cluster, member: Member, backup: Backu
       id === undefined ? null : `[default]\naws_access_key_id=${id}\naws_secret_access_key=${secret}\n`,
     ),
     file(archiverPaths.storeCa, directory.has(archiveFiles.storeCa) ? directory.read(archiveFiles.storeCa) : null),
-    // A new token restarts the archiver, but a new CA does not. It rereads both, but its open stream would keep the old
-    // token in use and hold up a key rotation.
+    // A new token restarts the archiver, but a new CA does not. The archiver rereads both files by itself. However, its
+    // open stream would keep using the old token, which would delay a rotation of the signing key.
     file(archiverPaths.token, directory.read(archiveFiles.token)),
     file(archiverPaths.ca, directory.read(fileNames.ca), 'none'),
   ];

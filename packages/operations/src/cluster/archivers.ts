@@ -29,15 +29,15 @@ async function awaitSteps(observation: Observation, backup: BackupSpec): Promise
       isNew || (member.facts.hasData && status?.replicas.some(({ replica }) => replica === member.replica));
     return isInGroup && service !== undefined && (!service.isActive || neededEffect(service) === 'restart');
   });
-  // Without a quorum there is nothing to archive, and the run reports that instead.
+  // Do not wait for a backup if the cluster has no quorum. The command reports the missing quorum instead.
   if (!isNew && status?.hasQuorum !== true) return [];
   if (started.length === 0 && status !== null && (await isArchiving(observation, backup, status))) return [];
   const title = `wait for the backup in ${archiveLocation(backup.to, clusterId)}`;
   return [{ stage: 'finish', title, apply: (run) => awaitArchiving(run, observation, backup, started) }];
 }
 
-// The script that removes an archiver. It leaves the spool, which has unsent ops if the store was down. The environment
-// file is deleted last, so that a repeated run sees that the removal is unfinished.
+// The script that removes an archiver. It keeps the spool, the local buffer of ops to upload, which has unsent ops if
+// the store was down. The environment file is deleted last, so that a repeated run sees that the removal is unfinished.
 const uninstall = `
 unit=$1; shift
 if [ -e "$1" ]; then systemctl disable --quiet --now -- "$unit"; fi
@@ -58,8 +58,8 @@ async function removalSteps({ reached }: Observation): Promise<readonly Step[]> 
     }));
 }
 
-// The script that retires an archive. It runs on a host, because a firewall may keep the workstation from the admin
-// ports. A later run covers a node that is down.
+// The script that tells the nodes to forget an archive. It runs on a host, because a firewall may block the admin ports
+// for the workstation. It ignores `Unavailable`: a node that is down is told by a later run.
 const retire = `
 read -r KIMBERLITE_TOKEN; KIMBERLITE_CA=$(mktemp); export KIMBERLITE_TOKEN KIMBERLITE_CA
 trap 'rm -f -- "$KIMBERLITE_CA"' EXIT
@@ -105,8 +105,8 @@ const changesStore = (member: MemberState): boolean =>
 /** An archiver on each member's host. One of them works, and the others stand by. */
 export const archivers: Feature = {
   async prepare(cluster) {
-    // Without backups the archivers are removed, and with them the hosts' copies of the key. So make sure that the
-    // directory has it.
+    // Without a `backup` setting, the run removes the archivers and the hosts' copies of the backup key. First make
+    // sure that the cluster's directory has the key, since existing backups cannot be read without it.
     if (cluster.spec.backup === undefined) return recoverKey(cluster);
     await prepareStore(cluster);
     await prepareKey(cluster);

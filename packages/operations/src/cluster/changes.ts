@@ -45,7 +45,7 @@ export class MemberChanges {
   private readonly member: MemberState;
   private readonly control: HostControl;
   private readonly software: Software;
-  /** Why no node gave its status the last time, as the end of a sentence. */
+  /** Why the latest status request got no answer from any node. The text is appended to error messages. */
   private silence = '';
 
   constructor(ports: Ports, cluster: Cluster, member: MemberState) {
@@ -76,7 +76,10 @@ export class MemberChanges {
     await this.awaitCaughtUp();
   }
 
-  /** A running node stops only if writes go on without it. On SIGTERM, a primary hands over first. */
+  /**
+   * Restarts the node with its new files. A running node is stopped only once the cluster can accept writes without it.
+   * A primary hands over its role when it receives SIGTERM.
+   */
   async restart(): Promise<void> {
     const { control, member } = this;
     const { changed, isEnabled, pending } = member.node;
@@ -149,13 +152,16 @@ export class MemberChanges {
   private async stage(files: readonly DesiredFile[]): Promise<void> {
     const { facts, config } = this.member;
     await this.control.stage(unit, files);
-    // Check the module of functions only if that key has changed. It may need the service's environment to load, which
-    // the check lacks.
+    // Check the module that the `functions` setting names only if that setting has changed. The check runs without the
+    // service's environment variables, so a working module might fail to load.
     const ignored = changedKeys(facts.config, config).includes('functions') ? [] : ['functions'];
     if (files.length > 0) await this.control.checkStaged(this.software, ignored);
   }
 
-  /** If the service fails in `attempt`, repeats it with the former files, and rejects. */
+  /**
+   * Runs `attempt`. If the service fails during it, puts the service's previous files back and runs `attempt` again to
+   * bring the service up. The call still rejects, because the change was not applied.
+   */
   private async orRevert(name: string, attempt: () => Promise<void>): Promise<void> {
     try {
       await attempt();
@@ -179,7 +185,10 @@ export class MemberChanges {
     return typeof status === 'string' ? null : status;
   }
 
-  /** The first status that passes, or else the last. */
+  /**
+   * Polls the cluster's status until it passes `test`. After `msMax`, returns the latest status even if it fails the
+   * test.
+   */
   private async poll(msMax: number, test: (status: StatusDocument | null) => boolean): Promise<StatusDocument | null> {
     for (const untilMs = this.ports.nowMs() + msMax; ; await this.ports.pause(pollMs)) {
       const status = await this.status();
@@ -198,7 +207,8 @@ export class MemberChanges {
     const isRepaired = (code: string): boolean => {
       if (code === 'functions-reload-failed') return changedKeys(facts.config, config).includes('functions');
       if (code === 'secrets-reload-failed') return node.changed.some(({ path }) => path === layout.node.secrets);
-      // If any file changes, `stage` has checked the settings, certificates and keys.
+      // Any other failure counts as repaired if a file changes, because `stage` has then validated all the settings,
+      // certificates and keys.
       return node.changed.length > 0;
     };
     const failure = failedReloads(status, replica).find(({ code }) => !isRepaired(code));

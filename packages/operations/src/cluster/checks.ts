@@ -7,7 +7,7 @@ import type { Feature, MemberState, Observation } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { rowOf, troubleOf } from './quorum.ts';
 
-/** Null if the configuration is invalid. */
+/** The addresses on which a node with this configuration listens. Null if the configuration is invalid. */
 function listenersOf(values: ConfigValues | null): readonly Omit<Listener, 'isTaken'>[] | null {
   const checked = checkConfig(values ?? {});
   if (!checked.ok) return null;

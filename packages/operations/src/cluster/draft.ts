@@ -10,7 +10,7 @@ import { replaceFile } from '../directory/replace-files.ts';
  * The cluster's directory with the changes that a run intends. Nothing is written before the operator accepts the plan.
  */
 export class DraftDirectory {
-  /** Absolute. It does not exist before the first run. */
+  /** The directory's absolute path. The directory does not exist before the first `cluster up`. */
   readonly path: string;
   private readonly changes = new Map<string, NewFile>();
 
@@ -42,7 +42,10 @@ export class DraftDirectory {
     for (const file of files) this.changes.set(file.name, file);
   }
 
-  /** Moves those of these files that exist to a new folder of retired/. It takes effect at once. */
+  /**
+   * Moves the named files, where they exist, to a new folder below retired/. The move happens on disk at once, without
+   * waiting for `save`.
+   */
   retire(label: string, names: readonly string[]): void {
     const folder = this.file(retiredName(label));
     mkdirSync(folder, { recursive: true, mode: 0o700 });

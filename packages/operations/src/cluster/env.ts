@@ -18,14 +18,17 @@ import { sshPorts } from './ssh-ports.ts';
 export interface EnvOptions extends Pick<Cluster, 'env' | 'messages'> {
   /** The cluster's directory. */
   readonly directory: string;
-  /** Contacts no host. */
+  /**
+   * Whether to change only the cluster's directory, without contacting a host. The next `cluster up` applies the
+   * change.
+   */
   readonly isStaged?: boolean;
   /** Allows the removal of a sign-in secret. */
   readonly isForced?: boolean;
 }
 
 export interface EnvResult {
-  /** The names of the variables. */
+  /** The names of the variables that were added, changed or removed. */
   readonly changed: readonly string[];
   /** The hosts whose nodes have taken the secrets in this run. */
   readonly updated: readonly string[];
@@ -54,8 +57,8 @@ function withHosts<T>(
 ): Promise<T> {
   const directory = open(path);
   const real = sshPorts(directory, env);
-  // Skip choosing a build and checking files with it. cluster.yaml may name one that is not installed yet, and the node
-  // itself tries the secrets.
+  // Skip two steps of `cluster up`: choosing a build, and validating the uploaded files with that build. cluster.yaml
+  // may name a build that is not installed yet, and the node validates the secrets itself when it loads them.
   const ports: Ports = {
     ...real,
     build: async () => ({ id: '', version: '' }),
@@ -68,8 +71,8 @@ function withHosts<T>(
         'This cluster has not started yet.',
         'Run `kimberlite cluster up` first, or add --stage.',
       );
-    // Reopen the directory, to discard what the observation has drafted for other edits of cluster.yaml. Only `up`
-    // applies those.
+    // Reopen the directory to discard its unsaved changes. Observing the hosts may have prepared files for pending
+    // edits of cluster.yaml, and only `cluster up` may apply those edits.
     session.observation = { ...session.observation, directory: open(path) };
     return work(session);
   });
@@ -164,7 +167,7 @@ export async function editSecrets(options: EnvOptions, edits: ReadonlyMap<string
   for (const [name, value] of edits) if (value === null && !before.has(name)) warn(`warning: ${name} is not set.`);
   if (edits.get(signInNames.single) && after.has(signInNames.list))
     warn(`warning: ${signInNames.single} only decrypts earlier values, because ${signInNames.list} is set.`);
-  // Another command may change the directory until this one has the lock.
+  // Call `edit` again once the lock is held, because another command may change the secrets file until then.
   if (options.isStaged !== true) return withHosts(options, (session) => rollOut(session, edit().after));
   const changed = changedNames(before, after);
   if (changed.length > 0) save(directory, withNewSalt(after));

@@ -10,7 +10,8 @@ import { software } from './software.ts';
 import { webhook } from './webhook.ts';
 
 /**
- * Within a stage, steps run in this order. `restoring` is last, so that a repeated restore continues until all is done.
+ * The features that `cluster up` manages. Within each stage of a plan, their steps run in this order. `restoring` is
+ * last, so that an interrupted restore counts as unfinished until every other step has run.
  */
 export const features: readonly Feature[] = [
   checks,

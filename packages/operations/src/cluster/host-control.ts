@@ -18,8 +18,9 @@ const ownDirectory = `${configDirectory}/.up`;
 const recordPath = `${ownDirectory}/record.json`;
 
 /**
- * Holds a unit's staged files in `new`, and an unfinished change in `change`: its `effect`, `former` files and `added`
- * ones.
+ * The work directory of a systemd unit. `new/` holds files that are uploaded but not installed. `change/` describes an
+ * unfinished change: `effect` is the action needed, such as a restart, `former` keeps the replaced files, and `added`
+ * records the files that did not exist before.
  */
 const workOf = (unit: string): string => `${ownDirectory}/${unit}`;
 

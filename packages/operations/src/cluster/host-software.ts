@@ -24,7 +24,10 @@ const nodeBuild = ({ directory }: Pinned): string => readPins(directory)?.curren
 
 const archiverBuild = (cluster: Pinned): string => readPins(cluster.directory)?.archiver ?? nodeBuild(cluster);
 
-/** What a host's node is to run. The stage `software` installs it. */
+/**
+ * The Node.js executable and the Kimberlite build that a host's node should run. The plan's `software` stage installs
+ * the build.
+ */
 export async function softwareOf(cluster: Pinned, { host }: Pick<Target, 'host'>): Promise<Software> {
   return { node: (await nodeOf(host)).path, build: nodeBuild(cluster) };
 }
@@ -46,7 +49,7 @@ export async function unitTextOf(cluster: Cluster, unit: string): Promise<string
   return shippedUnit(unit);
 }
 
-/** The id of the build that was installed before a takeover. */
+/** The build id for a manual installation of this version, which existed before `cluster up` took over the cluster. */
 export const adoptedId = (version: string): string => `${version}-manual`;
 
 /**

@@ -11,13 +11,17 @@ import { changedKeys } from './node-files.ts';
 import { specName } from './spec.ts';
 
 const { unit } = layout.node;
-/** A copy of `acme.ca`, so that the directory suffices on another workstation. */
+/**
+ * The file in the cluster's directory that holds a copy of the certificate named by `acme.ca`. With the copy, the
+ * directory also works on a workstation that lacks the original.
+ */
 const caName = 'acme-ca.pem';
 const withoutDomains = /^0\.[1-5]\./;
 
 /**
- * The runs of `up`, identified by their directory, that have yet to request a renewal. The request is visible only to a
- * run's first plan, whose last steps are dropped if it plans again.
+ * The runs of `cluster up`, identified by their directory, that must still ask the nodes to renew the certificate.
+ * `requests.renewCertificates` is set only for a run's first plan. It is remembered here because the run may make a new
+ * plan before it reaches the renewal step.
  */
 const renewing = new WeakSet<DraftDirectory>();
 

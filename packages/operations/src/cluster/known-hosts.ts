@@ -4,7 +4,8 @@ import { z } from 'zod';
 import type { DraftDirectory } from './draft.ts';
 import type { Cluster } from './model.ts';
 
-// Once a host has left cluster.yaml, only this file says how ssh reaches it, and whether it is still to be cleared.
+// The record of past and present hosts in the cluster's directory. Once a host is removed from cluster.yaml, only this
+// record has its ssh destination, and says whether its node must still be cleaned up.
 
 export const knownHostsName = 'hosts.json';
 

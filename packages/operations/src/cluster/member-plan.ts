@@ -15,7 +15,10 @@ import type { Session } from './session.ts';
  */
 const settleMsMax = 10_000;
 
-/** Null unless writes commit, because only then is the group known to be current. */
+/**
+ * The current and the wanted members, for planning a change. Null unless the cluster can commit, because only then are
+ * the members in `status` known to be current.
+ */
 function membershipOf(
   { members, newcomers, departed, directory }: Observation,
   status: StatusDocument | null,

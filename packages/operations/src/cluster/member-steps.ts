@@ -14,7 +14,9 @@ import { forgetNode, setDataAside, stopUnits } from './vacate.ts';
 const { user, unit, configDirectory } = layout.node;
 
 const pollMs = 250;
-/** How long the primary may refuse a change for now, as in `kimberlite member`. */
+/**
+ * How long to retry a membership change that the primary refuses for a temporary reason, as `kimberlite member` does.
+ */
 const changeMsMax = 60_000;
 /**
  * How long the cluster may take to settle after a change of members. An epoch starts with a view change, and its
@@ -22,7 +24,10 @@ const changeMsMax = 60_000;
  */
 const settleMsMax = 20_000;
 
-/** The first status that passes, or else the last. */
+/**
+ * Polls the cluster's status until it passes `test`. After `msMax`, returns the latest status even if it fails the
+ * test.
+ */
 export async function awaitStatus(
   session: Session,
   msMax: number,
@@ -41,7 +46,10 @@ export const isRunning = (status: StatusDocument, replica: number): boolean =>
 const isMember = (status: StatusDocument, replica: number): boolean =>
   status.replicas.some((row) => row.replica === replica);
 
-/** Asks until the status shows the change, because an answer can be lost. The primary checks the quorum each time. */
+/**
+ * Asks the primary for a membership change, and repeats the request until the status shows the change, because a reply
+ * can be lost. The primary checks the quorum for each request.
+ */
 async function changeGroup(
   session: Session,
   { replica, name }: NamedReplica,
@@ -58,7 +66,7 @@ async function changeGroup(
     const status = await awaitStatus(session, settleMsMax, hasSettled);
     if (status === null) continue;
     if (isDone(status)) return;
-    // A primary cannot remove itself.
+    // If the change concerns the primary, transfer its role first, because a primary cannot remove itself.
     const route = status.primary === replica ? '/transfer' : `/members/${replica}/${action}`;
     const answer = await askPrimary(await session.endpoints(), route);
     if (answer['ok'] === true) await awaitStatus(session, settleMsMax, ({ view }) => view > status.view);

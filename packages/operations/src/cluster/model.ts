@@ -5,7 +5,7 @@ import type { Messages } from '../messages.ts';
 import type { DraftDirectory } from './draft.ts';
 import type { ClusterSpec, HostSpec } from './spec.ts';
 
-/** What the operator asks of one run, beyond the file. */
+/** The command-line options of one `cluster up`, which apply in addition to cluster.yaml. */
 export interface Requests {
   readonly dryRun?: boolean;
   /** Issues new node certificates although they are not due. */
@@ -26,19 +26,22 @@ export interface Requests {
 export interface HostRecord {
   readonly clusterId: string;
   readonly revision: string;
-  /** The user and the time of that run, for messages. */
+  /** Who ran the command that wrote this record, and when. It appears in messages. */
   readonly by: string;
-  /** False only while the cluster is being created and no node can have started. */
+  /** Whether the cluster's creation is complete. While this is false, no node can have started. */
   readonly isFounded: boolean;
 }
 
-/** What a host has, whatever it should have. */
+/** The state in which a host was found, as opposed to its desired state. */
 export interface HostFacts {
-  /** Null on a host that `up` has never changed. */
+  /** What `cluster up` last recorded on the host. Null if it has never changed the host. */
   readonly record: HostRecord | null;
   /** The keys of its node.yaml. */
   readonly config: ConfigValues | null;
-  /** Whether the node's data directory, or for an unknown node any in the usual place, holds files. */
+  /**
+   * Whether the node's data directory holds files. If the host has no known node, the default location of data
+   * directories is checked.
+   */
   readonly hasData: boolean;
   /** The path of Node.js. */
   readonly nodePath: string;
@@ -51,7 +54,7 @@ export interface Target {
   readonly address: string;
   readonly spec: HostSpec;
   readonly host: Host;
-  /** Null if it is unreachable. `problem` then says why. */
+  /** What was found on the host. Null if the host is unreachable, and `problem` then says why. */
   readonly facts: HostFacts | null;
   readonly problem?: string;
 }
@@ -78,7 +81,7 @@ export interface Cluster {
   readonly build: { readonly id: string; readonly version: string };
   /** True until every original member has its data directory. No node has started before that. */
   readonly isNew: boolean;
-  /** Ordered by replica. */
+  /** The hosts in cluster.yaml that have a node-N.yaml, ordered by replica number. */
   readonly members: readonly Member[];
   /** Listed hosts without a node-N.yaml. */
   readonly newcomers: readonly Target[];
@@ -92,11 +95,13 @@ export interface Cluster {
 export type Effect = 'none' | 'reload' | 'restart';
 
 export interface DesiredFile {
-  /** Absolute. Missing parents are created, and anyone may list them. */
+  /** The file's absolute path on the host. Missing parent directories are created, and all users may list them. */
   readonly path: string;
   /** Null removes the file. */
   readonly content: string | null;
-  /** The owner is root. Any other group is created if it is missing, with a system user of its name. */
+  /**
+   * The file's group; its owner is always root. A missing group is created, together with a system user of that name.
+   */
   readonly group: string;
   readonly mode: number;
   /** The systemd unit that reads the file. */
@@ -106,14 +111,17 @@ export interface DesiredFile {
 
 export interface DesiredService {
   readonly unit: string;
-  /** False stops and disables it. */
+  /** Whether the service should run. If false, it is stopped and disabled. */
   readonly isRunning: boolean;
 }
 
 export interface ServiceFacts {
   readonly isActive: boolean;
   readonly isEnabled: boolean;
-  /** Set if an earlier run has written files, but has not seen them in force. */
+  /**
+   * The action, such as a restart, that is still due because an earlier run wrote files but never confirmed that the
+   * service uses them. Null if no change is unfinished.
+   */
   readonly pending: Effect | null;
 }
 
@@ -160,7 +168,7 @@ export interface Remainder {
 /** What a step can use. */
 export interface Run {
   readonly messages: Messages;
-  /** With an admin's token, and through ssh if the nodes cannot be reached directly. */
+  /** Returns the nodes' endpoints, with an admin token. They go through ssh if the nodes cannot be reached directly. */
   endpoints(): Promise<Endpoints>;
   /** Null if no node answers. */
   status(): Promise<StatusDocument | null>;
@@ -186,14 +194,21 @@ export interface Run {
 type Awaitable<T> = T | Promise<T>;
 
 /**
- * One subject's part of a cluster. The methods are called in this order, several times in a run, and change no host.
+ * One aspect of a cluster that `cluster up` manages, such as backups or HTTPS. The methods are called in the order
+ * below, several times in a run, and must not change any host.
  */
 export interface Feature {
   /** Adds missing or expiring files to `cluster.directory`. Throws to refuse the run. */
   prepare?(cluster: Cluster): Awaitable<void>;
-  /** Keys for node.yaml. A relative path that names a file of the directory brings that file along. */
+  /**
+   * Returns settings for the member's node.yaml. If a value is a relative path to a file in the cluster's directory,
+   * that file is copied to the host too.
+   */
   settings?(cluster: Cluster, member: Member, earlier: ConfigValues): ConfigValues;
-  /** The contents must be equal in each run, unless something has changed. */
+  /**
+   * Returns the files that the member's host should have. Their contents must be deterministic, because any difference
+   * from the host's copy counts as a change.
+   */
   files?(cluster: Cluster, member: Member): Awaitable<readonly DesiredFile[]>;
   /** Services other than the node. */
   services?(cluster: Cluster, member: Member): readonly DesiredService[];

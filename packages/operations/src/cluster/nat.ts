@@ -6,7 +6,7 @@ import type { Feature, Member } from './model.ts';
 const tryAddress = `
 require('node:net').createServer().on('error', ({ code }) => console.log(code)).listen(0, process.argv[1], process.exit)`;
 
-/** The observed members whose hosts lack their own address. */
+/** The members whose hosts were found to be behind a NAT: none of their network interfaces has the member's address. */
 const translated = new WeakSet<Member>();
 
 const keysAt = (config: ConfigValues, address: string): readonly string[] =>

@@ -27,7 +27,10 @@ function refuseOccupied({ name, facts }: Target, entries: readonly NodeEntry[]):
   }
 }
 
-/** The `replicas` of a new node. An unused number keeps the address of its last node, which the log overrides. */
+/**
+ * The `replicas` setting of a new node: the peer addresses, indexed by replica number. A number that is no longer in
+ * use keeps its last address. That is harmless, because the membership in the log overrides this setting.
+ */
 function replicasWith(entries: readonly NodeEntry[], own: number, address: string): readonly string[] {
   const length = Math.max(own, ...entries.map(({ replica }) => replica)) + 1;
   return Array.from({ length }, (_, replica) => {
@@ -67,8 +70,8 @@ async function admit(
 }
 
 /**
- * Drafts the files of each new host, while replica numbers are free. If one is unreachable, its name may be a member's
- * with a typing error, so none is admitted.
+ * Gives each newly listed host a free replica number, if there is one, and prepares its files. If any new host is
+ * unreachable, none is admitted: its name may just be a mistyped name of an existing member.
  */
 export async function admitNewcomers(cluster: Cluster): Promise<Cluster> {
   const { status, departed } = cluster;

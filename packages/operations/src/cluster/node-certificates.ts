@@ -11,7 +11,7 @@ import { type ConfigValues, nodeConfigFile } from '../init/node-config.ts';
 import type { DraftDirectory } from './draft.ts';
 import type { Cluster, Member } from './model.ts';
 
-/** A certificate is due with this part of its life left. */
+/** A certificate is due for renewal when only this fraction of its lifetime is left. */
 const dueShare = 1 / 3;
 
 const nameOf = (path: ConfigValues[string] | undefined): string =>

@@ -24,7 +24,9 @@ export function readEntry(directory: DraftDirectory, name: string): NodeEntry {
   return { replica, address: canonicalHost(host) ?? host, base: { ...values.value } as ConfigValues };
 }
 
-/** Ordered by replica. Empty if the cluster's files are still to be generated. */
+/**
+ * Reads the directory's node-N.yaml files, ordered by replica. Empty if the cluster's files are still to be generated.
+ */
 export function readEntries(directory: DraftDirectory): readonly NodeEntry[] {
   const wasInterrupted = readRecord(directory).phase === 'generating' && !directory.changed.includes(configName(0));
   if (wasInterrupted) return [];

@@ -100,7 +100,10 @@ async function observeMember(
   return { ...member, config, node, services };
 }
 
-/** Changes only the draft of the directory. */
+/**
+ * Examines the hosts and compares them with their desired state. It changes no host, and its changes to the cluster's
+ * directory stay in memory until they are saved.
+ */
 export async function observe(observer: Observer): Promise<model.Observation> {
   const { features, file } = observer;
   const found = await observeCluster(observer);

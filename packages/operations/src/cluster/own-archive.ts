@@ -11,8 +11,8 @@ export function ownArchiveOf(directory: ClusterDirectory, env: ArchiveAccess['en
 }
 
 /**
- * Whether `cluster up` gives the archivers their CA and token. It parses nothing, so that no damaged file stops a
- * rotation.
+ * Whether `cluster up` gives the archivers their CA and token. It only tests that files exist, so that a damaged file
+ * cannot stop the rotation of a key or the CA.
  */
 export const isArchivedByUp = (directory: ClusterDirectory): boolean =>
   directory.has(specName) && directory.has(archiveFiles.store);

@@ -10,14 +10,15 @@ import type { Cluster, Feature, Member, Step } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { specName } from './spec.ts';
 
-// Each host installs the list with its own npm, for its own architecture, into a directory that never changes
-// afterwards. A release is unpacked in the data directory, so the node's unit mounts the packages as node_modules
-// beside that.
+// Installs the npm packages that `packages` in cluster.yaml lists. Each host installs them with its own npm, for its
+// own architecture, into a directory that never changes afterwards. Application releases are unpacked in the data
+// directory, so the node's unit mounts the packages as node_modules next to the data directory, where imports find
+// them.
 
-/** Runs the packages' install scripts. It can read neither the data nor the keys. */
+/** The system user that runs the packages' install scripts. It can read neither the data nor the keys. */
 const installer = 'kimberlite-npm';
 
-/** Allows for compiling an add-on. */
+/** The timeout for installing the packages. It is long enough to compile a native add-on. */
 const installTimeoutMs = 15 * 60_000;
 
 // The script that installs the packages. "$work" must stay owned by root. Otherwise a package's install script could

@@ -45,7 +45,9 @@ function creation({ reached }: Observation): readonly Step[] {
   ];
 }
 
-/** Whether enough other voters work, or will once the plan has started and repaired them. */
+/**
+ * Whether the voters other than `replica` will form a quorum, counting those that the plan is going to start or repair.
+ */
 function expectsSpare({ status, members, reached }: Observation, replica: number): boolean {
   const voters = status === null ? members.map((each) => each.replica) : votersOf(status);
   const isExpected = (voter: number): boolean =>

@@ -2,7 +2,7 @@ import type { Endpoints, StatusDocument } from '@kimberlite/tooling';
 import type { ClusterLock, FileState, Host, LockOptions, ServiceAction, Software } from '../hosts/index.ts';
 import type { Cluster, DesiredFile, Effect, HostFacts, HostRecord, Member, ServiceFacts } from './model.ts';
 
-/** All that the engine does on a host. Each operation may be interrupted and repeated. */
+/** The operations that `cluster up` performs on a host. Each may be interrupted and repeated. */
 export interface HostControl {
   /** Examines the host. `dataDir` is the data directory of its member, if it has one. */
   facts(dataDir: string | undefined): Promise<HostFacts>;
@@ -13,11 +13,14 @@ export interface HostControl {
   stage(unit: string, files: readonly DesiredFile[]): Promise<void>;
   /** Rejects unless `config check` accepts the node's files together with the staged ones. */
   checkStaged(software: Software, ignoredKeys: readonly string[]): Promise<void>;
-  /** Marks the effect as pending, and moves the staged files into place. It keeps the files that were last in force. */
+  /**
+   * Moves the staged files into place, after recording that the unit needs `effect`, such as a restart. The files that
+   * the service last used are kept for `revert`.
+   */
   commit(unit: string, files: readonly DesiredFile[], effect: Effect): Promise<void>;
-  /** Puts the kept files back. The effect stays pending. */
+  /** Puts back the files that `commit` replaced. The unit's reload or restart is still recorded as pending. */
   revert(unit: string): Promise<void>;
-  /** Records that the files are in force. */
+  /** Records that the service now uses the installed files, so that no reload or restart is pending. */
   settle(unit: string): Promise<void>;
   service(action: ServiceAction, unit: string): Promise<void>;
   /** An error with the end of the unit's journal. */
@@ -27,7 +30,7 @@ export interface HostControl {
   format(software: Software, dataDir: string): Promise<void>;
 }
 
-/** The engine's access to the world. Tests substitute their own. */
+/** The interface through which `cluster up` reaches hosts, nodes and the clock. Tests substitute their own. */
 export interface Ports {
   host(destination: string): Host;
   /** The name or address to which ssh connects. */

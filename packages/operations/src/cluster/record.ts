@@ -28,10 +28,16 @@ export const recordFile = (record: DirectoryRecord): NewFile => ({
   isSecret: false,
 });
 
-/** Allows the creation of data directories. Write it only together with a new cluster id. */
+/**
+ * A record that marks the cluster as new, which allows `cluster up` to create data directories. Write it only together
+ * with a new cluster id.
+ */
 export const newRecordFile = (): NewFile => recordFile({ phase: 'new', revisions: [] });
 
-/** A directory without a record comes from `init`, and its cluster may have run. */
+/**
+ * Reads the directory's record. A directory without one was made by `kimberlite init`. Its cluster may already have
+ * run, so it counts as `founded`.
+ */
 export function readRecord(directory: DraftDirectory): DirectoryRecord {
   if (!directory.has(recordName)) return { phase: 'founded', revisions: [] };
   const text = directory.read(recordName);

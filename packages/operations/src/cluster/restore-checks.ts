@@ -12,7 +12,7 @@ import { readSecrets, secretsName } from './secret-store.ts';
 /** A host of the restored cluster, and what it holds now. */
 export interface RestoreTarget {
   readonly host: Host;
-  /** The keys of its new node. */
+  /** The settings for the node.yaml of the host's new node. */
   readonly config: ConfigValues;
   readonly facts: HostFacts;
   /** The data directories of its old node and of its new one, if they hold files. */

@@ -17,8 +17,8 @@ import { filesOfReplica } from './removed-hosts.ts';
 const keptKeys: readonly string[] = [fileNames.ca, fileNames.caKey, fileNames.signingKey, fileNames.authKeys];
 
 /**
- * What changes in the directory when a new cluster succeeds its old one. The keys and secrets stay, and so do users'
- * sessions.
+ * The files to write and to remove in the cluster's directory when a restore replaces the old cluster with a new one.
+ * The keys and secrets are kept, so the application's users stay signed in.
  */
 export async function successorFiles(
   directory: DraftDirectory,
@@ -28,7 +28,7 @@ export async function successorFiles(
 ): Promise<{ files: NewFile[]; obsolete: string[] }> {
   const old = readOldCluster(directory.path);
   const warn = (text: string): void => messages.warn(`warning: ${text}`);
-  // An old host keeps its number if it can, and with it its ports.
+  // A host of the old cluster keeps its replica number where possible, and therefore its ports.
   const kept = addresses.map(
     (_, n) => entries.find(({ replica, address }) => replica === n && addresses.includes(address))?.address,
   );

@@ -33,8 +33,8 @@ const replayMsMax = 24 * 3_600_000;
 const workOf = (config: ConfigValues): string => posix.join(posix.dirname(dataDirOf(config)), 'unfinished-restore');
 const stagedOf = (config: ConfigValues): string => `${workOf(config)}/${config['clusterId']}`;
 
-// The script that replays the archive on a host. Its input has three files in base64, and then the variables. Its
-// output fails once the operator has disconnected, which ends the replay.
+// The script that replays the archive on a host. Its standard input has three files in base64, and then the environment
+// variables. If the operator disconnects, writing to standard output fails, which ends the replay.
 const replay = `
 work=$1 private=/run/kimberlite-restore
 shift
@@ -56,7 +56,10 @@ export interface Replay {
   readonly directory: DraftDirectory;
   readonly location: string;
   readonly until: Until;
-  /** Whether the hosts use their roles. */
+  /**
+   * Whether the hosts get the object store's credentials from their cloud's metadata service, instead of using an
+   * access key.
+   */
   readonly usesMetadata: boolean;
   readonly messages: Messages;
 }
@@ -123,7 +126,10 @@ export async function replayOn(
 export const isStaged = async (host: Host, config: ConfigValues): Promise<boolean> =>
   (await host.run(['test', '-d', stagedOf(config)])).code === 0;
 
-/** Fails, and changes nothing, unless the data directory is empty or missing. */
+/**
+ * Moves the restored data to the node's data directory. Fails, and changes nothing, unless that directory is empty or
+ * missing.
+ */
 export async function placeStaged(host: Host, config: ConfigValues): Promise<void> {
   const move = 'mv -T -- "$1" "$2"; sync -- "${2%/*}/"; rm -rf -- "${1%/*}"';
   await runChecked(host, `create ${dataDirOf(config)}`, script(move, stagedOf(config), dataDirOf(config)));

@@ -6,17 +6,20 @@ import { replaceFile } from '../directory/replace-files.ts';
 import type { DraftDirectory } from './draft.ts';
 import type { Feature } from './model.ts';
 
-// A restore writes this file once every host has the restored data beside its old data. Before that, `up` returns to
-// the old cluster. From then on the directory is the new cluster's.
+// The marker file that commits a restore. It is written once every host has the restored data beside its old data.
+// Until then, `cluster up` still runs the old cluster. Afterwards, the cluster's directory belongs to the new cluster.
 
 const markerName = 'restoring.json';
 
 const markerSchema = z.object({
-  /** What was asked for. A run that asks for the same continues. */
+  /** Identifies the restore's arguments. A later command with equal arguments resumes this restore. */
   request: z.string(),
-  /** Only for the final message. */
+  /** What the hosts have restored. It is kept only for the command's final message. */
   restored: z.custom<Restored>((value) => typeof value === 'object' && value !== null),
-  /** The new cluster's files and those that only the old one had, until the directory is switched. */
+  /**
+   * The changes that the cluster's directory still needs: the new cluster's files to write, and the old cluster's to
+   * remove. Null once they are applied.
+   */
   pending: z
     .object({
       files: z.array(z.object({ name: z.string(), text: z.string(), isSecret: z.boolean() })),

@@ -13,8 +13,9 @@ import { fail, reportOf } from '@kimberlite/tooling';
 import type { Messages } from '../messages.ts';
 import { type ArchiveAccess, archiveLocation } from './archive-access.ts';
 
-// Each restore starts a cluster with a new id and a new archive. The directory may be a copy from before that, so the
-// bucket decides which archive is the newest. Those that the directory's key opens are of this cluster's line.
+// Chooses the archive to restore. Each restore starts a cluster with a new id and a new archive, and the operator's
+// copy of the cluster's directory may predate that. So the newest archive is found by listing the bucket. An archive
+// that the directory's backup key decrypts belongs to this cluster, an ancestor or a successor.
 
 export type Until = RestoreOptions['until'];
 
@@ -53,7 +54,10 @@ export const endOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): string => range
  */
 const lastPositionOf = ({ ranges }: Pick<FoundArchive, 'ranges'>): number => ranges.at(-1)?.lastPosition ?? 0;
 
-/** The archive of the cluster that ran at the target. If none holds it, the nearest, which can explain why. */
+/**
+ * Picks the archive that covers `until`, the time or position to restore, or the newest archive if `until` is not
+ * given. If none covers it, returns the nearest archive, so that the error can say what is available.
+ */
 export function chooseArchive<Archive extends Pick<FoundArchive, 'ranges'>>(
   archives: readonly Archive[],
   until: Until,

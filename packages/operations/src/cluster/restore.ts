@@ -49,7 +49,7 @@ const silenceMs = 10_000;
 
 const units = [layout.archiver.unit, layout.node.unit];
 
-/** Null after a dry run. */
+/** Restores a cluster from its archive onto the hosts, and starts it. Returns null after a dry run. */
 export async function clusterRestore(options: ClusterRestoreOptions): Promise<ClusterRestoreResult | null> {
   const { env, hosts } = options;
   const directory = new DraftDirectory(options.directory);

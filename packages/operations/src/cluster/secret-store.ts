@@ -18,7 +18,7 @@ export const secretsFileOf = (secrets: Secrets): NewFile => ({
   isSecret: true,
 });
 
-/** Empty if the directory has no such file. */
+/** Reads and validates the secrets file in the cluster's directory. A missing file means that there are no secrets. */
 export function readSecrets(directory: Pick<ClusterDirectory, 'file' | 'has' | 'read'>): Secrets {
   const { values, salt, badLine } = parseSecrets(directory.has(secretsName) ? directory.read(secretsName) : '');
   const problem = badLine === null ? problemOfSecrets(values) : `line ${badLine} is not NAME="value"`;

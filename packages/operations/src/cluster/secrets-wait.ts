@@ -12,7 +12,10 @@ const loadMsMax = 200_000;
 /** How long the node may give no status meanwhile, as when it is running the top level of a large module. */
 const silentMsMax = 30_000;
 
-/** True if the node runs its functions with these secrets, false if that is still open, or else why it does not. */
+/**
+ * Returns true if the node runs its functions with the secrets that have this `digest`, false if it is too early to
+ * tell, and the reason as a string if it has failed to.
+ */
 function outcomeOf(row: AnsweredRow, digest: string, hadFunctions: boolean): boolean | string {
   const warning = (code: string): string | undefined => row.warnings?.find((each) => each.code === code)?.message;
   const refusal = warning('secrets-reload-failed')?.split(`${digest}, `)[1];

@@ -16,7 +16,10 @@ export const secretsOn = async ({ host }: Member): Promise<Secrets> => parseSecr
 /** Whether the node can reload its secrets. One of release 0.5.0 gets them only from systemd, when it starts. */
 export const reloadsSecrets = ({ facts }: Member): boolean => facts?.config?.['secretsFile'] !== undefined;
 
-/** The file for a host that now has `current`. */
+/**
+ * The secrets file that a host should have. The difference between `current` and `wanted` decides whether its node must
+ * reload or restart.
+ */
 export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets): DesiredFile {
   const reloads = reloadsSecrets(member);
   const needsRestart = changedNames(current.values, wanted.values).some((name) => !reloads || isReadAtStart(name));
@@ -25,18 +28,22 @@ export function desiredSecrets(member: Member, current: Secrets, wanted: Secrets
 }
 
 /**
- * Drafts a copy of a host's secrets if the directory may never have had them, because the host is about to lose them.
+ * Before a host's secrets are overwritten, adds a copy of them to retired/ in the cluster's directory, if they may
+ * include values that the directory never had.
  */
 export function keepUnknownSecrets(cluster: Cluster, { name }: Member, current: Secrets): void {
   const { directory, messages, isNew } = cluster;
   const { values, salt } = readSecrets(directory);
   const names = changedNames(current.values, values).filter((each) => current.values.has(each));
-  // `env` changes the salt with the values, so other values under the same salt come from an editor.
+  // `kimberlite env` changes the salt whenever it changes a value. So if the values differ, but the salt is unchanged
+  // or missing, the file was edited by hand.
   const isEdited = [salt, ''].includes(current.salt);
-  // `isNew` covers a restore, which accepts an outdated copy of the directory, as --overwrite does.
+  // Also keep a copy during a restore, for which `isNew` is true. Like --overwrite, a restore accepts an outdated
+  // directory, which may lack the host's latest secrets.
   if (names.length === 0 || !(isEdited || isNew || changedElsewhere(cluster).length > 0)) return;
   const file = secretsFileOf(current);
-  // The salt keeps the name, which is shown, from confirming a guessed value.
+  // Salt the digest in the file's name. The name is printed, and an unsalted digest would let a reader test guesses of
+  // a secret.
   const copy = `retired/secrets-${digestOf(salt + file.text).slice(0, 12)}.env`;
   directory.write({ ...file, name: copy });
   messages.warn(
@@ -70,7 +77,8 @@ export const secrets: Feature = {
     const { directory, isNew } = cluster;
     const isKept = directory.has(secretsName);
     const found = isKept ? readSecrets(directory) : await fetchSecrets(cluster);
-    // A restored cluster keeps its keys, and its users need the secret that they had, even the default.
+    // Generate a sign-in secret only for a brand-new cluster, recognized by its new CA key. A restored cluster must
+    // keep the secret that its users signed in with, even if that was the default.
     const isFounding = isNew && directory.changed.includes(fileNames.caKey);
     const values = isFounding ? withSignInSecret(found.values) : found.values;
     if (values !== found.values || found.salt === '') directory.write(secretsFileOf(withNewSalt(values)));

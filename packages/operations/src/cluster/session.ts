@@ -19,7 +19,7 @@ import { webhookFlags } from './webhook.ts';
 export interface SessionOptions extends Pick<model.Cluster, 'env' | 'messages'> {
   /** The cluster's directory. */
   readonly directory: string | DraftDirectory;
-  /** Shown to a second operator. @default 'cluster up' */
+  /** The name of this command, shown to another operator who finds the hosts locked. @default 'cluster up' */
   readonly purpose?: string;
   readonly flags?: readonly SpecFlag[];
   readonly requests?: model.Requests;
@@ -82,7 +82,7 @@ export async function withSession<T>(options: SessionOptions, work: (session: Se
   }
 }
 
-/** One command's hold on a cluster. */
+/** The state of one command while it holds the lock on a cluster's hosts. */
 export class Session implements model.Run {
   /** The latest observation of the hosts. */
   observation: model.Observation;
@@ -92,13 +92,17 @@ export class Session implements model.Run {
   isRecorded = false;
 
   constructor(observer: Observer, observation: model.Observation) {
-    // These requests apply once, to the first observation.
+    // Clear `renewCertificates` and `rebuild`. They apply only to the first observation of the hosts, and later
+    // observations must not repeat them.
     this.observer = { ...observer, requests: { ...observer.requests, renewCertificates: false, rebuild: undefined } };
     this.observation = observation;
     this.messages = observer.messages;
   }
 
-  /** Saves the directory, and makes its other copies out of date. It must precede any change to a host. */
+  /**
+   * Saves the cluster's directory with a new revision, and records that revision on the hosts, so that other copies of
+   * the directory are recognized as outdated. Call it before any change to a host.
+   */
   async record(): Promise<void> {
     const { ports, lock } = this.observer;
     lock.assertHeld();

@@ -4,7 +4,7 @@ import { fail, UsageFailure } from '@kimberlite/tooling';
 import { edited, generateSecret } from './secret-store.ts';
 
 export const signInNames = {
-  /** `VERSION:SECRET,…`. The first signs and encrypts, and the others still decrypt. */
+  /** A list in the form `VERSION:SECRET,…`. The first secret signs and encrypts, and the others still decrypt. */
   list: 'BETTER_AUTH_SECRETS',
   single: 'BETTER_AUTH_SECRET',
   /** A further secret whose signatures are accepted. */
@@ -13,7 +13,9 @@ export const signInNames = {
 } as const;
 const { list, single, accepted, until } = signInNames;
 
-/** better-auth's default lifetime of a session. */
+/**
+ * How long the previous secret is still accepted after a rotation. It equals better-auth's default session lifetime.
+ */
 const acceptedMs = 7 * 86_400_000;
 /** The shortest secret that `kimberlite/better-auth` accepts. */
 const acceptedLengthMin = 16;
@@ -63,9 +65,10 @@ export function checkSignInChange(before: SecretValues, after: SecretValues, may
 }
 
 /**
- * The successive sets of values in a rotation. All nodes get one before the next, so that they accept the new secret
- * before any signs with it. While the former secret is still accepted, nothing changes, because another rotation would
- * end its sessions.
+ * The steps of rotating the sign-in secret, each as a complete set of values. All nodes get one step before any gets
+ * the next, so every node accepts the new secret before any signs with it. If the secret that the last rotation
+ * replaced is still accepted, the values stay unchanged, because rotating again would end the sessions signed with it.
+ * `cutsOff` replaces the secret in one step, and accepts no earlier signatures.
  */
 export function rotationSteps(values: SecretValues, nowMs: number, cutsOff: boolean): readonly SecretValues[] {
   const settled = edited(values, [
@@ -75,7 +78,7 @@ export function rotationSteps(values: SecretValues, nowMs: number, cutsOff: bool
   if (cutsOff) return [withCurrent(settled, generateSecret())];
   if (Date.parse(values.get(until) ?? '') > nowMs) return [values];
   const [known, waiting = ''] = [secretsIn(values), values.get(accepted)];
-  // An interrupted rotation may have given this secret to a node to sign with.
+  // Reuse the `waiting` secret that an interrupted rotation left, because a node may already be signing with it.
   const isResumed = !values.has(until) && /^[^\s,]{32,}$/.test(waiting) && !known.includes(waiting);
   const secret = isResumed ? waiting : generateSecret();
   const [former = 'default'] = known;

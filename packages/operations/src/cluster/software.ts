@@ -27,8 +27,9 @@ type Unpinned = Omit<Cluster, 'build'>;
 const { unit } = layout.node;
 
 /**
- * Each host's copy of the file of pinned builds. It replaces the directory's if that is lost, because forgetting the
- * held protocol version would confirm an upgrade.
+ * Each host's copy of the file that pins the cluster's builds. If the cluster's directory loses the file, it is
+ * recovered from here. Without it, the nodes would no longer be held at the old protocol version, and an unconfirmed
+ * upgrade would become irreversible.
  */
 const pinsCopy = `${layout.builds}/${pinsName}`;
 

@@ -6,19 +6,22 @@ import { type ClusterSpec, specName, specSchema } from './spec.ts';
 
 export type SpecPath = readonly (string | number)[];
 
-/** A value for the file from the command line. */
+/** A command-line flag that sets a value in cluster.yaml. */
 export interface SpecFlag {
   readonly flag: string;
   readonly path: SpecPath;
   readonly value: string | readonly string[];
   /**
-   * Replaces another value in the file. Otherwise that is an error, because an old command line must not undo later
-   * edits.
+   * Whether the flag may replace a different value in cluster.yaml. By default such a conflict is an error, so that
+   * repeating an old command line cannot undo later edits.
    */
   readonly replaces?: boolean;
 }
 
-/** `message` continues the key's name, and ends with the remedy. */
+/**
+ * A problem with a key of cluster.yaml. `message` is printed after the key's name, as in "hosts must list 3 or 5
+ * hosts", and ends with the remedy.
+ */
 export interface SpecProblem {
   readonly path: SpecPath;
   readonly message: string;
@@ -40,7 +43,9 @@ const withoutBlanks = (value: unknown): unknown => {
   return Object.fromEntries(set.map(([key, each]) => [key, withoutBlanks(each)]));
 };
 
-/** cluster.yaml. Changes keep its comments, and go to the draft of the directory. */
+/**
+ * Reads and edits cluster.yaml. Edits keep the file's comments, and reach the disk only when the directory is saved.
+ */
 export class SpecFile {
   spec: ClusterSpec;
   private readonly directory: DraftDirectory;

@@ -4,11 +4,11 @@ import { z } from 'zod';
 import { canonicalHost } from '../directory/canonical-host.ts';
 
 // The schema of cluster.yaml. YAML's scalars all arrive as text, so that `version: 1.10` and `zone: no` stay as typed.
-// A message continues the name of its key, and ends with the remedy.
+// Each error message is printed after the name of its key, and ends with the remedy.
 
 export const specName = 'cluster.yaml';
 
-/** The version of a problem's message that suits a missing value or a wrong one. */
+/** Zod options that word the error as "is missing" or "must be …", depending on whether a value was given. */
 const expected = (what: string) => ({
   error: ({ input }: { readonly input?: unknown }) =>
     input === undefined ? `is missing. Give ${what}.` : `must be ${what}.`,
@@ -33,7 +33,7 @@ const section = <Shape extends z.ZodRawShape>(shape: Shape) =>
         : `must hold keys, one "key: value" per line: ${Object.keys(shape).join(', ')}.`,
   });
 
-/** Lets a single value stand for the section that has only this key. */
+/** Accepts a plain string as the short form of a section: with the key `to`, `URL` means `{ to: URL }`. */
 const orOnly = <Schema extends z.ZodType>(key: string, schema: Schema) =>
   z.preprocess((value) => (typeof value === 'string' ? { [key]: value } : value), schema);
 
@@ -49,7 +49,7 @@ const domain = hostName(
 
 const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800, y: 31_536_000 };
 
-/** The archiver's flags take from a second to a hundred years. */
+/** A duration between one second and a hundred years, the range that the archiver's flags accept. */
 const duration = text('a duration such as 12h or 30d', (value) => {
   if (!/^(\d+(\.\d+)?[smhdwy])+$/.test(value)) return false;
   const parts = [...value.matchAll(/([\d.]+)(\w)/g)].map(
@@ -60,8 +60,8 @@ const duration = text('a duration such as 12h or 30d', (value) => {
 });
 
 /**
- * Whether the value is a valid `s3://` URL. Together with the cluster's id, it must fit the 256 characters of a
- * location that the nodes keep.
+ * Whether the value is a valid `s3://` URL. Its length is limited because the cluster's id is appended, and the nodes
+ * store at most 256 characters of an archive's location.
  */
 const isBucketUrl = (value: string): boolean =>
   /^s3:\/\/[a-z\d][\w.-]*[a-z\d](\/|$)/i.test(value) && !/\/\.\.?(\/|$)/.test(value) && value.length <= 220;
@@ -96,21 +96,26 @@ export const specSchema = section({
   acme: section({
     directory: text('an https:// URL', (value) => URL.canParse(value) && value.startsWith('https://')).optional(),
     email: text('an email address', (value) => /^[^@\s]+@[^@\s]+$/.test(value)).optional(),
-    /** Verifies the ACME server. A relative path starts at the cluster's directory. */
+    /** The CA certificate with which to verify the ACME server. A relative path starts at the cluster's directory. */
     ca: text('the path of a PEM file').optional(),
   }).optional(),
   backup: orOnly(
     'to',
     section({
       to: text('a location such as s3://backups/app', isBucketUrl),
-      /** `key` is the access key in the cluster's directory. */
+      /**
+       * How the archivers authenticate: with the access key in the cluster's directory, or with each host's cloud role.
+       */
       credentials: z.enum(['key', 'host-role'], expected('key or host-role')).optional(),
       retain: duration.optional(),
       verifyEvery: duration.optional(),
     }),
   ).optional(),
   settings,
-  /** A relative path starts at the cluster's directory. */
+  /**
+   * The path of a file that holds the URL to which nodes send warnings. A relative path starts at the cluster's
+   * directory.
+   */
   webhook: z
     .string(expected('the path of a file with the URL'))
     .refine((value) => !/https?:/i.test(value), 'must name a file, because the URL is a secret. Put it into one.')

@@ -16,7 +16,8 @@ import type { SpecFile } from './spec-file.ts';
 import { specName } from './spec.ts';
 import { onlyBuild, writePins } from './upgrade.ts';
 
-// A takeover makes the directory describe what the hosts already run. It changes no host: the usual plan follows.
+// A takeover brings a manually installed cluster under `cluster up`, by making the cluster's directory describe what
+// the hosts already run. It changes no host; `cluster up` then plans its changes as usual.
 
 const { unit, user, configDirectory } = layout.node;
 
@@ -75,8 +76,8 @@ async function pinRunningBuild({ directory }: Draft, nodes: readonly ManualNode[
 }
 
 /**
- * Compares a host's certificates and keys with the directory's. Either side may have the newer one, and choosing
- * wrongly could lock the node out.
+ * Compares a host's certificates and keys with the directory's. A difference is left for the operator to resolve:
+ * either copy may be the newer one, and choosing wrongly could lock the node out.
  */
 async function compareFiles({ directory, messages }: Draft, { target, config }: ManualNode): Promise<void> {
   const paths = configKeys
@@ -135,7 +136,10 @@ function manualNodes(
   });
 }
 
-/** Returns false unless the directory comes from `init`, and the hosts run its cluster without having seen `up`. */
+/**
+ * Imports the hosts' configuration into the cluster's directory, and returns whether it did. That happens only if
+ * `kimberlite init` made the directory, the hosts run its cluster, and `cluster up` has never changed them.
+ */
 export async function takeOver(
   draft: Draft,
   entries: readonly NodeEntry[],

@@ -8,7 +8,7 @@ import { readMarker } from './restore-marker.ts';
 import { allEnded, type Session, type SessionOptions, withSession } from './session.ts';
 
 export interface UpOptions extends SessionOptions {
-  /** Asked after the plan has been shown. */
+  /** Asks the operator whether to go ahead. It is called after the plan has been shown. */
   readonly confirm: () => Promise<boolean>;
 }
 

@@ -21,8 +21,8 @@ const pinsSchema = z
     /** The confirmed build, followed by each build that has been tried since. The cluster can switch between them. */
     builds: z.array(pinnedBuild),
     /**
-     * Runs the archivers while the nodes run a build from before the takeover, whose archiver may be unable to stand
-     * by.
+     * A separate build for the archivers. It is set while the nodes still run a manually installed build, whose
+     * archiver may be unable to wait as a standby for another archiver.
      */
     archiver: buildId.optional(),
   })
@@ -76,17 +76,17 @@ export function isOlder(version: string, other: string): boolean {
 }
 
 export interface Choice {
-  /** Undefined for a cluster that has never run. */
+  /** The builds that the cluster's directory pins now. Undefined for a cluster that has never run. */
   readonly pins: Pins | undefined;
   /** From cluster.yaml: a version, or a build's id. */
   readonly version: string | undefined;
   /** The build of this command. */
   readonly own: PinnedBuild;
-  /** 0 if no node answers. */
+  /** The protocol version that the cluster uses now, or 0 if no node answers. */
   readonly protocolInForce: number;
 }
 
-/** Throws if the cluster cannot run that version. */
+/** Returns the pins that select a build of `version`. Throws if the cluster cannot run that version. */
 export function chooseBuild({ pins, version, own, protocolInForce }: Choice): Pins {
   const isMeant = (id: string): boolean => version === undefined || version === id || version === versionOfBuild(id);
   const notAtHand = (instead: string): Error =>

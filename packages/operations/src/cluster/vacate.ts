@@ -10,7 +10,7 @@ import { installerOf } from './archiver-files.ts';
 
 const { node, archiver } = layout;
 
-/** systemd waits up to 90 s for each of the two units. */
+/** The timeout for stopping the node and the archiver. systemd waits up to 90 s for each. */
 const stopTimeoutMs = 200_000;
 
 /** The address that a node's configuration gives for the node itself. */

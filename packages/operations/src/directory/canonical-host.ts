@@ -2,7 +2,10 @@ import { isIP, isIPv6 } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { parseAddress } from '@kimberlite/node';
 
-/** A host as a client compares it with a certificate, or null if it is not one that a client can dial. */
+/**
+ * Normalizes a host name or IP address to the form that a TLS client compares with a certificate. Returns null if a
+ * client could not connect to it.
+ */
 export function canonicalHost(text: string): string | null {
   const bare = text.replace(/^\[(.*)\]$/, '$1');
   if (isIPv6(bare)) {

@@ -19,7 +19,10 @@ export function namesOfConfig(config: NodeConfig): CertificateNames {
   };
 }
 
-/** Node escapes a comma inside a name, so splitting is safe. It quotes a name that has special characters. */
+/**
+ * The subject alternative names of the certificates. Splitting the list at commas is safe, because Node.js escapes a
+ * comma inside a name. It quotes a name that has special characters.
+ */
 export function namesOfCertificates(certificates: readonly X509Certificate[]): CertificateNames {
   const entries = certificates.flatMap(({ subjectAltName = '' }) => subjectAltName.split(', '));
   const values = (kind: RegExp): readonly string[] =>

@@ -30,7 +30,7 @@ export class ClusterDirectory {
   /** Ordered by replica. */
   readonly configs: readonly [NodeConfig, ...NodeConfig[]];
 
-  /** `advice` ends the error for a path that is no such directory. */
+  /** Throws if `path` is not a cluster's directory. `advice` is appended to that error. */
   constructor(path: string, advice = dirAdvice) {
     this.path = resolve(path);
     const [first, ...rest] = readConfigs(this.path, advice);

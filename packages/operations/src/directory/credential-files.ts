@@ -35,7 +35,9 @@ export const adminTokenDays = 30;
 /** Names that every node certificate includes, so that a node can be reached on its own host or through a tunnel. */
 export const loopbackHosts = ['localhost', '127.0.0.1', '::1'] as const;
 
-/** Unique, because a trust store holds two CAs during a rotation and finds them by name. */
+/**
+ * A name for a new CA. It must be unique, because a trust store holds two CAs during a rotation and finds them by name.
+ */
 export const newAuthorityName = (): string => `Kimberlite CA ${randomBytes(4).toString('hex')}`;
 
 /** Issues a certificate from a CA that the user may have supplied. */

@@ -29,13 +29,16 @@ export interface LoginOptions {
 export const ownSubject = 'kimberlite cli';
 /** The lifetime of a command's own token, which outlasts the longest `--wait`. */
 const ownTokenTtlMs = 2 * 3_600_000;
-/** Outlasts a long migration. */
+/** The lifetime of a token for deploying, which must outlast a long migration. */
 const deployTokenTtlMs = 24 * 3_600_000;
 /** How often a command that keeps running signs a new token, and notices a rotated key or CA. */
 const renewMs = 60_000;
 const statusTimeoutMs = 2000;
 
-/** Leaves out what cannot be read. A lost or damaged key is a reason to rotate, and must not prevent it. */
+/**
+ * Calls `read` for each name, and skips those for which it throws. A lost or damaged key is a reason to rotate keys, so
+ * it must not prevent the rotation.
+ */
 export function readable<T>(names: readonly string[], read: (name: string) => T): readonly T[] {
   return names.flatMap((name) => {
     try {
@@ -46,7 +49,10 @@ export function readable<T>(names: readonly string[], read: (name: string) => T)
   });
 }
 
-/** Keeps the last value while `read` fails. It goes by the wall clock, which also counts while a laptop sleeps. */
+/**
+ * Caches the result of `read` for `renewMs`, and keeps the last result while `read` throws. It uses the wall clock,
+ * which also advances while a laptop sleeps.
+ */
 function renewing<T>(read: () => T): () => T {
   let [value, readAtMs] = [read(), Date.now()];
   return () => {
@@ -157,7 +163,7 @@ export class DirectoryLogin {
     return { urls: this.urls, tls: this.tls, token: token === undefined ? undefined : () => this.tokens()[0] ?? token };
   }
 
-  /** Its `cluster` is null if no node answered. */
+  /** Returns the cluster's status, in which `cluster` is null if no node answered. */
   async status(): Promise<ClusterStatus> {
     const status = await this.withEachToken(
       (token) => clusterStatus(this.urls, { token, tls: this.tls, timeoutMs: statusTimeoutMs }),
@@ -169,7 +175,8 @@ export class DirectoryLogin {
   }
 
   /**
-   * Reads a JSON document from an admin port. With a `target`, it first asks for it as an action on the client port.
+   * Reads the JSON document `name` from a node's admin port. If `target` is given, first tries to get the document
+   * through a client port, which relays the request to that node.
    */
   ask(adminUrl: string, name: string, target?: RelayTarget): Promise<Asked> {
     return this.withEachToken(
@@ -197,7 +204,10 @@ export class DirectoryLogin {
     return { problem: [asked.problem, ...earlier].join('; ') };
   }
 
-  /** The first result that is no refusal, or else the first refusal. */
+  /**
+   * Calls `use` with each token in turn, and returns the first result that is not a refusal. If every token is refused,
+   * returns the first refusal.
+   */
   private async withEachToken<T>(
     use: (token: string | undefined) => Promise<T>,
     isRefusal: (result: T) => boolean,

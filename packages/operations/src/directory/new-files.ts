@@ -9,7 +9,7 @@ export interface NewFile<Text = string> {
   readonly isSecret: boolean;
 }
 
-/** Unlike `existsSync`, counts a dangling symbolic link. */
+/** Whether anything exists at the path. Unlike `existsSync`, this counts a dangling symbolic link. */
 function isTaken(path: string): boolean {
   try {
     lstatSync(path);

@@ -56,7 +56,10 @@ export interface Authority extends CertificatePair {
   readonly intermediates: string;
 }
 
-/** The certificate file may hold several CAs, as it does during a rotation. The key selects one. */
+/**
+ * Reads a CA's certificate and private key. The certificate file may hold several CAs, as it does during a rotation, so
+ * the one that matches the key is used.
+ */
 export function readAuthority(certPath: string, keyPath: string, read = readCredential): Authority {
   const certificates = readCertificates(certPath, read);
   const key = readPrivateKey(keyPath, 'ca-key.pem', read);

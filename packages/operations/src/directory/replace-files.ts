@@ -52,7 +52,10 @@ export function createDirectoryWith(path: string, files: readonly NewFile[]): vo
   publish(unfinished, path);
 }
 
-/** Like `replaceFile`, but first copies the earlier file to `backups`. It overwrites no other copy there. */
+/**
+ * Like `replaceFile`, but first copies the earlier file to `backups`. If a different file there has that name, the copy
+ * gets a numbered name.
+ */
 export function replaceWithBackup(directory: string, file: NewFile, backups: string): void {
   const path = join(directory, file.name);
   if (existsSync(path)) {

@@ -3,15 +3,16 @@ import { shellWord } from '../directory/shell-lines.ts';
 import { type Host, runChecked, script } from '../hosts/host.ts';
 import { layout } from '../hosts/layout.ts';
 
-// A drill's tenant runs the application's timers for as long as it exists, so the hosts delete it if the drill dies.
-// Each host has a file for each tenant. A transient unit adds a byte at every tick, and the drill keeps emptying the
-// file. The last ticks count only while the host reaches the cluster, because a host that is cut off cannot tell
-// whether the drill is alive.
+// Makes the hosts delete a drill's temporary tenant if the drill dies, because the tenant would otherwise run the
+// application's timers forever. Each host keeps one file per tenant as a countdown. A transient systemd unit appends a
+// byte at every tick, a live drill keeps emptying the file, and the tenant is deleted once the file is long enough. The
+// last ticks count only while the host reaches the cluster, because an isolated host cannot tell whether the drill is
+// alive.
 
 const unit = 'kimberlite-drill-cleanup.service';
 /**
- * The directory with a file for each tenant. It outlasts a reboot of all hosts, after which the next drill resumes the
- * count.
+ * The directory with each drill tenant's countdown file. It survives a reboot of all hosts, after which the next drill
+ * resumes the countdown.
  */
 const tenants = '/var/lib/kimberlite-drill';
 /** The directory with the cleanup unit's token and script. It is deleted when the unit ends. */
@@ -60,7 +61,10 @@ const forget = `
 rm -f ${tenants}/$1
 if rmdir ${tenants} 2> /dev/null; then systemctl stop ${unit}; fi`;
 
-/** Runs one host's commands in order, so that a late renewal cannot bring back a tenant that is to be kept. */
+/**
+ * Runs one host's commands in order. Otherwise a late renewal could recreate the countdown file of a tenant that the
+ * drill has decided to keep, and the host would delete that tenant.
+ */
 class Keeper {
   pending = 0;
   private readonly host: Host;

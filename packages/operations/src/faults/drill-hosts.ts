@@ -22,7 +22,10 @@ export interface DrillHostsOptions {
   /** The cluster's directory, which a drill only reads. */
   readonly directory: string;
   readonly env: Cluster['env'];
-  /** Shown to a second operator. Null takes no lock, and allows no fault. */
+  /**
+   * The name of this command, shown to another operator who finds the hosts locked. With null, the hosts are not
+   * locked, and no fault may be injected.
+   */
   readonly purpose: string | null;
   /** The faults that the hosts must be ready for. */
   readonly faults: readonly HostFault[];
@@ -33,7 +36,10 @@ type Running = Member & { readonly config: NodeConfig };
 
 const runUp = 'Run `kimberlite cluster up` first.';
 
-/** A directory of `kimberlite init` does not say how to reach its hosts. */
+/**
+ * Whether the directory has a cluster.yaml, which says how to reach the hosts over ssh. A directory made by
+ * `kimberlite init` has none.
+ */
 export const managesHosts = (directory: string): boolean => existsSync(join(directory, specName));
 
 /** Locks the hosts. Rejects unless all of them answer, run this cluster, and can cause the faults. */
@@ -57,7 +63,8 @@ export async function openDrillHosts({ directory, env, purpose, faults }: DrillH
     const listeners = faults.some(isNetworkFault) ? await checkFirewalls(members) : new Map<number, Listeners>();
     const nodes = members.map(({ replica, name, config }) => ({ replica, host: name, zone: config.zone }));
     const direct = await ports.endpoints(members);
-    // This finds out whether the nodes can be reached only through ssh.
+    // Request the status for its side effect: if the nodes answer only through ssh, the next call of `endpoints`
+    // returns tunnelled endpoints.
     await ports.status(members);
     const endpoints = await ports.endpoints(members);
     custody = new HostCustody(hosts, direct);

@@ -4,15 +4,19 @@ import { type Host, runChecked, type Session, script } from '../hosts/host.ts';
 import { layout } from '../hosts/layout.ts';
 import { table } from './firewall.ts';
 
-// A fault is a transient systemd unit, which causes it on the drill's word and lives while heartbeats arrive. However
-// the unit ends, systemd first kills its processes and then runs the undo, so no fault can follow its own undo. The
-// unit's name is fixed, so no undo can meet a later fault. All of it is in /run, which a reboot empties.
+// Each fault runs as a transient systemd unit. The unit injects the fault when the drill tells it to, and ends when the
+// drill's heartbeats stop. However the unit ends, systemd kills its processes before it runs the undo script, so a
+// fault cannot be injected after its own undo. The unit has a fixed name, so a later fault cannot start while an undo
+// is running. All its files are in /run, which a reboot empties.
 
 const unit = 'kimberlite-drill-fault.service';
 const directory = '/run/kimberlite-drill-fault';
 const node = layout.node.unit;
 
-/** Shell scripts. `count` prints a number of dropped packets on each line. */
+/**
+ * The shell scripts of a fault. `strike` injects it, `undo` reverts it, and `count` prints numbers of dropped packets,
+ * one per line.
+ */
 export interface FaultScripts {
   readonly strike: string;
   readonly count: string;
@@ -54,8 +58,9 @@ while word=$(timeout ${faultLeaseSeconds} sh -c 'read -r word && echo "$word"');
   esac
 done`;
 
-// The session relays lines through named pipes, because SELinux keeps `systemd-run --pipe` from passing ssh's. It ends
-// with the unit even if its input stays open, as that of a dead connection does.
+// The script that starts the fault's unit and relays lines between ssh and the unit. It uses named pipes, because
+// SELinux keeps `systemd-run --pipe` from passing on ssh's pipes. It exits with the unit even if its own input stays
+// open, as happens when the connection is dead.
 const relay = `
 exec 2>&1 3<&0
 systemctl stop ${unit} 2> /dev/null || true
@@ -104,7 +109,10 @@ export class FaultUnit {
     });
   }
 
-  /** Call it at once after the constructor. */
+  /**
+   * Resolves once the unit is ready to inject the fault. Call it right after the constructor, or the unit's message may
+   * be missed.
+   */
   armed(): Promise<void> {
     return this.demand('armed', 'prepare');
   }

@@ -3,16 +3,17 @@ import { type Address, type NodeConfig, publicAddresses } from '@kimberlite/node
 import { fail, faultSecondsMax, type NetworkFault } from '@kimberlite/tooling';
 import { type Host, lastLines, script } from '../hosts/host.ts';
 
-// Each rule names the listening end of a connection: a port of this node, or the address and port at which it dials
-// another. The dialling end would not do, because NAT changes it. In nftables a drop in any table is final and an
-// accept is not, so a table of the drill's own neither needs nor weakens the operator's rules.
+// Builds the nftables rules for a network fault. Each rule matches the listening end of a connection: a port of this
+// node, or another node's address and port. The connecting end cannot be matched, because NAT changes it. The rules go
+// in a separate table. In nftables, a drop in any table is final but an accept is not, so this table neither depends on
+// nor weakens the operator's rules.
 
 export const table = 'inet kimberlite_drill';
 
 /** Where a node and its peers listen, as its host sees it. Each `host` is an IP address. */
 export interface Listeners {
   readonly peer: readonly Address[];
-  /** For clients, admins and browsers. */
+  /** The addresses on which the node serves clients, admins and browsers. */
   readonly served: readonly Address[];
   readonly others: readonly (Omit<Listeners, 'others'> & { readonly replica: number })[];
 }
@@ -54,7 +55,10 @@ const match = (end: End, { host, port }: Address): string => `${matchAddress(end
  */
 const acceptEmpty = 'tcp flags & psh == 0 meta length <= 100 accept';
 
-/** The input of `nft -f` for one of the `struck` replicas. */
+/**
+ * The rules, as input for `nft -f`, that inject `fault` on one host. `struck` lists all replicas that get the fault
+ * together.
+ */
 export function rulesFor(fault: NetworkFault, listeners: Listeners, struck: readonly number[]): string {
   const cutOf = ({ peer, served }: Omit<Listeners, 'others'>) => (fault === 'silence' ? [...peer, ...served] : peer);
   const companions = listeners.others.filter(({ replica }) => struck.includes(replica));
@@ -76,7 +80,8 @@ export function rulesFor(fault: NetworkFault, listeners: Listeners, struck: read
     `table ${table}`,
     `delete table ${table}`,
     `table ${table} {`,
-    // The kernel itself disables the rules, even if they are saved with the operator's and return after a reboot.
+    // The rules apply only while this set holds protocol 6 (TCP), and that element expires. So the kernel ends the
+    // fault by itself, even if the rules were saved with the operator's and return after a reboot.
     `set in_force { type inet_proto; flags timeout; elements = { 6 timeout ${faultSecondsMax}s }; }`,
     // These priorities run the rules after the host's NAT on input and before it on output, so they see the addresses
     // that the node sees.

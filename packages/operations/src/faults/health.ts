@@ -5,7 +5,8 @@ import { failedReloads, rowOf, troubleOf, votersOf } from '../cluster/quorum.ts'
 import { specName } from '../cluster/spec.ts';
 
 /**
- * Why a fault could cost more than the drill has announced. A text in place of the status says why no node answered.
+ * Lists the ways in which the cluster is already unhealthy, so that injecting a fault could do more harm than
+ * announced. If no node answered, `status` is a string with the reason.
  */
 export function troublesOf(status: StatusDocument | string, nodes: readonly Omit<DrillNode, 'zone'>[]): string[] {
   if (typeof status === 'string') return [`no node answers (${status})`];

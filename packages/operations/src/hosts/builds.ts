@@ -14,7 +14,7 @@ export const isBuildId = (text: string): boolean => /^\d+\.\d+\.\d+[\w.+-]*-[a-z
 
 export const versionOfBuild = (id: string): string => id.slice(0, id.lastIndexOf('-'));
 
-/** Allows for five hosts that share an uplink of 1 Mbit/s. */
+/** The timeout for copying a build to a host. It is long enough for five hosts that share an uplink of 1 Mbit/s. */
 const transferTimeoutMs = 15 * 60_000;
 
 /** A script in which `fill` writes "$work/new", which then becomes the directory "$1/$2" completely or not at all. */
@@ -86,7 +86,8 @@ export async function installedIn(host: Host, parent: string): Promise<readonly 
 
 export const installedBuilds = (host: Host): Promise<readonly string[]> => installedIn(host, layout.builds);
 
-// The rename keeps a partly deleted directory from passing for a complete one.
+// The script that deletes installed directories. It renames each one first, so that a partly deleted directory is never
+// mistaken for a complete one.
 const remove = `
 cd -- "$1"
 shift
@@ -95,7 +96,7 @@ for name; do mv -T -- "$name" ".partial-$name"; done
 sync .
 rm -rf .partial-*`;
 
-/** Also removes what interrupted installations have left. */
+/** Deletes the named directories in `parent`, and anything that interrupted installations have left there. */
 export async function removeInstalled(host: Host, parent: string, names: readonly string[]): Promise<void> {
   await runChecked(host, `clean up ${parent}`, script(remove, parent, ...names), { timeoutMs: transferTimeoutMs });
 }

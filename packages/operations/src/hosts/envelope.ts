@@ -22,11 +22,12 @@ function quoted(word: string): string {
 }
 
 /**
- * One command on its way through `loginCommand`. Marks separate its output from that of ssh, sudo and login scripts.
+ * Wraps one command to be run through `loginCommand`. A random marker is printed around the command's output, to
+ * separate it from the output of ssh, sudo and login scripts.
  */
 export class Envelope {
   readonly mark = randomUUID();
-  /** Precedes the command's own input. */
+  /** The text that carries the command. It is sent on standard input, before the command's own input. */
   readonly header: string;
 
   constructor(command: readonly string[]) {

@@ -25,7 +25,10 @@ for node in "$used" /usr/bin/node /usr/local/bin/node "$(command -v node)" \\
   fi
 done`;
 
-/** The units' sandbox hides these directories, and snap's launcher needs privileges. */
+/**
+ * Paths from which a service cannot run Node.js. systemd's sandbox hides home and temporary directories, and snap's
+ * launcher needs privileges that the service lacks.
+ */
 const outsideSandbox = /^\/(home|root|run\/user|tmp|var\/tmp)\/|\/snap$/;
 
 const isUsable = ({ path, realPath, version }: NodeCandidate): boolean =>

@@ -42,7 +42,9 @@ export const script = (text: string, ...args: readonly string[]): string[] => ['
 
 export const asUser = (user: string, command: readonly string[]): string[] => ['runuser', '-u', user, '--', ...command];
 
-/** Enough for a stack trace, and still one screen. */
+/**
+ * The most lines of a command's output that an error quotes. That is enough for a stack trace, and fits on one screen.
+ */
 const shownLinesMax = 20;
 
 export const lastLines = (text: string): string => text.trim().split(/\r?\n/).slice(-shownLinesMax).join('\n');

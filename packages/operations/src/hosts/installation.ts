@@ -23,7 +23,10 @@ tr '\\0' '\\n' < "/proc/$1/cmdline" | tail -n +2 | while IFS= read -r word; do
   printf '%s\\n' "$word"
 done`;
 
-/** Returns `undefined` unless the unit's main process is Kimberlite. */
+/**
+ * Finds the installation from which a service is running. Returns `undefined` unless the unit's main process is
+ * Kimberlite.
+ */
 export async function runningInstallation(host: Host, unit: string): Promise<Installation | undefined> {
   const { pid } = await serviceState(host, unit);
   if (pid === 0) return undefined;

@@ -9,7 +9,7 @@ import { layout } from './layout.ts';
 // lists of hosts differ.
 
 export interface LockOptions {
-  /** Shown to a second operator, such as `cluster up`. */
+  /** The name of the command, such as `cluster up`. It is shown to another operator who finds the hosts locked. */
   readonly purpose: string;
   /** The hosts of which a majority must stay locked. Leave out those that are only joining. @default all */
   readonly members?: readonly Host[];
@@ -23,7 +23,10 @@ export interface ClusterLock {
    * that are still running.
    */
   readonly guard: (host: Host) => Host;
-  /** Throws `LockLost`. Call it before a change that goes through no guarded host. */
+  /**
+   * Throws `LockLost` if the lock is no longer held. Call it before any change that does not go through a host wrapped
+   * by `guard`.
+   */
   readonly assertHeld: () => void;
   /** Why each host that is not locked could not be reached, by name. */
   readonly unreachable: ReadonlyMap<string, CliFailure>;
@@ -65,14 +68,17 @@ shift 3
 const drainTimeoutMs = 20 * 60_000;
 
 interface Claim {
-  /** A unique word, and a description for people. */
+  /** Identifies the lock's holder: a UUID, followed by a readable description of the command. */
   readonly holder: string;
   readonly leaseMs: number;
 }
 
 /** The lock of one host. It uses the wall clock, which unlike the monotonic one also advances while a laptop sleeps. */
 class Lease {
-  /** The host's first line, or an empty one if it gave none. */
+  /**
+   * The first line that the host's lock script prints: `held`, or `busy` and the other holder. Empty if it printed
+   * nothing.
+   */
   readonly answer: Promise<string>;
   private readonly session: Session;
   private heldUntil = 0;
@@ -82,7 +88,8 @@ class Lease {
     this.answer = new Promise((resolve) => (settle = resolve));
     const openedAt = Date.now();
     this.session = host.open(script(hold, layout.lock, holder, String(leaseMs / 1000)), (line) => {
-      // Count from when the heartbeat was sent, and stop early, so that the holder gives up before the host does.
+      // The host echoes the time at which each heartbeat was sent. Trust the lock for only two thirds of the lease from
+      // then, so that this command stops before the host releases the lock.
       this.heldUntil = (line === 'held' ? openedAt : Number(line)) + (leaseMs * 2) / 3;
       clearTimeout(silence);
       settle(line);
@@ -148,7 +155,7 @@ export async function lockHosts(hosts: readonly Host[], options: LockOptions): P
   };
 
   try {
-    // In a fixed order, so that one of two simultaneous commands wins.
+    // Lock the hosts in order of name, so that two simultaneous commands cannot each take some locks and both fail.
     const reached = hosts.filter(({ name }) => !unreachable.has(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const host of new Map(reached.map((each) => [each.name, each])).values()) {
       const lease = new Lease(host, { holder, leaseMs });

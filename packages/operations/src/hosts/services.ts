@@ -6,9 +6,9 @@ export interface ServiceState {
   readonly isEnabled: boolean;
   /** systemd's word, such as `active`, `activating`, `inactive` or `failed`. */
   readonly state: string;
-  /** 0 if it does not run. */
+  /** The id of the service's main process, or 0 if it is not running. */
   readonly pid: number;
-  /** Differs for each start. */
+  /** systemd's invocation id, which changes each time the service starts. */
   readonly invocation: string;
   /** How often systemd has restarted it after a failure. */
   readonly restarts: number;
@@ -16,7 +16,10 @@ export interface ServiceState {
 
 export type ServiceAction = 'start' | 'stop' | 'restart' | 'reload' | 'enable' | 'disable';
 
-/** systemd itself waits 90 s for a stop, and as long for a start. */
+/**
+ * The timeout of a `systemctl` action. In a restart, systemd itself waits up to 90 s for the stop and 90 s for the
+ * start.
+ */
 const actionTimeoutMs = 200_000;
 
 export async function serviceState(host: Host, unit: string): Promise<ServiceState> {

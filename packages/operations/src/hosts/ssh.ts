@@ -10,9 +10,9 @@ import type { Host, RunOptions, RunResult, Session } from './host.ts';
 import { sshFailure } from './ssh-failure.ts';
 
 const timeoutDefaultMs = 60_000;
-/** How long an ssh may take to end after its input has. */
+/** How long an ssh process may take to exit after its standard input is closed. */
 const closeTimeoutMs = 3000;
-/** Far above any configuration file or journal excerpt. */
+/** The limit on a command's output. It is far above the size of any configuration file or journal excerpt. */
 const outputBytesMax = 256 * 1024 * 1024;
 
 /**
@@ -49,7 +49,7 @@ export class Ssh {
 
   /** `destination` is an alias, `user@host` or `ssh://user@host:port`. The first command connects. */
   host(destination: string): SshHost {
-    // ssh puts the name into a ProxyCommand without quoting it.
+    // Refuse shell syntax in the name, because ssh puts the name into a ProxyCommand without quoting it.
     if (!/^[\p{L}\p{N}_.:@%+=/[\]-]+$/u.test(destination) || /(^|[@/])-/.test(destination)) {
       throw fail(
         'InvalidArgument',
@@ -134,7 +134,7 @@ export class SshHost implements Host {
     return name;
   }
 
-  /** Returns a port on 127.0.0.1 whose connections the host makes to `address`. */
+  /** Opens a tunnel through this host to `address` and `port`. Returns the tunnel's local port on 127.0.0.1. */
   async tunnel(address: string, port: number): Promise<number> {
     const server = createServer({ noDelay: true }, (socket) => {
       const child = this.start(['-W', `${isIPv6(address) ? `[${address}]` : address}:${port}`, '--', this.name]);
@@ -161,7 +161,8 @@ export class SshHost implements Host {
     const child = spawn('ssh', [...this.flags, ...args], { env: this.env });
     this.children.add(child);
     void endOf(child).then(() => this.children.delete(child));
-    // A command need not read its input, and its result reports a lost connection.
+    // Ignore write errors. A command may exit without reading its input, and a lost connection shows in the command's
+    // result.
     child.stdin.on('error', () => {});
     return child;
   }

@@ -34,7 +34,7 @@ export interface ClusterPlan {
   readonly nodes?: readonly ConfigValues[];
   /** By replica: keys that take precedence over all others. */
   readonly ownSettings?: readonly ConfigValues[];
-  /** The operator's files to which those settings refer. */
+  /** Copies of the operator's own files, such as certificates, that the nodes' settings name. */
   readonly copies?: readonly NewFile[];
 }
 
@@ -87,7 +87,10 @@ function configValues(plan: ClusterPlan, replica: number): ConfigValues {
 const configOf = (plan: ClusterPlan, replica: number): ReturnType<typeof nodeConfigFile> =>
   nodeConfigFile(configValues(plan, replica), plan.hosts[replica] ?? '');
 
-/** One node's validated configuration. Its paths are not meaningful, because no file anchors them. */
+/**
+ * One node's validated configuration. Do not use its paths: they should be relative to the configuration file, which
+ * does not exist yet.
+ */
 export const nodeConfig = (plan: ClusterPlan, replica: number): NodeConfig => configOf(plan, replica).config;
 
 async function newKeys(): Promise<ClusterKeys> {

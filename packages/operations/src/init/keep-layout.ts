@@ -54,7 +54,7 @@ const ownValues = (flags: LayoutFlags, nodes: readonly OldNode[]): readonly Conf
     ...(flags.dataDir === undefined && node.values['dataDir'] !== undefined && { dataDir: node.values['dataDir'] }),
   }));
 
-/** The values of `--base-port` and `--data-dir` that the first old node follows. */
+/** Infers the values of `--base-port` and `--data-dir` from the old cluster's first node. */
 function patternOf([first]: readonly OldNode[]): Pick<Layout, 'basePort' | 'dataDir'> {
   if (first === undefined) return { basePort: basePortDefault, dataDir: dataDirDefault };
   const { client, replica } = first.config;
@@ -63,7 +63,9 @@ function patternOf([first]: readonly OldNode[]): Pick<Layout, 'basePort' | 'data
   return { basePort: client.port - replica, dataDir };
 }
 
-/** Names what other hosts cannot take over from the old nodes. */
+/**
+ * Warns of the old nodes' custom addresses and data directories, which a restore onto different hosts does not keep.
+ */
 function warnOfChanges(flags: LayoutFlags, old: readonly OldNode[], warn: Warn): void {
   const { basePort, dataDir } = patternOf(old);
   const hasOwnAddresses = old.some((node) => {
@@ -80,8 +82,8 @@ function warnOfChanges(flags: LayoutFlags, old: readonly OldNode[], warn: Warn):
 }
 
 /**
- * On the old hosts, each node keeps its addresses, data directory and zone. Other hosts keep the ports and the parent
- * directory.
+ * The layout of a restored cluster. If it runs on the old hosts, each node keeps its addresses, data directory and
+ * zone. On different hosts, the nodes keep the base port and the parent of the data directories.
  */
 export function layoutOf(flags: LayoutFlags, old: readonly OldNode[], warn: Warn): Layout {
   const same = nodesOn(flags.hosts, old);

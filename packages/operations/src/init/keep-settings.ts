@@ -44,7 +44,10 @@ function securityValues(node: OldNode, host: string, replica: number, warn: Warn
   return { ...kept, tlsCert, tlsKey, tlsPeerCert: `${pair}.pem`, tlsPeerKey: `${pair}-key.pem` };
 }
 
-/** The keys in which a node differs from the first, whose settings all nodes get. */
+/**
+ * The settings in which an old node differs from the old cluster's first node. The first node's settings are the
+ * defaults for all restored nodes.
+ */
 function differingValues({ values }: OldNode, { settings }: OldCluster, plan: ClusterPlan): Values {
   const isOwn = (key: string): boolean =>
     !isNodeKey(key) && !['primaryZones', 'webhookFile'].includes(key) && !isDeepStrictEqual(values[key], settings[key]);

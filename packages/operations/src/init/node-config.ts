@@ -12,7 +12,8 @@ type AddressKey = 'client' | 'peer' | 'admin' | 'advertisedClient' | 'advertised
 /** Where a node listens, and what it advertises. */
 export function addressValues(host: string, basePort: number, replica: number): Readonly<Record<AddressKey, string>> {
   const { client, peer, admin } = portsOf(basePort, replica);
-  // On the host itself, its name often resolves to loopback or to an address outside a NAT.
+  // If the host is given by name, listen on all interfaces. On the host itself, its name often resolves to loopback or
+  // to an address outside a NAT.
   const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '0.0.0.0';
   return {
     client: formatAddress({ host: listenHost, port: client }),

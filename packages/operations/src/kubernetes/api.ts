@@ -13,7 +13,7 @@ export interface ApiObject {
   readonly message?: string;
 }
 
-/** The two requests that a pod sends to its API server. Both reject on any other answer. */
+/** The two requests that a pod sends to its API server. Both reject on an error response, except as noted below. */
 export interface KubernetesApi {
   /** Null if the object does not exist. */
   readonly get: (path: string) => Promise<ApiObject | null>;
@@ -21,7 +21,7 @@ export interface KubernetesApi {
   readonly apply: (path: string, manager: string, object: unknown) => Promise<void>;
 }
 
-/** An unreachable API server delays the start of a pod by this much. */
+/** The timeout of a request to the API server, and so the delay of a pod's start while that server is unreachable. */
 const requestTimeoutMs = 10_000;
 const notFound = 404;
 const conflict = 409;

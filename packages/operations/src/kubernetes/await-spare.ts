@@ -8,10 +8,14 @@ import { pause } from '../operate.ts';
 import { listens } from './peer-probe.ts';
 import { podsMax } from './pod-files.ts';
 
-// A StatefulSet whose pods start in parallel replaces a pod even while another is down, and ignores the disruption
-// budget. So each pod delays its own stop.
+// Delays a pod's shutdown until the cluster can accept writes without its node. Kubernetes does not ensure that: a
+// StatefulSet whose pods start in parallel replaces a pod even while another is down, and ignores the disruption
+// budget.
 
-/** `unclear`: no primary commits, or it does so without this node. A view change looks the same for a moment. */
+/**
+ * Whether the cluster needs this node to accept writes. `unclear` means that no primary can commit, or that the primary
+ * commits while this node is not ready. Both also happen briefly during a view change.
+ */
 export type Need = 'spare' | 'needed' | 'unclear';
 
 export interface StoppingPod {
@@ -20,7 +24,10 @@ export interface StoppingPod {
   readonly show: (isWaiting: boolean) => void;
   readonly isOtherWaiting: () => Promise<boolean>;
   readonly pause: () => Promise<void>;
-  /** How many rounds may be unclear before the node is taken to be of no use. */
+  /**
+   * After this many consecutive `unclear` results from `need`, the pod assumes that its node is not helping the
+   * cluster, and stops.
+   */
   readonly unclearRoundsMax: number;
 }
 
@@ -41,11 +48,15 @@ export async function awaitSpare(pod: StoppingPod): Promise<void> {
 const gauge = (metrics: string, name: string): number =>
   Number(new RegExp(`^kimberlite_cluster_${name}(?:\\{.*\\})? (\\S+)$`, 'm').exec(metrics)?.[1]);
 
-/** `metrics` has the text of each pod that answers. */
+/**
+ * Decides whether the cluster needs this node. `metrics` has the Prometheus text of each pod that answered, and
+ * `isReady` is this node's readiness.
+ */
 export function needOf(metrics: readonly string[], isReady: boolean): Need {
   const primary = metrics.find((text) => gauge(text, 'can_commit') === 1);
   if (primary === undefined) return 'unclear';
-  // Fewer than three voters never have a spare.
+  // Do not wait in a cluster of fewer than three voters. It can never tolerate a stopped node, so the wait would not
+  // end.
   if (gauge(primary, 'can_lose') > 0 || gauge(primary, 'voters') < 3) return 'spare';
   return isReady ? 'needed' : 'unclear';
 }
@@ -53,10 +64,13 @@ export function needOf(metrics: readonly string[], isReady: boolean): Need {
 const pollMs = 1000;
 const answerMsMax = 3000;
 const unclearMsMin = 10_000;
-/** A pod listens here while it waits. */
+/** A pod listens on this port while it waits to stop, so that the other pods can tell that it is waiting. */
 const waitingPort = 7031;
 
-/** The pod that this process runs in. It needs no token, which the node's container must not have. */
+/**
+ * Implements `StoppingPod` for the pod that this process runs in. It makes only requests that need no token, because
+ * the node's container must not hold one.
+ */
 export function ownPod({ advertisedAdmin, replica, tlsCa, failureTimeoutMs }: NodeConfig): StoppingPod {
   const urlOf = (index: number): URL => new URL(String(advertisedAdmin).replace(/-\d\./, `-${index}.`));
   const all = Array.from({ length: podsMax }, (_, index) => index);

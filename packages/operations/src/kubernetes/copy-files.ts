@@ -10,7 +10,10 @@ export interface CopyOptions {
   readonly from: readonly string[];
   /** The directory that the node's container mounts. */
   readonly to: string;
-  /** The directory for permits, which the node's container must not mount. */
+  /**
+   * The directory for permits: admin tokens that allow this pod to recover or join. The node's container must not mount
+   * it.
+   */
   readonly permits: string;
   /** Configuration keys that replace those of the node's file. */
   readonly settings: Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import type { Address, NodeConfig } from '@kimberlite/node';
 
-/** Covers a DNS lookup and a retransmission. */
+/** The timeout for connecting to a peer. It allows for a DNS lookup and a TCP retransmission. */
 const probeTimeoutMs = 5000;
 
 export function listens({ host, port }: Address): Promise<boolean> {

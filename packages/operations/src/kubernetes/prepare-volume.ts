@@ -10,13 +10,13 @@ import type { Origin, VolumeRecord } from './volume-record.ts';
 export interface PrepareOptions {
   readonly config: Pick<NodeConfig, 'clusterId' | 'replica' | 'replicas' | 'dataDir'>;
   readonly record: VolumeRecord;
-  /** The directory with this pod's permits. */
+  /** The directory with the admin tokens, if any, that allow this pod to recover or join. */
   readonly permits: string;
   /** The arguments of `kimberlite restore`. Empty if the cluster starts without data. */
   readonly restore: readonly string[];
   /** The replicas that have a configuration. Unlike an original member's `replicas`, they include later members. */
   readonly configured: readonly number[];
-  /** Whether anything other than the record shows that the cluster has already run. */
+  /** Whether there is evidence outside `record`, such as a listening peer, that the cluster has already run. */
   readonly clusterExists: () => Promise<boolean>;
   /** Runs a `kimberlite` command with the pod's configuration. Returns its output, and rejects if it fails. */
   readonly run: (args: readonly string[]) => Promise<string>;
@@ -25,7 +25,10 @@ export interface PrepareOptions {
   readonly log: (text: string) => void;
 }
 
-/** The origin of a cluster that is older than its record. Any of its replicas may have had a volume. */
+/**
+ * The origin to record for a cluster that ran before its volume record existed. `founders: 0` lets no replica format a
+ * volume, because any of them may already have had one.
+ */
 const adopted: Origin = { founders: 0, state: 'existing volumes' };
 const emptyState = 'no data';
 
@@ -33,8 +36,9 @@ const emptyState = 'no data';
 const markerOf = ({ config }: PrepareOptions): string => `${config.dataDir}.recorded`;
 
 /**
- * Makes a pod's volume ready for `kimberlite start`, or rejects. A node starts only after the record has its volume,
- * and a recorded replica is never formatted or restored again. Every step can be interrupted and repeated.
+ * Makes a pod's volume ready for `kimberlite start`, or rejects. A node starts only after its volume is noted in
+ * `record`, a ConfigMap. A replica that is noted there is never formatted or restored again, because it would forget
+ * what it has acknowledged. Every step can be interrupted and repeated.
  */
 export async function prepareVolume(options: PrepareOptions): Promise<void> {
   const { config, record, log } = options;
@@ -89,9 +93,10 @@ async function fill(options: PrepareOptions): Promise<void> {
 }
 
 /**
- * Reports this pod's empty volume, and returns the replicas that have not reported theirs. Rejects if this is not the
- * first install. A missing record proves nothing, because it may be lost too. Neither does a majority of empty volumes,
- * because one other member may have the data. A member with data never reports, and writes an origin instead.
+ * Notes in the shared record that this pod's volume is empty, and returns the replicas that have not yet done so.
+ * Rejects if this is not the cluster's first install. Only a report from every member proves a first install: a missing
+ * record may have been lost with the volumes, and even if most volumes are empty, one member may still have the data. A
+ * member with data never reports an empty volume; it records the cluster's origin instead.
  */
 async function awaitedReplicas({
   config,

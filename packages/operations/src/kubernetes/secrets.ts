@@ -19,13 +19,19 @@ export interface Secret {
   readonly apiVersion: 'v1';
   readonly kind: 'Secret';
   readonly metadata: { readonly name: string; readonly namespace: string };
-  /** In base64. With `stringData`, `kubectl apply` would keep the keys that a later run leaves out. */
+  /**
+   * The files' contents in base64, by name. `stringData` is not used, because `kubectl apply` would then keep keys that
+   * a later run leaves out.
+   */
   readonly data: Readonly<Record<string, string>>;
 }
 
 type Files = readonly (readonly [name: string, text: string])[];
 
-/** Long enough to replace a pod and fetch the state. A forgotten permit then expires. */
+/**
+ * The lifetime of a token that allows a pod to recover or join. It is long enough to replace the pod and fetch the
+ * state, and short enough that a forgotten token soon expires.
+ */
 const permitTtlMs = 3_600_000;
 const archiverTtlMs = 730 * dayMs;
 

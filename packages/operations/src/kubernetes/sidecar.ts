@@ -47,7 +47,10 @@ export async function runSidecar(messages: Messages, options: SidecarOptions): P
   await Promise.all([repeat(messages, copy), repeat(messages, promote)]);
 }
 
-/** Reports a failure when it differs from the previous one. */
+/**
+ * Runs `step` forever, pausing between runs. An error is logged only if its message differs from that of the previous
+ * run.
+ */
 async function repeat(messages: Messages, step: () => void | Promise<void>): Promise<never> {
   let previous = '';
   for (;;) {

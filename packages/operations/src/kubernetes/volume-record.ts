@@ -5,7 +5,10 @@ import type { KubernetesApi } from './api.ts';
 export interface Origin {
   /** The replicas below this number may each initialize one volume. */
   readonly founders: number;
-  /** Describes the first state. It is equal on nodes that start from the same state. */
+  /**
+   * Identifies the data with which the cluster started: none, or a restored backup. Nodes that start from equal data
+   * have equal values.
+   */
   readonly state: string;
 }
 
@@ -66,7 +69,7 @@ export class VolumeRecord {
     return { origin, hadVolume: this.keys.node in data, empty };
   }
 
-  /** Records the origin unless the cluster has one, and returns the one that holds. */
+  /** Records the cluster's origin unless one is already recorded, and returns the recorded origin. */
   async proposeOrigin({ founders, state }: Origin): Promise<Origin | null> {
     await this.setOnce({ [this.keys.founders]: String(founders), [this.keys.state]: state });
     return (await this.read()).origin;

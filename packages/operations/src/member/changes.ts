@@ -21,7 +21,7 @@ export interface Membership {
   /** The replicas that could stand in for a failed voter now. */
   readonly healthy: readonly number[];
   readonly listed: readonly ListedReplica[];
-  /** Listed hosts that wait for a departed one's replica number. */
+  /** Hosts in cluster.yaml that cannot join until a departing node frees its replica number. */
   readonly waiting: readonly string[];
   /** Nodes whose hosts are no longer listed. */
   readonly departed: readonly NamedReplica[];
@@ -45,7 +45,10 @@ const among =
     replicas.includes(replica);
 const namesOf = (nodes: readonly NamedReplica[]): string => nodes.map(({ name }) => name).join(', ');
 
-/** Null if the members are the listed hosts. */
+/**
+ * The next membership change, or the obstacle that prevents it. Null if the members already match the hosts in
+ * cluster.yaml.
+ */
 export function nextChange(now: Membership): Change | Obstacle | null {
   const change = unfiledMember(now) ?? clearing(now) ?? growing(now) ?? shrinking(now);
   if (change === null || change.type === 'obstacle' || change.type === 'retire') return change;
@@ -69,8 +72,9 @@ function unfiledMember({ voters, standbys, listed, departed }: Membership): Obst
 }
 
 /**
- * Drops the nodes that contribute nothing. A member without data leaves and joins again. Unlike `recover`, that is safe
- * even if its old disk comes back, which this command cannot rule out.
+ * The next change that removes a useless node: a non-voter whose host is no longer listed, or a member that has lost
+ * its data. The latter leaves and then joins again. Unlike `kimberlite recover`, that is safe even if its old disk
+ * comes back, which this command cannot rule out.
  */
 function clearing({ voters, standbys, running, listed, departed }: Membership): Change | Obstacle | null {
   const isMember = among([...voters, ...standbys]);

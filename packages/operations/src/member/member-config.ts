@@ -71,7 +71,10 @@ function sharedValues(directory: ClusterDirectory, models: readonly NodeConfig[]
   };
 }
 
-/** A member keeps the settings of its own file. Any other node gets those that the members share. */
+/**
+ * Builds the configuration of the planned node. An existing member keeps the settings of its own file. A new node gets
+ * the settings on which the members agree.
+ */
 export function memberConfig(
   directory: ClusterDirectory,
   roster: Pick<Roster, 'isMember' | 'replicasFor'>,

@@ -5,7 +5,7 @@ import { fail, UsageFailure } from '@kimberlite/tooling';
 import { type ClusterDirectory, configName } from '../directory/cluster-directory.ts';
 import type { DirectoryLogin } from '../directory/directory-login.ts';
 
-/** The `replicas` that a running node has. Empty if it does not say. */
+/** Asks a running node for its `replicas` setting, the list of peer addresses. Empty if the node does not report it. */
 async function replicasOf(login: DirectoryLogin, row: ReplicaStatus): Promise<readonly string[]> {
   const asked = row.reachable && row.adminUrl !== null ? await login.ask(row.adminUrl, 'diagnostics') : {};
   const listed =
@@ -64,8 +64,8 @@ export class Roster {
 
   /** The `replicas` of a node with this peer address. */
   replicasFor(own: number, address: string): readonly string[] {
-    // Until the first change of members, the list must have its founding length. So a member lists no node that is not
-    // yet added.
+    // An existing member's list must leave out nodes that are prepared but not yet added. Until the first membership
+    // change, the list must be as long as when the cluster was created.
     const members = this.rows?.map(({ replica }) => replica + 1) ?? [];
     const lengths = this.lists()
       .map(({ length }) => length)

@@ -14,7 +14,7 @@ export type Fingerprinter = (pem: string) => string;
 export const certificateFingerprint: Fingerprinter = (pem) => new X509Certificate(pem).fingerprint256;
 export const keyFingerprint: Fingerprinter = (pem) => fingerprintOf(createPublicKey(pem));
 
-/** Also matches a block that was cut short, so that it is reported and not skipped. */
+/** Matches a PEM block. It also matches a truncated block, so that the damage is reported instead of skipped. */
 const blocks = /-----BEGIN [^-]*(?:-----[^-]*(?:-----END [^-]*-----[ \t]*\r?\n?)?)?/g;
 
 /** A file of PEM blocks. A change keeps the other blocks, and the comments between them. */

@@ -168,7 +168,7 @@ export class NextStep {
     }
   }
 
-  /** Undefined unless `cluster up` manages the hosts. */
+  /** The advice to distribute the files with `cluster up`. Undefined unless that command manages the hosts. */
   private upAdvice(): string | undefined {
     const { directory } = this.rotation;
     const command = `kimberlite cluster up --cluster ${shellWord(directory.path)}`;

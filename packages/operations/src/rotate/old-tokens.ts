@@ -6,7 +6,7 @@ import type { Member } from './members.ts';
  * stream about once a second.
  */
 const connectedMs = 2500;
-/** Subjects that a message names. The rest are counted. */
+/** The most token subjects that a message lists by name. It gives only the number of the rest. */
 const namedMax = 10;
 
 /** By subject, the time since any member last saw a token of these keys. */

@@ -31,18 +31,18 @@ export interface Credential {
   readonly bundleName: string;
   readonly keyName: string;
   readonly fingerprint: Fingerprinter;
-  /** Null if the member has no such file. */
+  /** The CAs or signing keys that the member has loaded from its copy of `bundleName`. Null if it uses no such file. */
   readonly loadedBy: (member: Member) => (LoadedBundle & { readonly problem: string | null }) | null;
   readonly create: () => Promise<{ readonly privateKey: string; readonly publicPem: string }>;
   /** The entries that the rotation will remove. It must work without the old private key. */
   readonly findOld: (bundle: Bundle, members: readonly Member[]) => Promise<readonly Entry[]>;
-  /** Signs the files of step 2 with the new key. */
+  /** Returns the certificates or tokens that step 2 writes, signed with the new key. */
   readonly reissue: (rotation: Rotation, members: readonly Member[]) => Promise<readonly NewFile[]>;
-  /** The files of step 2 that a member still needs. */
+  /** The reissued files that this member has not loaded yet. */
   readonly reissuedFor: (rotation: Rotation, member: Member) => readonly Copy[];
-  /** Whether one of those files has not been written. A member may have joined after step 2. */
+  /** Whether the directory lacks a reissued file for some member. That happens if the member joined after step 2. */
   readonly lacksReissued: (rotation: Rotation, members: readonly Member[]) => boolean;
-  /** Why step 3 would cut clients off. */
+  /** The reasons why step 3, which stops trusting the old key, would lock clients out. Empty if there are none. */
   readonly objections: (rotation: Rotation, members: readonly Member[]) => readonly string[];
   /** What each step did, and what the operator must do besides copying files to the nodes. */
   readonly texts: Readonly<Record<Step, { readonly done: string; readonly todo: readonly string[] }>>;

@@ -16,7 +16,10 @@ const { adminToken, authKeys, signingKey } = fileNames;
 const adminTokenIn = (directory: ClusterDirectory): string =>
   readable([adminToken], (name) => directory.read(name).trim())[0] ?? '';
 
-/** The public half of signing-key.pem. If that is lost, the key that signed admin.token, or the only key. */
+/**
+ * Finds the trusted public key that the rotation replaces: the one that matches signing-key.pem. If that file is lost,
+ * it picks the key that signed admin.token, or the only trusted key.
+ */
 async function findOld(directory: ClusterDirectory, { entries }: Bundle): Promise<readonly Entry[]> {
   const [own] = readable([signingKey], (name) => keyFingerprint(readSigningKey(directory.file(name))));
   const matching = entries.filter(({ fingerprint }) => fingerprint === own);

@@ -5,9 +5,9 @@ import type { Endpoints } from '@kimberlite/tooling';
 import type { NodeEvents } from '@kimberlite/wire';
 import { shareableChecks, shareableEvents, shareableMetrics } from './shareable.ts';
 
-/** Time for one answer of an admin port. A node that needs a bug report may be slow. */
+/** The timeout of one request to an admin port. It is generous, because a node that needs a bug report may be slow. */
 const answerTimeoutMs = 5000;
-/** Several times the largest listing of a data directory. */
+/** The size limit of a response from an admin port. It is several times the largest listing of a data directory. */
 const answerBytesMax = 16 * 1_048_576;
 
 interface Section {

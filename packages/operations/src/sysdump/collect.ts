@@ -44,7 +44,8 @@ async function collectCluster({ endpoints, config }: Sources) {
   const document = statusDocument(status);
   const rows = document?.replicas ?? [];
   const targets = rows.map(({ replica, adminUrl }) => ({ replica, adminUrl }));
-  // The admin port serves health and metrics even if the client port refuses the token.
+  // Without a status, still ask the local node's admin port. It serves health and metrics even if the client port has
+  // refused the token.
   if (document === null && config !== undefined) {
     targets.push({ replica: config.replica, adminUrl: advertisedUrls(config, config).adminUrl });
   }

@@ -75,7 +75,8 @@ export function logEventOf(text: string): LogEvent | null {
   const fields = Object.entries(line).filter(([name, value]) => keptFields.get(name)?.(value));
   return {
     ...Object.fromEntries(fields),
-    // The text of an alert comes from a command, even if it begins like a known message.
+    // Always omit an alert's text, even if it begins like a known message. It comes from a command, so it may hold
+    // application data.
     msg: (alert === undefined ? knownPart(msg) : null) ?? '(omitted)',
     systemError: alert === undefined ? systemErrorIn(line) : undefined,
     stack: typeof stack === 'string' ? framesOf(stack, msg) : undefined,

@@ -18,7 +18,10 @@ export interface LogSummary {
   readonly events: readonly LogEvent[];
 }
 
-/** Keeps the first two bytes, which may be a byte order mark, and cuts at an even offset for UTF-16. */
+/**
+ * Reads about the last `logTailBytes` of a file. In case the file is UTF-16, it cuts at an even offset and keeps the
+ * first two bytes, which may be a byte order mark.
+ */
 async function readTail(path: string): Promise<Buffer> {
   const stats = await stat(path);
   if (stats.isFile() && stats.size > logTailBytes) {
@@ -28,7 +31,7 @@ async function readTail(path: string): Promise<Buffer> {
       await buffer(createReadStream(path, { start })),
     ]);
   }
-  // A pipe has no size, and cannot seek.
+  // Read anything else from its start. It may be a pipe, which has no size and cannot seek.
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {

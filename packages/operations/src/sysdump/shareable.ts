@@ -3,8 +3,8 @@ import type { AnsweredRow, ReplicaRow } from '@kimberlite/tooling';
 import type { NodeEvents } from '@kimberlite/wire';
 
 // Reduces what nodes report to what is safe in a bug report. Free text can quote a table, a row or a key file: the
-// description of damaged memory, a fatal error and a warning's message all can. It happens here, because released nodes
-// do not do it.
+// description of damaged memory, a fatal error and a warning's message all can. The filtering is done here, because
+// nodes of existing releases send that text unfiltered.
 
 const statusFields = [
   'zone',
