@@ -11,7 +11,7 @@ interface PageParts {
 export function bundledPage({ title, bundle, body }: PageParts): string {
   const script = new URL(`../dist/${bundle}.js`, import.meta.url);
   const style = new URL(`../dist/${bundle}.css`, import.meta.url);
-  // A node that was compiled without the last step of the build still works.
+  // Serve a placeholder if the page has not been bundled, so that a node compiled with `tsc` alone still works.
   if (!existsSync(script) || !existsSync(style)) {
     return '<!doctype html><title>Kimberlite</title><p>This page needs <code>npm run build</code>.';
   }

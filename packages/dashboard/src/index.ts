@@ -1,4 +1,4 @@
 export { dashboardPage } from './page.ts';
 export { replayPage } from './replay/page.ts';
-// Released programs import these from this package.
+// Re-exported for compatibility: code written for earlier releases imports these names from this package.
 export { committedAtLeast, endOfLog, type ReplayedLog, replayLog, type Until } from '@kimberlite/replay';

@@ -6,9 +6,9 @@ export interface Place {
   readonly table?: string | undefined;
   /** The text of each primary key column. */
   readonly key?: readonly string[] | undefined;
-  /** A past position. */
+  /** The past log position at which to read the data, instead of reading the current state. */
   readonly at?: number | undefined;
-  /** Why the address names no place. */
+  /** An error message, if the URL's parameters are invalid. */
   readonly problem?: string;
 }
 
@@ -29,7 +29,7 @@ const natural = (text: string | null): number | undefined =>
 export const tenantOf = (fragment: string): number | undefined =>
   natural(new URLSearchParams(fragment.split('?')[1]).get('tenant'));
 
-/** Returns null for the other pages. */
+/** Parses the URL fragment of the data browser. Returns null if the fragment belongs to another page. */
 export function placeOf(fragment: string): Place | null {
   if (!fragment.startsWith('#data')) return null;
   const query = new URLSearchParams(fragment.slice('#data'.length));

@@ -24,7 +24,10 @@ interface Props {
 
 const heightPx = 170;
 
-/** Read at each drawing, so that a chart follows a change of the colour scheme. */
+/**
+ * Returns a function that reads a colour from a CSS variable. uPlot calls it at each drawing, so a chart follows a
+ * change of the colour scheme.
+ */
 const colourOf = (name: string) => (): string => getComputedStyle(document.documentElement).getPropertyValue(name);
 
 const scales: Readonly<Record<Props['scale'], uPlot.Scale>> = {
@@ -63,7 +66,9 @@ function drawMarks(plot: uPlot, marksMs: readonly number[]): void {
   ctx.restore();
 }
 
-/** `current` returns the latest props, which the plot outlives. */
+/**
+ * The uPlot options of a chart. The plot is kept across renders, so its callbacks get the latest props from `current`.
+ */
 const optionsOf = (current: () => Props, width: number, onCursor: (index: number | null) => void): uPlot.Options => ({
   width,
   height: heightPx,

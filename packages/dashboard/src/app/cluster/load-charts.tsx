@@ -12,7 +12,8 @@ interface Props {
 
 export function LoadCharts({ series, events }: Props): VNode {
   const views = events.filter(({ kind, level }) => kind === 'view' && level === 'info');
-  // A replica that was away reports a view late. The list is newest first, so the earliest report wins.
+  // Mark each view change once, at the time of its earliest report, because a replica that was down reports it late.
+  // The events are newest first, and the map keeps the last entry for each message.
   const marksMs = [...new Map(views.map(({ message, timeMs }) => [message, timeMs])).values()];
   const shared = { timesMs: series.timesMs, marksMs };
   return (

@@ -1,6 +1,9 @@
 import { type NodeSample, windowMs } from './timeline.ts';
 
-/** Nodes sample each second, but not in step, so each point covers two. */
+/**
+ * The time that one point of a chart covers. Nodes take a sample each second, but at different moments, so a shorter
+ * span could miss a node.
+ */
 const pointMs = 2000;
 /** The time that the charts span at least, on a cluster that has just started. */
 const windowMsMin = 60_000;
@@ -32,7 +35,7 @@ function totalReads(samples: readonly NodeSample[]): number | null {
 
 /** Combines the nodes' samples into the cluster's rates, and the latencies of the slowest node. */
 export function loadSeries(samples: readonly NodeSample[], nowMs: number): LoadSeries {
-  // A point is drawn only when it is complete.
+  // Leave out the current interval, whose samples are still arriving.
   const end = Math.floor(nowMs / pointMs);
   const oldestMs = Math.min(nowMs - windowMsMin, ...samples.map(({ timeMs }) => timeMs));
   const start = Math.floor(Math.max(oldestMs, nowMs - windowMs) / pointMs);

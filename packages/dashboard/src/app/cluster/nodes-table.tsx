@@ -15,7 +15,7 @@ import { Card, Figure, Table } from '../widgets.tsx';
 import { certificateExpiry } from './upkeep.ts';
 import { conditionOf } from './verdict.ts';
 
-/** What a row is compared with. */
+/** The cluster-wide values against which one node's lag and state hash are shown. */
 interface Others {
   /** The highest commit that any node reported. */
   readonly head: number;

@@ -3,7 +3,7 @@ import { formatMs } from '../format.ts';
 import type { NodeView } from '../session/cluster-survey.ts';
 import { Card, Table } from '../widgets.tsx';
 
-/** Longer than a round trip between continents. */
+/** The round-trip time above which a link is shown as slow. It exceeds a normal round trip between continents. */
 const slowRoundTripMs = 400;
 
 function linkOf({ replica, row, overview }: NodeView, to: number): readonly [className: string, text: string] {

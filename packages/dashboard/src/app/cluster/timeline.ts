@@ -18,7 +18,9 @@ export interface NodeSample extends LoadSample {
   readonly replica: number;
 }
 
-/** The recent past of all nodes. It outlasts the nodes that reported it. */
+/**
+ * The recent events and load samples of all nodes. They stay on the page even if the node that reported them goes down.
+ */
 export class Timeline {
   private cluster: string | null = null;
   /** Events and samples are keyed by id, because behind a load balancer a node may send the same item twice. */

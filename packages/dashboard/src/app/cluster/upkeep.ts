@@ -22,7 +22,8 @@ export function certificateExpiry(node: NodeView): Reading | null {
   const leftMs = expiryMs - nowMs;
   const title = `Valid until ${new Date(expiryMs).toISOString()}`;
   if (leftMs <= 0) return { tone: 'bad', text: 'expired', title };
-  // Only the node knows the whole lifetime, and so whether a renewal is due.
+  // Rely on the node's warning to tell whether a renewal is due. That depends on the certificate's total lifetime,
+  // which the page does not know.
   const isDue = node.row?.warnings?.some(({ code }) => code === 'certificate-expiring') === true;
   const tone = !isDue ? '' : leftMs < expiryImminentMs ? 'bad' : 'wait';
   return { tone, text: `${formatSpan(leftMs, Math.floor)} left`, title };

@@ -1,12 +1,15 @@
 import { formatView } from '@kimberlite/base';
 import { describeAgreement, stateAgreement, type StatusRow } from '@kimberlite/wire';
 
-/** The class that colours a text. The text always says the same in words. */
+/**
+ * The CSS class that colours a status text. The text itself must also state the status, so that colour is never the
+ * only signal.
+ */
 export type Tone = 'good' | 'wait' | 'bad';
 
 export interface Verdict {
   readonly tone: Tone;
-  /** Null if the nodes that answer this browser cannot tell. */
+  /** Whether the cluster can commit writes. Null if the nodes that answer this browser cannot tell. */
   readonly canCommit: boolean | null;
   /** How many more voters may fail while writes go on. Null unless writes are known to commit. */
   readonly canLose: number | null;
@@ -66,7 +69,8 @@ function withPrimary({ replica, view, health }: StatusRow, normal: number, voter
 /** Judges the cluster from each voter's row, which is null if the voter did not answer. */
 export function verdictOf(voters: readonly (StatusRow | null)[]): Verdict {
   const rows = voters.filter((row) => row !== null);
-  // A quarantined replica is already known to differ, and the cluster goes on without it.
+  // Leave quarantined replicas out of the comparison. They are already known to have diverged, and the cluster goes on
+  // without them.
   const states = stateAgreement(rows.filter(({ status }) => status !== 'quarantined'));
   if (states.verdict === 'differ') {
     const advice = 'If no replica is quarantined within seconds, stop writing and check the logs.';

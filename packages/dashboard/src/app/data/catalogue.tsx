@@ -33,7 +33,10 @@ const TenantRow = ({ row }: { readonly row: Row }): VNode => (
   </tr>
 );
 
-/** A token for some tables may not list tenants, but may open one by its id. */
+/**
+ * A form that opens a tenant by id, and the list of tenants if `mayList` is set. A token that is limited to certain
+ * tables may not list tenants.
+ */
 export const Tenants = ({ mayList }: { readonly mayList: boolean }): VNode => (
   <Card title="Tenants">
     <KeyForm
@@ -132,7 +135,7 @@ export function Tenant({ tenantId }: { readonly tenantId: number }): VNode {
   );
 }
 
-/** For a token that names its tables, and so may not list the tenant's. */
+/** Links to the tables that the user's token is limited to. Such a token may not query the tenant's list of tables. */
 export const GrantedTables = (props: { readonly tenantId: number; readonly tables: readonly string[] }): VNode => (
   <Card title="Tables" aside="Named by your token">
     <ul>

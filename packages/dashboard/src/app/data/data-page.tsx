@@ -66,7 +66,7 @@ interface Props {
 export function DataPage({ survey, token, place: asked, onRefused }: Props): VNode {
   const source = useSource(survey, token, onRefused);
   const link = linkTo(asked);
-  // Kept between surveys, which would otherwise render every cell again each second.
+  // Memoize the content. The cluster's status is polled each second, which would otherwise render every cell again.
   const browser = useMemo(() => {
     const scope = scopeOf(token);
     const place = { ...asked, tenantId: asked.tenantId ?? scope.tenantId ?? undefined };

@@ -8,7 +8,7 @@ interface Props {
   readonly linkOf: (texts: readonly string[]) => string;
 }
 
-/** Asks for one value for each column, and follows the link to them. */
+/** A form with one input for each column. Submitting it navigates to the link that `linkOf` builds from the values. */
 export function KeyForm({ action, columns, pattern, linkOf }: Props): VNode {
   const submit = (event: Event): void => {
     event.preventDefault();

@@ -67,7 +67,7 @@ export function useLoad<T>(
   return { ...state, reload: () => setAttempt(attempt + 1) };
 }
 
-/** A problem, which may quote a user's text. */
+/** Shows an error message. Control characters are escaped, because the message may quote user data. */
 export const Alert = ({ text }: { readonly text: string }): VNode => (
   <p role="alert" class="bad">
     {escapeControls(text)}

@@ -21,7 +21,10 @@ const staleReadsMs = 10_000;
 export const hasCode = (error: unknown, code: KimberliteError['code']): error is KimberliteError =>
   error instanceof KimberliteError && error.code === code;
 
-/** The page's connections through the SDK. Only a retry of failed work writes. */
+/**
+ * Gives the dashboard access to the data through the SDK. It only reads, except when the user retries failed timers or
+ * actions.
+ */
 export class Reader {
   private readonly endpoints: () => readonly string[];
   private readonly token: string | null;
@@ -34,7 +37,10 @@ export class Reader {
     this.token = token;
   }
 
-  /** Without a primary, reads one replica's state; the result then has `staleForUs`. */
+  /**
+   * Runs a query. If no primary answers, it falls back to a stale read from any replica, and the result then has
+   * `staleForUs`.
+   */
   async query(query: QueryInput, signal: AbortSignal): Promise<QueryResult> {
     const client = await this.connected();
     if (performance.now() >= this.staleUntilMs) {
@@ -71,7 +77,8 @@ export class Reader {
 
   private connect(options: { readonly timeoutMs?: number }, onFailed: () => void): Promise<Database> {
     const advertised = this.endpoints();
-    // A node that is migrating to TLS advertises ws:// for a port that accepts both.
+    // Use TLS for all endpoints if the page or any endpoint uses it. A node that is migrating to TLS still advertises
+    // ws://, but its port accepts wss:// too.
     const isTls = location.protocol === 'https:' || advertised.some((endpoint) => endpoint.startsWith('wss:'));
     const endpoints = isTls ? advertised.map(withTls) : advertised;
     return connect({ endpoints, token: this.token ?? undefined, ...options }).catch((error: unknown) => {

@@ -2,7 +2,7 @@ import type { ChangeFilter } from '@kimberlite/client';
 import type { ChangeWithTypes } from '@kimberlite/client/internal';
 import { hasCode, type HistoryWatch, type Reader } from './reader.ts';
 
-/** Changes kept of one row, which may be a counter that changes constantly. */
+/** The most changes that are kept for one row's history. A row such as a counter can have very many. */
 const changesMax = 100;
 /** Time without progress after which reading the history fails. */
 const stallMs = 10_000;
@@ -15,7 +15,7 @@ const skippedShares = [0, 1 / 64, 1 / 8, 1 / 2];
 export interface RowHistory {
   /** Newest first. */
   readonly changes: readonly ChangeWithTypes[];
-  /** Retained changes that are older than these. */
+  /** The number of older changes that were read but left out of `changes`. */
   readonly omitted: number;
   /** The position after which changes were read. It is 0 if the tenant has its whole history. */
   readonly from: number;

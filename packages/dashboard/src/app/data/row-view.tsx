@@ -58,7 +58,7 @@ function Difference({ change }: { readonly change: ChangeWithTypes }): VNode {
   );
 }
 
-/** Says where the list ends short of the row's beginning. */
+/** A note that explains why the listed changes do not go back to the row's insertion. Null if no note is needed. */
 function historyEnd({ changes, omitted, from }: RowHistory, exists: boolean): string | null {
   if (omitted > 0) return `Not shown: ${plural(omitted, 'older change')}.`;
   if (changes.at(-1)?.change === 'insert') return null;

@@ -21,7 +21,7 @@ export interface TableSchema {
   /** Rows of `$indexes`. */
   readonly indexes: readonly Row[];
   readonly references: Readonly<Record<string, Reference>>;
-  /** Conditions by name. */
+  /** The conditions of the table's check constraints, by constraint name. */
   readonly checks: Row;
 }
 
@@ -93,7 +93,10 @@ async function withStringDefaults(reader: Reader, tenantId: number, row: Row, si
   }
 }
 
-/** Asks by name, which is all that a token for some tables may do. */
+/**
+ * Loads the schema of a table or projection. Each query filters the system table by name, because a token that is
+ * limited to certain tables may not read it otherwise.
+ */
 export async function loadSchema(
   reader: Reader,
   tenantId: number,
@@ -107,7 +110,7 @@ export async function loadSchema(
   const [projection] = await read('$projections', 'projection');
   if (projection === undefined) throw new Error(`Tenant ${tenantId} has no table or projection named "${name}".`);
   const [source] = await read('$tables', 'table', String(projection['table'])).catch((error: unknown) => {
-    // A token for a projection need not cover its table.
+    // Do without the column types if the token may read the projection but not its source table.
     if (hasCode(error, 'PermissionDenied')) return [];
     throw error;
   });

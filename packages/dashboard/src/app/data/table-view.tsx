@@ -21,7 +21,7 @@ export interface TablePlace {
 interface RowsProps {
   readonly place: TablePlace;
   readonly columns: readonly Column[];
-  /** Empty if the rows have no page of their own. */
+  /** The primary key's columns, from which each row's link is built. Empty if the rows have no page of their own. */
   readonly keyColumns: readonly Column[];
 }
 

@@ -17,11 +17,14 @@ interface Props {
   readonly type: string;
 }
 
-/** Does not split a surrogate pair. */
+/** Shortens a long text and adds an ellipsis, without splitting a surrogate pair. */
 const cut = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '')}…`;
 
-/** Null and emptiness are set apart from text that reads the same. */
+/**
+ * An italic label for a null or empty value, so that it cannot be mistaken for the text "null" or "empty". Returns null
+ * for any other value.
+ */
 function placeholder(value: Value | undefined, type: string): VNode | null {
   if (value === null || value === undefined) return <i class="quiet">null</i>;
   const isEmpty = value instanceof Uint8Array ? value.length === 0 : value === '' && type !== 'json';

@@ -43,7 +43,10 @@ const parseInteger = (text: string): bigint | undefined => (/^-?\d+$/.test(text)
 
 type Parser = (text: string) => Value | undefined;
 
-/** Each returns undefined for text that is not of its type. The kernel itself parses base64 and ISO 8601. */
+/**
+ * Parsers for user input, by column type. Each returns undefined for invalid text. Base64 and ISO 8601 are passed on as
+ * text, because the kernel parses them.
+ */
 const parsers: Readonly<Record<string, Parser>> = {
   int: parseInteger,
   float: (text) => (text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined),

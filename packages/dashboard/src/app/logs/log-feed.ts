@@ -50,7 +50,7 @@ export class LogFeed {
       : null;
   }
 
-  /** Reads each node that answers and is not being read, from where its last stream ended. */
+  /** Opens a log stream to each reachable node that has none, resuming where that node's last stream ended. */
   follow(nodes: readonly NodeView[], signal: AbortSignal): void {
     for (const { replica, askedUrl } of nodes) {
       const log = this.logs.get(replica) ?? {

@@ -8,7 +8,7 @@ import type { Survey } from '../session/cluster-survey.ts';
 import { Card } from '../widgets.tsx';
 import { LogFeed, type LogLine } from './log-feed.ts';
 
-/** A request waits this long for further typing, because the node searches all of its output for each. */
+/** The debounce delay of the search box. Each request makes a node search all of its retained output. */
 const typingMs = 200;
 
 /** A line never changes, so it is rendered once. */

@@ -91,7 +91,10 @@ function Releases({ list, nodes }: { readonly list: ReleaseList; readonly nodes:
   );
 }
 
-/** Asks again only when a node has switched, because each request adds a line to the audit log. */
+/**
+ * Lists the application's releases. It fetches the list again only when a node has switched to another release, because
+ * each request adds a line to the audit log.
+ */
 export function ReleasesPage({
   survey: { nodes },
   token,

@@ -6,20 +6,28 @@ const timeoutMs = 2000;
 /** How long a node without `/overview` is asked only for `/status`. It may be upgraded meanwhile. */
 const statusOnlyMs = 15_000;
 
-/** A node sends a batch of logs each second, even an empty one. */
+/**
+ * A log stream that is silent for this long counts as dead. A working node sends a batch each second, even an empty
+ * one.
+ */
 const logsSilenceMsMax = 10_000;
 /** The timeout for listing releases. It is long because the node reads the manifest of each one. */
 const releasesTimeoutMs = 15_000;
 
-/** A smaller difference between a node's clock and the browser's may be only the network's delay. */
+/**
+ * The smallest difference between a node's clock and the browser's that the page corrects for. A smaller one may be
+ * only the network's delay.
+ */
 const skewMsMin = timeoutMs;
 
 /** What one node reported to the page. */
 export interface Report {
   readonly endpoints: ClusterEndpoints;
-  /** Null for a token that may not see the cluster. */
+  /** The node's status. Null if the token may not see the cluster's status. */
   readonly row: StatusRow | null;
-  /** Also null for a node of an older release. */
+  /**
+   * The node's response to `/overview`. Null if the token may not see it, or the node's release is too old to serve it.
+   */
   readonly overview: NodeOverview | null;
 }
 
@@ -92,8 +100,8 @@ export class AdminClient {
   }
 
   /**
-   * Throws if the node refuses or falls silent. Ends once the page is hidden, because a browser allows few connections
-   * to a node.
+   * Streams a node's logs, and throws if the node refuses or falls silent. The stream ends once the page is hidden,
+   * because a browser allows only a few connections to each node.
    */
   async *logs(adminUrl: string, query: string, signal: AbortSignal): AsyncGenerator<LogsBatch> {
     const own = new AbortController();
@@ -120,7 +128,8 @@ export class AdminClient {
 
   private fetch(adminUrl: string, path: string, signal: AbortSignal): Promise<Response> {
     const { token } = this;
-    // A node that is migrating to TLS advertises http:// for a port that accepts both.
+    // Use HTTPS whenever the page itself does. A node that is migrating to TLS still advertises http://, but its port
+    // accepts https:// too.
     return fetch((this.own.startsWith('https:') ? withTls(adminUrl) : adminUrl) + path, {
       headers: token === null ? {} : { authorization: `Bearer ${token}` },
       redirect: token === null ? 'follow' : 'error',
@@ -135,7 +144,7 @@ export class AdminClient {
       if (response.status === 404) return { type: 'not-found' };
       const body = await response.json();
       if ([401, 403].includes(response.status)) return { type: 'refused', reason: String(body.reason) };
-      // Another program may have taken over a stopped node's port.
+      // Check that the response looks like a node's, because another program may have taken over a stopped node's port.
       const isNode = Array.isArray(body.status?.members ?? body.members ?? body.tenants ?? body.releases);
       return response.ok && isNode ? { type: 'answered', body } : { type: 'silent' };
     } catch {

@@ -30,7 +30,7 @@ type Answers = Map<string, NodeAnswer>;
 /** Finds the members from the node that served the page, and keeps following them when that node is gone. */
 export class ClusterSurvey {
   private readonly client: Pick<AdminClient, 'own' | 'ask'>;
-  /** Only these addresses and the page's own receive the token. */
+  /** The cluster's known members. The token is sent only to their addresses and to the node that served the page. */
   private members: readonly MemberAddress[] = [];
   private cluster: string | null = null;
   private hasTables = true;
@@ -68,7 +68,7 @@ export class ClusterSurvey {
     for (const [url, answer] of answered) answers.set(url, answer);
   }
 
-  /** The report of the page's own node comes first. */
+  /** The reports of the nodes that belong to this cluster, starting with the node that served the page. */
   private reports(answers: Answers): readonly Report[] {
     const all = [...answers.values()].flatMap((answer) => (answer.type === 'answered' ? answer.body : []));
     return all.filter(({ endpoints }) => endpoints.cluster === this.cluster);

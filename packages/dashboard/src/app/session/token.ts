@@ -1,6 +1,9 @@
 const storageKey = 'kimberlite-token';
 
-/** A browser may forbid storage. The token then lasts until the page is reloaded. */
+/**
+ * Runs `use` on the session storage, or returns null if the browser forbids storage. In that case the token lasts only
+ * until the page is reloaded.
+ */
 function withStorage<T>(use: (storage: Storage) => T): T | null {
   try {
     return use(sessionStorage);
@@ -37,7 +40,10 @@ let reported: { readonly token: string | null; readonly scope: Scope } | null = 
 
 export const isScopeReported = (token: string | null): boolean => token === null || reported?.token === token;
 
-/** An older node reports no scope, and then the token's own claim applies. */
+/**
+ * Remembers the scope that a node reported for the token. An older node reports none, so the scope is then read from
+ * the token's claims.
+ */
 export function noteScope(token: string | null, scope: Readonly<Record<string, unknown>> | undefined): void {
   reported = { token, scope: scope === undefined ? claimedScope(token) : toScope(scope) };
 }

@@ -23,7 +23,8 @@ export function useSurvey(token: string | null, onRefused: (reason: string) => v
       const survey = await surveys.take();
       if (isStopped) return;
       const [refusal] = survey.refusals;
-      // One misconfigured node must not hide the others from a user who has a token.
+      // If the user has a token, return to the login only if no node accepted it. One misconfigured node must not hide
+      // the working ones.
       if (refusal !== undefined && (token === null || survey.source === null)) return onRefused(refusal);
       setTimeout(poll, periodMs);
       timeline.add(survey);

@@ -9,7 +9,7 @@ import { type Sorting, TenantsTable } from './tenants-table.tsx';
 
 const pageRows = 50;
 const periodMs = 5000;
-/** A request waits this long for further typing, because the node goes through all tenants for each. */
+/** The debounce delay of the search box. Each request makes the node go through all tenants. */
 const typingMs = 150;
 
 const problems = {
@@ -18,7 +18,7 @@ const problems = {
   silent: 'This node does not answer, or has not loaded its state.',
 } as const;
 
-/** Keeps the previous answer until the next has arrived. */
+/** Polls a node for its list of tenants. The previous answer stays until the next has arrived. */
 function useTenants(token: string | null, adminUrl: string, query: string): Answer<NodeTenants> | null {
   const [answer, setAnswer] = useState<Answer<NodeTenants> | null>(null);
   useEffect(() => {

@@ -18,7 +18,7 @@ type TenantRow = Omit<FailureCounts, 'failedActions'>;
 export const totalOf = (counts: FailureCounts): number =>
   counts.failedTimers + counts.retryingTimers + counts.failedActions;
 
-/** Tenant 0 selects all. */
+/** Counts the failed timers and actions of one tenant, or of all tenants if `tenantId` is 0. */
 export async function countFailures(reader: Reader, tenantId: number, signal: AbortSignal): Promise<FailureCounts[]> {
   const select = ['tenantId', 'name', 'heldAt', 'failedTimers', 'retryingTimers'];
   const withActions = async (tenant: TenantRow): Promise<FailureCounts> => {

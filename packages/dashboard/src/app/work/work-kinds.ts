@@ -14,7 +14,7 @@ export interface WorkKind {
   readonly noun: string;
   readonly query: (tenantId: number) => QueryInput;
   readonly describe: (row: Row) => Failure;
-  /** Without a name, it retries all. */
+  /** Retries the failed timer or action with the given name, or all failed ones if no name is given. */
   readonly retry: typeof retryTimers;
 }
 

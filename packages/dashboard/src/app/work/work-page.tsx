@@ -9,7 +9,7 @@ import { countFailures, type FailureCounts, totalOf } from './failure-counts.ts'
 import { FailureList } from './failure-list.tsx';
 import { actions, timers } from './work-kinds.ts';
 
-/** Tenants in the overview. */
+/** The most tenants that the overview lists. */
 const listedMax = 200;
 
 function TenantWork({ tenantId, scope }: { readonly tenantId: number; readonly scope: Scope }): VNode {
