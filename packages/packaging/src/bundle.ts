@@ -48,8 +48,8 @@ const requireBuiltin = `const require = (id) => {
 const hotModule = /^packages\/(base|functions|host|kernel|language|log|node|vsr|wire)\//;
 
 /**
- * Joins all that Node runs into a few files, because loading hundreds of modules would be most of a start. Each module
- * is in exactly one file, so the CLI and the entry points share their classes.
+ * Bundles all code that runs under Node.js into a few files, because loading hundreds of modules would dominate the
+ * startup time. Each module is in exactly one file, so the CLI and the entry points share their classes.
  */
 export async function bundle(repository: string): Promise<void> {
   const outdir = join(repository, 'packages/cli/dist/bundle');
@@ -81,7 +81,8 @@ export async function bundle(repository: string): Promise<void> {
     const path = join(repository, file);
     writeFileSync(path, await inFunctionScope(readFileSync(path, 'utf8'), statements.length));
   }
-  // A drill's preload needs the channel before any ES module has loaded, so this is a second copy, as CommonJS.
+  // Build a second copy of the channel between a node and its action process, as CommonJS. The script that a drill
+  // preloads needs the channel before any ES module has loaded.
   await build({
     absWorkingDir: repository,
     entryPoints: ['packages/node/dist/actions/protocol/channel.js'],
@@ -92,8 +93,8 @@ export async function bundle(repository: string): Promise<void> {
 }
 
 /**
- * `kimberlite/better-auth` stays outside the bundle, and uses only the public API. A release can then hold it together
- * with the application's own better-auth, which the hosts lack.
+ * Bundles `kimberlite/better-auth` separately from the main bundle; it uses only Kimberlite's public API. A deployed
+ * application can then include it together with the better-auth package, which is not installed on the hosts.
  */
 export async function bundleBetterAuth(repository: string): Promise<void> {
   await build({

@@ -14,7 +14,8 @@ export function writeClientPackage(repository: string, destination: string): voi
   const dist = join(destination, 'dist');
   for (const entry of ['client', 'functions-client', 'react'] as const)
     writeEntryPoint(dist, entry, entryPoints[entry]);
-  // Without a manifest here, an import would resolve to the enclosing package of the same name.
+  // Give dist/ its own package.json. Otherwise an import of `@kimberlite/client` from there would resolve to the
+  // enclosing package, which has that name too, instead of the vendored copy.
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');
   const copies = vendor([source], dist, ({ name, path }) => !typesOnly.test(name) || path.endsWith('.d.ts'));
   completeLicences(repository, copies);

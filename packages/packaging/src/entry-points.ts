@@ -17,7 +17,10 @@ export const entryPoints = {
 /** The entry points that the tarball has only as bundles, because they need Node's APIs. */
 const onlyBundled: readonly string[] = ['auth', 'testing'];
 
-/** `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */
+/**
+ * Writes an entry point as an ES module and as CommonJS, each with declarations. Both forms load the module `code`, so
+ * `instanceof KimberliteError` holds across `import` and `require`.
+ */
 export function writeEntryPoint(directory: string, name: string, code: string, types: string = code): void {
   const declarations = `export * from '${types}';\n`;
   const files = {

@@ -1,8 +1,9 @@
 import { transform } from 'esbuild';
 
-// V8 assumes that a module's imports, exports, functions and `var`s may change, and esbuild declares everything with
-// `var`. Optimized code therefore loads and checks each constant, class and callee on every use. Within a function, V8
-// knows which variables are never assigned again, and compiles their values in.
+// Speeds up the bundle by wrapping its code in a function. V8 assumes that a module's imports, exports, functions and
+// `var`s may change, and esbuild declares everything with `var`. Optimized code therefore loads and checks each
+// constant, class and callee on every use. Within a function, V8 knows which variables are never assigned again, and
+// compiles their values in.
 
 const importStatement = /^import (?:\{([^}]*)\} from |[^"\n]+ from )?"[^"]+";\n/gm;
 const exportStatement = /^export \{([^}]*)\};\n/gm;

@@ -32,7 +32,7 @@ function packClient(npmFlags: readonly string[]): number {
 /** Writes both tarballs to the current directory, and lets npm check them without publishing. Returns the exit code. */
 function packRelease(): number {
   const { version } = readManifest(repository);
-  // npm would list thousands of files.
+  // Log only warnings, because npm would otherwise list thousands of packed files.
   const quiet = '--loglevel=warn';
   const check = (name: string): number => npm('publish', '--dry-run', '--offline', quiet, `./${name}-${version}.tgz`);
   return npm('pack', repository, quiet) || packClient([quiet]) || check('kimberlite') || check('kimberlite-client');

@@ -9,7 +9,7 @@ export interface Overload {
   readonly doc: Docstring;
   /** The fields of its `options` parameter by name, each with the type that declares it. */
   readonly options: readonly { readonly name: string; readonly owner: Declared | undefined }[];
-  /** The types that it names. */
+  /** The types that the overload's signature mentions. */
   readonly uses: readonly Declared[];
 }
 
@@ -23,7 +23,9 @@ export interface Field {
 /** A function, class, interface, type alias or constant. */
 export interface Declaration {
   readonly name: string;
-  /** The name, unless that would give two headings the same anchor. */
+  /**
+   * The heading of the declaration's section. It equals `name`, unless that would give two headings the same anchor.
+   */
   readonly heading: string;
   readonly path: string;
   readonly doc: Docstring;
@@ -94,7 +96,7 @@ function callableOf(node: ast.Node): Callable | undefined {
   return value !== undefined && ast.isArrowFunction(value) ? value : undefined;
 }
 
-/** A constant's docstring belongs to its statement. */
+/** A declaration's docstring. For a constant, the compiler attaches it to the enclosing variable statement. */
 const docOf = (node: ast.Node): Docstring => docstringOf(ast.isVariableDeclaration(node) ? node.parent.parent : node);
 
 /** Leaves out the overloads without a docstring: the implementation, and those that only guide type inference. */
@@ -116,14 +118,14 @@ function overloadsOf(checker: Checker, name: string, nodes: readonly ast.Node[])
     ];
   });
   const documented = all.filter(({ doc }) => doc.text !== '');
-  // The overload with an example is the common one.
+  // List the overloads with examples first, because they are the ones most commonly used.
   const examples = ({ doc }: Overload): number => tagsOf(doc, 'example').length;
   return documented.length === 0 ? all.slice(0, 1) : documented.toSorted((a, b) => examples(b) - examples(a));
 }
 
 /**
- * An argument of `Omittable` or `Lenient`. Those exist for released programs, so the reference shows the argument
- * instead.
+ * If `node` has the form `wrapper<…>`, returns its type argument at `index`. The wrappers `Omittable` and `Lenient`
+ * exist only to keep code for earlier releases compiling, so the reference shows the wrapped type.
  */
 function argumentOf(wrapper: string, index: number, node: ast.Node): ast.TypeNode | undefined {
   const isReference = ast.isTypeReferenceNode(node) || ast.isExpressionWithTypeArguments(node);
@@ -186,7 +188,7 @@ export function declarationOf(checker: Checker, { name, declarations }: Declared
     const isComputed =
       node.typeParameters !== undefined &&
       parts.some((part) => ast.isConditionalTypeNode(part) || ast.isMappedTypeNode(part));
-    // `(typeof roles)[number]` tells a reader less than its members do.
+    // Expand a type such as `(typeof roles)[number]` into the members of its union, which tell a reader more.
     const type = parts.some(ast.isTypeQueryNode) ? checker.getTypeFromTypeNode(node.type) : undefined;
     const members = type?.isUnionType() ? type.getTypes()?.map((member) => checker.typeToString(member)) : undefined;
     const head = upTo(node.type.pos);
