@@ -43,11 +43,12 @@ export interface CheckpointVerdict {
 }
 
 /**
- * The last op of the log, as log-slot recovery would find it: the superblock's suffix, extended by prepares of the log
- * view. Later records from other views are ignored.
+ * The last op of the log, as a restarting replica would find it. Start from the highest op that the superblock lists,
+ * and extend that by prepares from `logView`, the last view in which the replica was normal. Later records from other
+ * views are ignored.
  */
 export function endOfLog(durable: DurableState, headers: ReadonlyMap<number, HeaderRecord>): number {
-  // The log of a replica that fetched its state begins, and may end, at the checkpoint.
+  // Count the checkpoint's op too. After a state transfer, the log begins at the checkpoint and may have no later op.
   const suffixHead = durable.suffix.reduce<number>((highest, entry) => Math.max(highest, entry.op), durable.checkpoint);
   if (durable.view > durable.logView) return suffixHead;
   let head = suffixHead;
@@ -93,23 +94,33 @@ export interface ReplayLogOptions<State> {
   readonly reader: LogReader;
   readonly durable: DurableState;
   readonly to: number;
-  /** Stops at this point if it precedes `to`. Replays nothing if `begins` is after it. */
+  /**
+   * A position or time at which to stop, if it comes before op `to`. Nothing is replayed if it lies before the start of
+   * the retained log.
+   */
   readonly until?: Until;
   /** A faster platform decoder. @default decodeUtf8 */
   readonly decodeText?: DecodeText;
   /** A custom machine to replay with. @default the table kernel */
   readonly stateMachine?: StateMachine<State>;
-  /** States that the replay must reproduce. Otherwise it rejects with a `ReplayMismatch`. Not for use with `until`. */
+  /**
+   * State hashes that the node recorded at earlier ops. If the replay does not reproduce one, it rejects with a
+   * `ReplayMismatch`. Not for use with `until`.
+   */
   readonly stateMarks?: readonly StateMark[];
   /** Begins at the newest readable checkpoint, as a restarting replica does. */
   readonly fromNewest?: boolean;
-  /** Its segments must include the reader's. @default keeps the replay's own segments in memory */
+  /**
+   * Where the replay reads and writes the segments of its state. It must also serve the segments of `reader`. @default
+   * keeps the replay's own segments in memory
+   */
   readonly storage?: ReplayStorage;
   readonly onProgress?: (op: number) => void;
 }
 
 /**
- * The marks that belong to the ops of this log, ascending. A quarantined replica's marks may describe a diverged state.
+ * The state marks, which are recorded state hashes, whose ops are in this log, in ascending order. A quarantined
+ * replica gets none, because its marks may describe a diverged state.
  */
 export function marksInLog(reader: LogReader, durable: DurableState, marks: readonly StateMark[]): StateMark[] {
   if (durable.quarantined > 0) return [];

@@ -21,7 +21,8 @@ export function stopAt<S>(machine: StateMachine<S>, position: number): StateMach
       };
       const applied = applyFirst(left);
       if (machine.position(applied.state) <= position) return applied;
-      // A command has skipped positions. Find the fewest commands that reach the wanted one.
+      // The result is past `position`, so some command advanced the position by more than one. Binary-search for the
+      // fewest commands that reach `position`.
       let [low, high] = [1, commandsPerRequestMax];
       while (low < high) {
         const middle = (low + high) >> 1;
