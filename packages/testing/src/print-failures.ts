@@ -7,7 +7,10 @@ interface FailureFields {
   readonly callers?: readonly string[];
 }
 
-/** The default log. A timer's failure reaches no caller, and a call's error lacks the source line. */
+/**
+ * The default `onLog`, which prints only failures of the application's code. A test could not diagnose them otherwise:
+ * a timer's failure reaches no caller, and the error of a failed call lacks the source line.
+ */
 export function printFailures(_level: string, message: string, fields: FailureFields): void {
   const { alert, function: name, error, site, callers = [] } = fields;
   if (alert === 'MachineFailed') console.error(`kimberlite: ${message}`);

@@ -113,7 +113,10 @@ async function until(isReady: () => Promise<boolean>, signal: AbortSignal): Prom
   throw new StartError(`the node was not ready within ${readyTimeoutMs} ms; pass onLog to see its log`);
 }
 
-/** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */
+/**
+ * Whether the node has reached the newest protocol version. A new cluster starts in the oldest version, which lacks
+ * newer commands, and then upgrades itself.
+ */
 async function hasNewestProtocol(database: Database): Promise<boolean> {
   const { replicas } = await database.status();
   return replicas.some((replica) => replica.reachable && replica.versionInForce === protocolVersion);
@@ -155,7 +158,8 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
     if (message.startsWith('the migration to version')) failedMigration = message;
     onLog(level, message, fields);
   });
-  // A directory may hold an earlier version, which the node migrates once it is running.
+  // Whether the state has the machine's current version. A reused directory may hold state of an earlier version, which
+  // the node migrates once it is running.
   const isMigrated = async (client: Client): Promise<boolean> => {
     if (machine === undefined || (await (client as MachineClient<AnyMachine>).version()) === machine.version)
       return true;
@@ -189,7 +193,8 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
     await Promise.race([until(() => hasNewestProtocol(database), signal), failed]);
     const client = machine === undefined ? database : await Promise.race([open({}), failed]);
     await Promise.race([until(() => isMigrated(client), signal), failed]);
-    // Without this, calls to a failed node would only time out, and the discarded log would hide the reason.
+    // If the node fails, print the reason and close the clients. Otherwise their calls would only time out, and the
+    // reason would be lost with the node's log.
     void node.failed.then((error) => {
       process.emitWarning(`the test database has stopped: ${error.message}`, { code: 'KIMBERLITE_NODE_FAILED' });
       return close();

@@ -1,9 +1,9 @@
 import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises';
 import { createClock, type RunningNode } from '@kimberlite/node';
 
-/** A century, which keeps timestamps well within the safe integers. */
+/** The most time that a test may skip in total: a century, which keeps timestamps well within the safe integers. */
 const advanceMsMax = 100 * 365 * 86_400_000;
-/** Real time for the timers and expiries of one deadline to commit. */
+/** How long, in real time, to wait for due timers, expiries or actions before reporting that they are stuck. */
 const stuckMs = 30_000;
 
 /** Waits until no started action is due or running. Skipping time during an attempt would expire its lease. */
@@ -27,14 +27,17 @@ export class TestClock {
     return { monotonicUs: monotonicUs + this.skippedUs, realtimeUs: realtimeUs + this.skippedUs };
   };
 
-  /** Calls run one after another, so their times add up. */
+  /** Moves the clock forward by `ms`. Concurrent calls run one after another, so their times add up. */
   advance(node: RunningNode, ms: number, signal: AbortSignal): Promise<void> {
     const advanced = this.advancing.then(() => this.skip(node, ms, signal));
     this.advancing = advanced.catch(() => {});
     return advanced;
   }
 
-  /** Stops at each deadline, so that a timer sees its own time, and one that it sets can fire too. */
+  /**
+   * Skips time in steps, pausing at each timer's deadline. Each handler thus sees the time for which it was scheduled,
+   * and a timer that it sets can also fire within `ms`.
+   */
   private async skip(node: RunningNode, ms: number, signal: AbortSignal): Promise<void> {
     if (typeof ms !== 'number' || !(ms >= 0 && this.skippedUs / 1000 + ms <= advanceMsMax)) {
       throw new TypeError(`advanceTime: ${String(ms)} is not valid; pass milliseconds from 0, up to a century in all.`);

@@ -12,12 +12,15 @@ export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'table
 }
 
 const userFields = ['subject', 'role', 'tenantId', 'tables', 'session', 'claims'];
-/** Longer than any test. */
+/** The lifetime of a test token, which is longer than any test runs. */
 const ttlMs = 7 * 86_400_000;
 
 /** Issues the tokens of one test database. */
 export class TestTokens {
-  /** The node enforces the grants of these tokens only, so an application's own tokens stay unrestricted. */
+  /**
+   * The caller that each issued token stands for. The test node enforces permissions only for these tokens; any other
+   * token, such as one that the application signs, is unrestricted.
+   */
   readonly issued = new Map<string, Caller>();
   private key: string | undefined;
 
