@@ -2,7 +2,10 @@ import { escapeControls } from '@kimberlite/base';
 import { KimberliteError } from '@kimberlite/client';
 import { toJson } from '@kimberlite/wire';
 
-/** Fields beyond these depend on the code: kernel and SDK errors keep their own. */
+/**
+ * An error in a form that can be printed as JSON. Errors of the kernel and the SDK keep their further fields, which
+ * depend on `code`.
+ */
 export interface ErrorReport {
   readonly code: string;
   readonly message: string;
@@ -74,7 +77,7 @@ const isOfSystem = (error: unknown): error is Error & { readonly code: string } 
 
 const positioned = (error: KimberliteError): ErrorReport => {
   const { code, message, outcome, retryable, details } = error;
-  // A row key may hold bigints and bytes.
+  // Convert the details to JSON values, because a row key among them may hold bigints and bytes.
   const fields = Object.fromEntries(Object.entries(details).map(([name, value]) => [name, toJson(value)]));
   const report = { ...fields, code, message, outcome, retryable };
   return error.position === null ? report : { ...report, position: error.position };

@@ -2,7 +2,7 @@
 export interface Reporter {
   /** Replaces the current progress. `text` is called only if the progress is shown, so a loop may call this often. */
   readonly progress: (text: () => string) => void;
-  /** Reports a line that stays. */
+  /** Reports a permanent line, which later progress does not overwrite. */
   readonly note: (text: string) => void;
   /** Clears the progress. */
   readonly endProgress: () => void;

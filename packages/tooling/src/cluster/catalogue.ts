@@ -34,7 +34,10 @@ export async function listTables(client: Reader, tenantId: number | undefined): 
   return { rows: lists.flatMap((list) => list.rows), position: last.position, timestamp: last.timestamp };
 }
 
-/** A row of `listTables`, with `stringDefaults` if `listedDefault` needs it. */
+/**
+ * Adds the `stringDefaults` column to a row of `listTables`, if `listedDefault` needs it to interpret the table's
+ * column defaults.
+ */
 export async function withStringDefaults(client: Reader, row: Row): Promise<Row> {
   if (!needsStringDefaults(row)) return row;
   const { tenantId, table } = row;

@@ -9,10 +9,15 @@ export interface NamedFile {
   readonly path: string;
 }
 
-/** The path is redacted, because a token is easily passed in its place. */
+/**
+ * Names a file in an error message. Tokens in the path are redacted, because a user may pass a token instead of a path.
+ */
 const describe = ({ source, path }: NamedFile): string => `${source} ${redactTokens(path)}`;
 
-/** Accepts the UTF-16 that PowerShell's `>` writes. The contents are ASCII, so a zero byte shows the byte order. */
+/**
+ * Reads a token or certificate file in UTF-8, or in the UTF-16 that PowerShell's `>` writes. The contents are ASCII, so
+ * the place of a zero byte shows the byte order.
+ */
 function readText(file: NamedFile): string {
   try {
     const bytes = readFileSync(file.path);

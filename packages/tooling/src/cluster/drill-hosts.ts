@@ -22,7 +22,7 @@ export const faultLeaseSeconds = 10;
 /** A host ends a fault after this long in any case, so that a failover that never comes causes only a short outage. */
 export const faultSecondsMax = 60;
 
-/** A fault whose undoing is in place on its hosts. */
+/** A fault that is prepared but not yet injected. Its hosts are already set up to undo it, even if the drill dies. */
 export interface ArmedFault {
   /** Causes the fault over connections that are already open, so that it reaches all of its hosts at once. */
   strike(): Promise<void>;
@@ -44,8 +44,8 @@ export interface DrillNode {
 }
 
 /**
- * The start of the text of the one problem that a drill must not wait out. A diverged node rebuilds its state, and
- * would then compare as equal.
+ * The prefix of the message which says that the replicas' states differ. A drill must fail on this problem instead of
+ * waiting for it to clear, because a diverged node rebuilds its state, which would hide the divergence.
  */
 export const statesTrouble = 'a comparison of states has failed';
 

@@ -16,8 +16,8 @@ export type ExecRow =
   | { readonly ok: false; readonly error: ErrorReport; readonly position?: number };
 
 /**
- * Flattens arrays at any depth. The SDK resolves for an array even if it rejects commands, so `executeOne` must not get
- * one.
+ * Flattens nested arrays into single commands for `executeOne`. Given an array, the SDK's `exec` resolves even if
+ * commands are rejected, so `executeOne` would report a false success.
  */
 export const commandsIn = (value: unknown): readonly unknown[] =>
   Array.isArray(value) ? value.flatMap(commandsIn) : [value];

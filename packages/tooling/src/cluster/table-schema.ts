@@ -153,7 +153,7 @@ export async function answerTypes(reader: Reader, query: Row): Promise<ColumnTyp
     const type = await pathType(reader, tenantId, table, name);
     if (type !== undefined) known.set(name, type);
   }
-  // Any other operand of a valid query is a path into JSON.
+  // Treat an operand of unknown type as json. In a valid query, it can only be a path into a JSON column.
   for (const [name, type] of computedTypes(computed, (term) => known.get(String(term)) ?? 'json')) {
     own.set(name, type);
     known.set(name, type);

@@ -3,11 +3,17 @@ import type { Caller, Grant } from '@kimberlite/base';
 import type { Reader } from './ask.ts';
 import type { Endpoints } from './connect.ts';
 
-/** What the token claims to allow. It only selects what to list; the cluster enforces it. */
+/**
+ * What the token claims to allow, without verifying it. This only decides which tenants and tables to list; the cluster
+ * enforces the permissions.
+ */
 export const grantOf = ({ token }: Endpoints): Caller | null =>
   token === undefined ? null : readUnverifiedToken(token());
 
-/** The column by which a token for some tables may read each catalogue. */
+/**
+ * For each system table, the column that holds a table's or projection's name. A token that is limited to certain
+ * tables may read the system table only by filtering on this column.
+ */
 const nameColumns = new Map([
   ['$tables', 'table'],
   ['$indexes', 'table'],
