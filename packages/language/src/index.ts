@@ -1,4 +1,5 @@
-// Released names, which the kernel exports too. The entry points of the folders are internal.
+// The names that have been released as public API, which the kernel package exports too. The `index.ts` files of the
+// subfolders are internal.
 export type * from './commands/action-commands.ts';
 export type * from './commands/change-types.ts';
 export type * from './commands/command.ts';

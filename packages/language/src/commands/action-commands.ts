@@ -1,4 +1,5 @@
-// The commands of started actions. They need protocol version 4.
+// The commands that manage started actions: calls of actions that are stored in `$actions` and run in the background.
+// They need protocol version 4.
 
 /** The caller of the mutation that started an action. */
 export type ActionCaller = { readonly id: string; readonly role: string; readonly issuer: string | null };
@@ -48,11 +49,11 @@ export type ActionCommand = StartAction | RetryAction | CancelAction;
 export type ActionEnd =
   | { readonly type: 'ok' }
   /**
-   * With `isFinal`, no attempt follows. From protocol version 5, `jitterPermille` lengthens the backoff by that part of
-   * it.
+   * The attempt failed. With `isFinal`, the action is not retried. From protocol version 5, `jitterPermille` lengthens
+   * the wait before the retry by that many thousandths.
    */
   | { readonly type: 'failed'; readonly message: string; readonly isFinal?: boolean; readonly jitterPermille?: number }
-  /** The node could not run it, which costs no attempt. */
+  /** The node could not run the action. This does not count towards its `attempts`. */
   | { readonly type: 'notRun' };
 
 /**

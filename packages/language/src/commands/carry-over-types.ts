@@ -1,4 +1,7 @@
-/** Times are microseconds since 1970. An entry without an expiry stays. */
+/**
+ * A revocation that is copied from another cluster. Times are microseconds since 1970. If `expiresAt` is null, it never
+ * expires.
+ */
 export type CarriedEntry<Kind> = readonly [kind: Kind, name: string, at: number, expiresAt: number | null];
 
 /**
@@ -8,7 +11,10 @@ export type CarriedEntry<Kind> = readonly [kind: Kind, name: string, at: number,
 export interface CarryOver {
   readonly type: 'CarryOver';
   readonly idempotencyId?: never;
-  /** 0 for the `revocations` of a whole cluster. Otherwise their subjects are revoked only for this tenant. */
+  /**
+   * The tenant that the entries belong to: subjects in `revocations` are revoked only for this tenant. With 0, they are
+   * revoked for the whole cluster.
+   */
   readonly tenantId: number;
   /** Each table generates ids above its `lastId`, even if it is created later. */
   readonly lastIds: readonly (readonly [table: string, lastId: number])[];

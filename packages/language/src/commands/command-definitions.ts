@@ -16,7 +16,8 @@ type Keys<C> = C extends unknown ? keyof C : never;
 type Member<Type> = Keys<Extract<CommandInput | LoggedCommand, { readonly type: Type }>>;
 
 /**
- * The role that a token needs, and what the token must cover: all tenants, all of one tenant, or the name in a member.
+ * What a token needs in order to send a command: a role, and access to all tenants (`cluster`), to the whole tenant, or
+ * to the table, topic or projection that the command names.
  */
 export interface Access<Name = 'table' | 'topic' | 'projection'> {
   readonly role: Role;
@@ -25,19 +26,23 @@ export interface Access<Name = 'table' | 'topic' | 'projection'> {
 
 export interface CommandDefinition<Type extends LoggedCommand['type'] = LoggedCommand['type']> {
   /**
-   * The members that each protocol version added. A client can send the command from the lowest version listed.
-   * Rejections list the members in this order, and version 1 hashes that text.
+   * The members that each protocol version added. A client can send the command from the lowest version listed. Do not
+   * reorder them: rejection messages list them in this order, and under protocol version 1 those messages are part of
+   * the hashed state.
    */
   readonly members: Readonly<Record<number, readonly Member<Type>[]>>;
   /** `custom` needs a rule in wire's `access/rules.ts`. `internal` is for commands that only the primary issues. */
   readonly access: Type extends CommandType
     ? Access<Extract<'table' | 'topic' | 'projection', Member<Type>>> | 'custom'
     : 'internal';
-  /** The idempotency window that remembers it. `cluster` is for a command that has no tenant or must outlive it. */
+  /**
+   * Where the command's idempotency key is remembered: with its tenant, or with the cluster if the command has no
+   * tenant or its key must outlive the tenant.
+   */
   readonly idempotency: 'cluster' | 'none' | ('tenantId' extends Member<Type> ? 'tenant' : never);
   /**
-   * Whether it can grow the state, and is therefore rejected when the budget is full. A Transaction's parts decide for
-   * it.
+   * Whether the command can grow the state, and is therefore rejected when the budget is full. A Transaction adds data
+   * if any of its commands does.
    */
   readonly addsData: boolean;
   /** Whether it counts towards its tenant's `quotaCommandsPerSecond`. */
@@ -90,7 +95,8 @@ const clusterAdmin = {
 } as const;
 const tenantAdmin = { ...alone, ...inTenant, access: { role: 'admin', on: 'tenant' } } as const;
 const tableAdmin = { ...tenantAdmin, access: { role: 'admin', on: 'table' } } as const;
-// The write role includes the read role, which `returning` and `where` need.
+// A write can also read rows, through `returning` and `where`. That needs no further check, because the write role
+// includes the read role.
 const rowWrite = { ...inTenant, access: { role: 'write', on: 'table' }, inTransaction: true, rows: 'one' } as const;
 const bulkWrite = { ...rowWrite, rows: 'many' } as const;
 const delivery = { ...rowWrite, access: { role: 'write', on: 'tenant' }, rows: 'none' } as const;
@@ -99,11 +105,12 @@ const unremembered = { ...alone, idempotency: 'none', addsData: false, isRateLim
 const internal = { ...unremembered, members: {}, access: 'internal' } as const;
 
 /**
- * Rejections list the types in this order, and version 1 hashes that text. Add new commands after the other client
- * commands.
+ * The definition of every command. Do not reorder them, and add a new one after the other client commands: rejection
+ * messages list the types in this order, and under protocol version 1 those messages are part of the hashed state.
  */
 export const commandDefinitions = {
-  // A tenant's admin must not change its own quota, either by creating the tenant again or with SetQuota.
+  // CreateTenant and SetQuota need a cluster admin. A tenant's admin could otherwise change its own quota, directly or
+  // by creating the tenant again.
   CreateTenant: {
     ...clusterAdmin,
     members: { 1: [...ofTenant, 'name', ...version1Quotas], 2: ['idempotencyWindow', 'ifNotExists'], 4: ['imported'] },
@@ -211,7 +218,7 @@ export const commandDefinitions = {
     members: { 2: [...ofTable, 'returning', ...matching], 4: ['computed'] },
     addsData: false,
   },
-  // A token's list of tables also names its topics.
+  // A token that is limited to a list of tables may publish only to topics whose names are in that list.
   Publish: {
     ...delivery,
     members: { 2: [...ofTenant, 'topic', 'message'] },
@@ -229,14 +236,14 @@ export const commandDefinitions = {
     access: 'custom',
     addsData: true,
   },
-  // Timers can use up the rate quota, and the tenant must still be able to cancel them.
+  // Cancel is exempt from the rate quota, so that a tenant can still cancel timers that are using up that quota.
   Cancel: { ...delivery, members: { 2: [...ofTenant, 'timer'] }, addsData: false, isRateLimited: false },
   RevokeTokens: {
     ...clusterAdmin,
     members: { 2: [...ofCluster, 'tokenId', 'subject', 'expiresAt'], 5: ['forTenant'] },
     addsData: false,
   },
-  // The commands that follow a claim count towards the rate instead.
+  // ClaimKey is exempt from the rate quota, because the commands for which it claims the key are counted themselves.
   ClaimKey: {
     ...alone,
     members: { 3: [...ofTenant, 'fingerprint', 'firstCommandHash'] },
@@ -324,7 +331,7 @@ const typeAddsData = ({ type }: Pick<LoggedCommand, 'type'>): boolean => command
 /** Whether the command can grow the state. */
 export function addsData(command: LoggedCommand): boolean {
   if (command.type === 'StoreRelease') return command.put.some(({ name }) => name !== 'head');
-  // A full cluster must be able to move a tenant away.
+  // Only the steps that bring a tenant in count as growth, so that a full cluster can still move a tenant away.
   if (command.type === 'MoveTenant') return command.step === 'receive' || command.step === 'store';
   return command.type === 'Transaction' ? partsOf(command).some(typeAddsData) : typeAddsData(command);
 }

@@ -18,7 +18,10 @@ interface Idempotent {
   readonly idempotencyId?: string;
 }
 
-/** What a typed table adds to a write, a Transaction or a Schedule. Needs protocol version 4. */
+/**
+ * The column types that the SDK's typed tables expect, which they attach to a write, a Transaction or a Schedule. Needs
+ * protocol version 4.
+ */
 export interface Expecting {
   readonly types?: ExpectedTypes | undefined;
 }
@@ -100,7 +103,7 @@ export interface CreateTable extends Creating {
   readonly columns: readonly Column[];
   /** At least one column. Key columns cannot be nullable or json. */
   readonly primaryKey: readonly string[];
-  /** By name. This and `checks` need protocol version 3. */
+  /** The table's foreign keys, by name. This and `checks` need protocol version 3. */
   readonly references?: Readonly<Record<string, Reference>>;
   /** Conditions by name, which every row must satisfy. As in SQL, a comparison with a null does not fail a check. */
   readonly checks?: Readonly<Record<string, Where>>;
@@ -134,7 +137,7 @@ export interface AlterTable extends Idempotent {
   readonly rename?: Readonly<Record<string, string>>;
   /** Cannot include a column used by the primary key, an index, a projection, a reference or a check. */
   readonly drop?: readonly string[];
-  /** By column name. This and the next members need protocol version 3. */
+  /** New settings for existing columns, by column name. This and the next members need protocol version 3. */
   readonly change?: Readonly<Record<string, ColumnChange>>;
   /** To replace a reference or a check, drop it in the same command. */
   readonly addReferences?: Readonly<Record<string, Reference>>;
@@ -228,7 +231,10 @@ export interface Update<F = Row> extends Idempotent, Expiring, Returning {
   readonly table: string;
   /** Every primary key column, and nothing else. */
   readonly key: F;
-  /** From protocol version 3, it may include key columns with their present values. */
+  /**
+   * The columns to change, with their new values. From protocol version 3, it may include key columns with their
+   * present values.
+   */
   readonly set: F;
   /** Requires the row's `$version` to equal this. */
   readonly ifVersion?: number;
@@ -257,7 +263,10 @@ export interface Delete<F = Row> extends Idempotent, Returning {
 /** The commands that write or delete one row as given. */
 export type RowCommand<F = Row> = Insert<F> | Update<F> | Upsert<F> | Delete<F>;
 
-/** Conditions on one row. They are packed where fields are. */
+/**
+ * Conditions on one row: a `PackedWhere` in a parsed command, whose rows `F` are packed too, and otherwise a plain
+ * `Where`.
+ */
 type Guard<F> = F extends PackedFields ? PackedWhere : Where;
 type Message<F> = F extends PackedFields ? PackedJson : JsonValue;
 
@@ -424,8 +433,8 @@ export interface Precondition<F = Row> {
 }
 
 /**
- * Something that a transaction's author has read. It is a row (`table` and `key`), a query's result (`query`), or with
- * neither the result of the write before it.
+ * A read that a transaction depends on, which must still give the same result when the transaction is applied. It is a
+ * row (`table` and `key`), a query's result (`query`) or, if neither is given, the result of the preceding write.
  */
 export interface Read<F = Row> {
   /** The number of the transaction's commands that came before it. @default 0 */
@@ -447,7 +456,10 @@ export type CallFailureKind =
   | 'FunctionNotFound'
   | 'InvalidCommand'
   | 'PermissionDenied'
-  /** Its last write was rejected. If that write succeeds, the run saw another state. */
+  /**
+   * The function's last write was rejected. If that write succeeds when the transaction is applied, the function saw a
+   * different state, and the transaction is rejected with Conflict.
+   */
   | 'Conflict'
   /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
   | 'NotRun'
@@ -471,8 +483,8 @@ export interface Transaction<F = Row> extends Idempotent {
   /** All for this tenant and without their own idempotency keys. At least one, unless there is a `result`. */
   readonly commands: readonly TransactionPart<F>[];
   /**
-   * In order. If one has changed, the transaction is rejected with Conflict. This and the next members need protocol
-   * version 3.
+   * The reads that the transaction depends on, in order. If the result of one has changed, the transaction is rejected
+   * with Conflict. This and the next members need protocol version 3.
    */
   readonly reads?: readonly Read<F>[];
   /**
@@ -483,7 +495,8 @@ export interface Transaction<F = Row> extends Idempotent {
   /** Rejects the transaction once its reads and commands have passed. `result` then has the details. */
   readonly failure?: CallFailureKind;
   /**
-   * Stands for the whole command when its idempotency key is used again, because a second run may write something else.
+   * Identifies the function call. When the idempotency key is used again, this is compared instead of the whole
+   * command, because a second run of the same call may write something else.
    */
   readonly fingerprint?: string;
   /** The idempotency key remembers only a commit. Needs protocol version 5. */
@@ -584,8 +597,8 @@ export interface ClaimKey {
   /** Identifies the list. At most 64 characters. */
   readonly fingerprint: string;
   /**
-   * The `commandHash` of the list's first command, which took the id itself before protocol version 3. If it did, the
-   * result is `{ skipped: true }`.
+   * The `commandHash` of the list's first command. Before protocol version 3, that command carried the idempotency key
+   * itself. If the key is found to have been used that way, the result is `{ skipped: true }`.
    */
   readonly firstCommandHash?: string;
 }
@@ -630,7 +643,8 @@ export interface TimerFired {
   /** The disks are nearly full, so a timer whose commands would add data waits. Ignored before protocol version 4. */
   readonly isGrowthStopped?: true;
   /**
-   * The disks cannot store the first due work, so the command only postpones that. Ignored before protocol version 6.
+   * Set if the disks have no space for the first due timer or expiry. The command then only postpones that work.
+   * Ignored before protocol version 6.
    */
   readonly postponesFirst?: true;
 }
@@ -638,22 +652,31 @@ export interface TimerFired {
 /** One run of a timer's mutation. */
 export interface TimerRun {
   readonly timer: string;
-  /** With `timer` and the transaction's tenant, they identify one due time. */
+  /**
+   * When the timer was set. Together with `dueAt`, `timer` and the transaction's tenant, it identifies the firing that
+   * this run is for.
+   */
   readonly scheduledAt: number;
   readonly dueAt: number;
   readonly transaction: Transaction;
-  /** The transaction's encoded guard and changes. Ignored before protocol version 4. */
+  /**
+   * An encoded `LoggedMutation`: the state that the mutation ran on, and the changes that it made. Ignored before
+   * protocol version 4.
+   */
   readonly run?: Uint8Array;
   /** The next due time of a cron schedule, if it has one. */
   readonly nextAt: number | null;
-  /** The due times of a cron schedule that have passed since `dueAt`. Ignored before protocol version 4. */
+  /** How many further due times of a cron schedule have passed since `dueAt`. Ignored before protocol version 4. */
   readonly missed?: number;
   /**
-   * The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol
-   * version 4.
+   * Set if the handler was terminated, or was not run because of an earlier termination. The timer is then retried.
+   * Ignored before protocol version 4.
    */
   readonly isTerminated?: true;
-  /** The module's edition retries the timer if this run fails without rejecting. Ignored before protocol version 6. */
+  /**
+   * Set if the timer is to be retried when the handler fails other than by calling `reject`. The edition of the
+   * functions module decides this. Ignored before protocol version 6.
+   */
   readonly retriesFailure?: true;
 }
 
@@ -715,7 +738,10 @@ interface ScheduleInput extends Omit<Schedule, 'at' | 'if' | 'commands'>, PartsI
   readonly at?: number | string;
 }
 
-/** Commands that the public unions leave out, because a new member breaks the programs that handle every member. */
+/**
+ * Commands that the public union types leave out, because adding a member to a released union would break programs that
+ * switch over it exhaustively.
+ */
 type Unlisted = SignOut | StoreRelease | RetryTimer | SkipTimer | HoldWork | CarryOver;
 
 export type TransactionPartInput =

@@ -19,7 +19,9 @@ export interface WriteToLog {
   readonly table: string;
   /** `expire` means that the row expired. `drop` means that the table was dropped with all its rows. */
   readonly change: 'insert' | 'update' | 'delete' | 'expire' | 'drop';
-  /** The row's key in state. It and the rows are getters, which a spread does not copy. */
+  /**
+   * The row's encoded primary key. `key`, `before` and `after` are getters, so spreading the effect does not copy them.
+   */
   readonly key: string;
   /** The table's columns, which say how to read the cells of `before` and `after` (see `showRow`). */
   readonly columns: readonly Column[];
@@ -47,7 +49,10 @@ export interface DeleteFile {
   readonly name: LogicalName;
 }
 
-/** Kept in the session table by every replica, also on replay; sent by the primary. */
+/**
+ * A command's outcome for its client. Every replica keeps it in the session table, also on replay, and the primary
+ * sends it.
+ */
 export interface NotifyClient {
   readonly type: 'NotifyClient';
   readonly session: number;
@@ -88,7 +93,9 @@ export interface BroadcastMessage {
   readonly position: number;
 }
 
-/** Armed by the primary; the timer itself is state. */
+/**
+ * Asks for a wake-up at `due`. Only the primary arms a real timer; the due time itself is part of the replicated state.
+ */
 export interface SetTimer {
   readonly type: 'SetTimer';
   readonly name: string;

@@ -26,7 +26,7 @@ export interface FieldError {
   readonly message: string;
 }
 
-/** What a step of a move has not found as it expected. */
+/** Which precondition of a tenant move's step did not hold. */
 export type MoveConflictReason = 'phase' | 'cursor' | 'part' | 'digest' | 'clock';
 
 /** Why a command or query was rejected. Deterministic: every replica rejects it the same way. */

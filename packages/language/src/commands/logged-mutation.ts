@@ -3,18 +3,19 @@ import type { StoredRejection } from './stored-rejection.ts';
 import type { Packed } from '../packed/row-view.ts';
 import type { Lanes } from '../values/value.ts';
 
-// The run of a mutation as the primary logs it from protocol version 4. No client's command can hold one.
+// From protocol version 4, the primary runs a mutation and logs the changes of that run, in these types. A client's
+// command cannot contain them.
 
 /** What a run has done. */
 export interface MutationChanges {
   /** The type of each of the handler's writes. */
   readonly parts: readonly Pick<TransactionPart, 'type'>[];
-  /** What it has used of its op's limits. */
+  /** `work` and `surcharge` are what the run has used of its op's limits `bulkWorkMax` and `searchSurcharge.opMax`. */
   readonly work: number;
   readonly surcharge: number;
   /** Why one of the writes was rejected. There are then no entries. */
   readonly rejection: StoredRejection | undefined;
-  /** The entries, as `MutationWriter` wrote them. */
+  /** The changes, as `MutationWriter` encoded them, are the bytes of `memory` between `from` and `to`. */
   readonly memory: Packed;
   readonly from: number;
   readonly to: number;
@@ -23,13 +24,19 @@ export interface MutationChanges {
 export interface LoggedMutation {
   /** The position that it ran at. */
   readonly position: number;
-  /** The `tenantDigest` that it ran on. Null if it ran on the result of the run at the previous position. */
+  /**
+   * The hash of the tenant's state (`tenantDigest`) that the mutation ran on. Null if it ran on the result of the
+   * mutation at the previous position.
+   */
   readonly digest: Lanes | null;
-  /** Null if its transaction has the commands instead. */
+  /** The changes that the mutation made, or null if its transaction lists them as commands instead. */
   readonly changes: MutationChanges | null;
 }
 
-/** A transaction that consists of a run and its ending. */
+/**
+ * A logged call of a mutation: a transaction without commands, which carries the run's changes and its result or
+ * failure.
+ */
 export interface LoggedCall extends Omit<Transaction, 'if' | 'commands' | 'reads'> {
   readonly if: readonly never[];
   readonly commands: readonly never[];
@@ -42,6 +49,9 @@ export const runOf = (transaction: object): LoggedMutation | undefined => (trans
 
 export const guardedBy = <T extends object>(run: LoggedMutation, transaction: T): T => ({ run, ...transaction });
 
-/** The writes that a transaction counts for. */
+/**
+ * A transaction's writes, for counting and classifying them: those of its logged mutation if it has them, or else its
+ * commands.
+ */
 export const partsOf = (transaction: { readonly commands: MutationChanges['parts'] }): MutationChanges['parts'] =>
   runOf(transaction)?.changes?.parts ?? transaction.commands;

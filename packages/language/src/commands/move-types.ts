@@ -46,7 +46,7 @@ export interface FreezeTenant {
   readonly idempotencyId?: string;
 }
 
-/** The first three are the source's, and the others the target's. */
+/** How far a move has got. The source cluster records the first three phases, and the target cluster the last three. */
 export type MovePhase = 'leaving' | 'released' | 'moved' | 'arriving' | 'arrived' | 'discarded';
 
 /** A row of `$moves`. Times are log time, in microseconds since 1970. */
@@ -55,15 +55,22 @@ export type MoveStatus = {
   readonly move: string;
   readonly phase: MovePhase;
   /**
-   * The other cluster. A move that was discarded before it was received keeps that of the record before it, or null.
+   * The other cluster's id. If the target discarded a move before receiving it, this is carried over from the tenant's
+   * previous record, or is null if there was none.
    */
   readonly cluster: string | null;
   readonly endpoints: readonly string[];
-  /** The position of the target's `receive`. The source learns it at `release`. */
+  /**
+   * Identifies the tenant's copy at the target, by the position of the `receive` step that created it. The source
+   * learns it in the `release` step.
+   */
   readonly copy: number | null;
   /** Where an arriving copy continues. */
   readonly cursor: string | null;
-  /** The hash of the tenant when it was released, or of an arriving copy whose latest part made it current. */
+  /**
+   * A hash of the tenant's data. The source records it when it releases the tenant, and the target when a stored part
+   * has brought its copy up to date.
+   */
   readonly digest: string | null;
   /** The position and time of the source's `release`. */
   readonly position: number | null;

@@ -7,7 +7,7 @@ import { isNullable } from '../values/column-types.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 // A setting is a column, a reference or a check, with its name. Its id is the same in a stored table and in a validated
-// command. Tables store these ids and the SDK computes them, so they are a format.
+// command. Tables store these ids and the SDK computes them, so the way they are computed must not change.
 
 export function columnId(column: Column): number {
   const { name, type, default: given = null, generated = null, values } = column;
@@ -15,7 +15,7 @@ export function columnId(column: Column): number {
   return digestOf(['column', name, type, isNullable(column), fallback, generated, values ? [...values].sort() : null]);
 }
 
-/** Stands for any column of this name and type. */
+/** An id that depends only on a column's name and type, whatever its other settings are. */
 export const columnTypeId = (name: string, type: ColumnType): number => digestOf(['type', name, type]);
 
 /** Stands for a name that a column had before it was renamed. */

@@ -15,7 +15,10 @@ export interface StoredRejection {
   readonly at?: string;
 }
 
-/** A rejection that version 1 remembered stays a complete error, because its message is already replicated state. */
+/**
+ * An outcome as it is stored. A rejection that was stored under protocol version 1 remains a complete error, because
+ * its message is already replicated state.
+ */
 export type StoredOutcome =
   | Outcome
   | { readonly ok: false; readonly error: StoredRejection; readonly position: number };
@@ -33,7 +36,10 @@ const origin = Symbol('origin');
 const storedAs = (stored: StoredRejection, error: KernelError): KernelError =>
   Object.defineProperty({ ...error }, origin, { value: stored });
 
-/** Undefined for an error that was read from version 1 state. */
+/**
+ * The kind and arguments that an error was built from. Undefined if it was read from state of protocol version 1, which
+ * stored neither.
+ */
 export const storedForm = (error: KernelError): StoredRejection | undefined =>
   (error as { readonly [origin]?: StoredRejection })[origin];
 
@@ -54,7 +60,10 @@ export function within(part: string, error: KernelError): KernelError {
 
 const damaged = 'the command was rejected, but the stored reason is damaged; send it again as a new command';
 
-/** Never throws: damaged state must not stop a replica before the comparison with its peers repairs it. */
+/**
+ * Builds the error for a stored rejection. Never throws: damaged state must not stop a replica before the comparison
+ * with its peers repairs it.
+ */
 export function restoreRejection({ kind, args, at }: StoredRejection): KernelError {
   try {
     const build = builders.get(kind) as Build<readonly unknown[]>;

@@ -9,7 +9,10 @@ export const actionBackoffMsDefault = 1_000;
 export const actionBackoffMsMax = 3_600_000;
 /** The wait after a node has returned an attempt without running it. */
 export const actionReturnedWaitMs = 500;
-/** How long a lease lasts unless it is extended. It bounds the delay of a running action by a failover. */
+/**
+ * How long a node's lease on a running action lasts unless it is extended. After a failover, the action waits at most
+ * this long for the old lease to end.
+ */
 export const actionLeaseMs = 10_000;
 /** How long `$actions` keeps a failed action: 30 days. */
 export const failedActionKeptMs = 2_592_000_000;

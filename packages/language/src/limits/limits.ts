@@ -7,8 +7,8 @@ export * from './name-limits.ts';
 /** Tenants in the cluster; bounds what `$tenants` builds for one answer. */
 export const tenantsMax = 10_000;
 /**
- * Bytes of a move's journal, which are outside the budget: about three million changes. They also bound an item's
- * fragments.
+ * Maximum bytes of the journal that records a tenant's changes during a move: about three million changes. It does not
+ * count against the budget. The same limit applies to the fragments of a large item that arrives in several parts.
  */
 export const moveTableBytesMax = 268_435_456;
 /** Tables of one tenant; bounds DeleteTenant and `$tables`. */
@@ -30,20 +30,24 @@ export const allowedValueLengthMax = 256;
 export const cascadeRowsMax = 10_000;
 /** The wait before an expired row is tried again, if its references kept it from being deleted: a minute. */
 export const blockedExpiryDelayUs = 60_000_000;
-/** Bytes that an alteration may test or copy for each row of its slice. Larger rows end the slice sooner. */
+/**
+ * An AlterTable works through a table in slices of rows. A slice may test or copy this many bytes for each row that it
+ * is allowed, so larger rows end it sooner.
+ */
 export const alterationBytesPerRow = 1_024;
 /** Rows indexed by one CreateIndex or ContinueWork. Takes a few milliseconds, and completes small tables at once. */
 export const workRowsMax = 1_024;
 /** Maximum rows that one op's new indexes and projections process immediately. More would stall every replica. */
 export const workRowsPerOp = 16_384;
 /**
- * Rows of background build per other command, including each command in a transaction. A batch of 512 stays within
- * milliseconds.
+ * Every other command, including each one in a transaction, advances background builds by this many rows. A batch of
+ * 512 commands then stays within milliseconds.
  */
 export const workRowsPerCommand = 4;
 /**
- * The sorted runs of an index build. One run fits the smallest cache, and so does a page of each run in a merge.
- * Merging `mergedPerRow` entries, or `mergedBytesPerRow` bytes of them, counts as one row of a slice.
+ * An index is built by sorting its entries in runs of `runBytes`, and then merging the runs. One run fits the smallest
+ * cache, and so does a page of each run in a merge. Merging `mergedPerRow` entries, or `mergedBytesPerRow` bytes of
+ * them, counts as one row of a slice.
  */
 export const indexRuns = { runBytes: 4_194_304, countMax: 256, mergedPerRow: 4, mergedBytesPerRow: 1_024 } as const;
 /** UTF-8 bytes of a word that a text index distinguishes. */
@@ -51,8 +55,8 @@ export const wordBytesMax = 128;
 /** Characters of a search's text. */
 export const searchLengthMax = 4_096;
 /**
- * In the build of a text index: the work (see `bulkWorkMax`) that counts as one row, and the rows of one op's
- * background slices.
+ * Limits for building a text index. Each `workPerRow` units of indexing work (see `bulkWorkMax`) count as one row, and
+ * an op stops building in the background after `opRowsMax` such rows.
  */
 export const textBuild = { workPerRow: 8, opRowsMax: 1_024 } as const;
 /**
@@ -88,8 +92,9 @@ export const transactionReadsMax = 4_096;
  */
 export const runChangeBytesMax = 524_288;
 /**
- * The most bytes of rows that one read or write of a mutation compares with their hashes. Beyond that, repeating the
- * search in the log is cheaper than hashing its rows.
+ * A mutation checks the rows that it touches against their stored hashes, up to this many bytes for each read or write.
+ * Beyond that, it is logged as commands instead of changes, because having every replica repeat the search is cheaper
+ * than hashing its rows.
  */
 export const checkedBytesMax = { read: 524_288, write: 8_388_608 } as const;
 /** Rows in an answer when the query names no limit. */
@@ -116,11 +121,11 @@ export const charactersExaminedMax = 8_388_608;
 export const queryReplyBytesMax = 1_048_576;
 /** Maximum rows of one InsertMany, UpdateWhere or DeleteWhere. */
 export const bulkRowsMax = queryLimitMax;
-/** Maximum bytes of the old and new rows of one such command. The last row may exceed it. */
+/** Maximum bytes of the old and new rows of one InsertMany, UpdateWhere or DeleteWhere. The last row may exceed it. */
 export const bulkBytesMax = 16_777_216;
 /**
- * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row.
- * Bounds how long an op blocks the event loop.
+ * Work after which an op, or a transaction, starts no further InsertMany, UpdateWhere or DeleteWhere. The unit is the
+ * time to examine one row. Bounds how long an op blocks the event loop.
  */
 export const bulkWorkMax = 200_000;
 /**
@@ -158,34 +163,42 @@ export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
 export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
 /**
- * The most replaced settings that a table remembers, at about 23 bytes each. It is enough for an application to roll
- * back a few releases.
+ * The most former definitions of its columns, references and checks that a table remembers, at about 23 bytes each. It
+ * is enough for an application to roll back a few releases.
  */
 export const replacedSettingsMax = 1_024;
 /**
- * From protocol version 3, limits the work of searches beyond the rows that they examine. After `opMax`, an op starts
- * no further command for several rows. `foundRow` is deducted for each match, which is counted when it is written.
+ * From protocol version 3, the work that searches do beyond examining rows is counted as a surcharge. Once it exceeds
+ * `opMax`, an op starts no further multi-row command. `foundRow` is deducted for each matching row, because that row is
+ * counted when it is written.
  */
 export const searchSurcharge = { opMax: 750_000, foundRow: 32 } as const;
-/** Work counted for a tenant's turn at due work, and for an expiry beyond that of deleting its row. */
+/**
+ * Tenants take turns at running their due timers and expiries. This is the work (see `bulkWorkMax`) counted for each
+ * turn, and for each expiry in addition to deleting its row.
+ */
 export const dueWork = { turn: 64, expiry: 32 } as const;
 /** Maximum tenants that get a turn in one op. Each has an equal share of `timersWorkMax`. */
 export const turnsPerOpMax = 128;
 /**
- * The most work in one tenant's turn while other tenants have timers or expiries, each of which waits for a few ops of
- * this tenant's backlog.
+ * The most work in one tenant's turn while other tenants also have timers or expiries. It is lower than
+ * `timersWorkMax`, because their work may have to wait for a few ops of this tenant's backlog.
  */
 export const crowdedTurnWorkMax = 5_000;
 /**
- * Work that earns one microsecond of pause, counted from the start of a full turn. `crowded` applies to timers that
- * exceeded the op's limit while other tenants have timers or expiries too, and leaves most of the time to those.
+ * After a turn that reached its limit, a tenant's due work pauses for one microsecond per this much work, counted from
+ * the start of the turn. `crowded` gives a longer pause. It applies to timers that exceeded the op's limit while other
+ * tenants have timers or expiries too, so that those tenants get most of the time.
  */
 export const workPerRestUs = { usual: 5, crowded: 1 } as const;
 /** The longest pause after a tenant's turn, in microseconds. */
 export const restUsMax = 400_000;
-/** Work that a turn may spend on tables that wait behind their tenant's backlog: in total, and per table. */
+/**
+ * While one table has a backlog of due work, a tenant's turn may spend this much work on its other overdue tables: in
+ * total, and per table.
+ */
 export const overtakingWork = { turn: 4_096, table: 512 } as const;
-/** The part of a rate quota that overdue timers leave to clients, and for how long into each second. */
+/** Overdue timers leave this `share` of a tenant's rate quota to clients, during the first `forUs` of each second. */
 export const clientRateReserve = { share: 0.25, forUs: 750_000 } as const;
 /** How long `$timers` keeps a finished timer, in milliseconds: an hour after a success, a week after a failure. */
 export const doneTimerKeptMs = 3_600_000;
@@ -206,16 +219,16 @@ export const timerRetries = {
   backoffUsMin: 200_000,
   backoffUsMax: { missing: 5_000_000, terminated: 30_000_000 },
   /**
-   * A tenant with such timers has its next turn within this time, also after conflicts (`timerBackoffUsMax`) and
-   * pauses.
+   * A tenant with a timer that awaits a retry always has work due within this time, even after conflicts
+   * (`timerBackoffUsMax`) and pauses. A search for such timers can therefore skip all other tenants.
    */
   dueWithinUs: 65_000_000,
 } as const;
 /** Maximum time to live, in milliseconds: 100 years. */
 export const ttlMsMax = 3_155_760_000_000;
 /**
- * Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves
- * this many.
+ * The number of idempotent outcomes remembered per tenant under protocol version 1, and for the cluster's own commands.
+ * In later versions, a full budget does not shrink a tenant's window below this many.
  */
 export const idempotencyWindowMin = 16_384;
 /** The fixed window of protocol version 1. */
@@ -224,7 +237,10 @@ export const idempotencyWindowMax = idempotencyWindowMin;
 export const idempotencyWindowDefault = 1_000_000;
 /** Maximum ids evicted in one op to free budget. Bounds how long that blocks the event loop. */
 export const reclaimedIdsPerOp = 16_384;
-/** Minimum bytes reclaimed at once, so that the search for the largest holder is rare. */
+/**
+ * When the budget is exceeded, at least this many bytes of history or idempotency keys are freed at once. That keeps
+ * the search for the tenant that holds the most from running often.
+ */
 export const reclaimSliceBytes = 65_536;
 /** Age, by op timestamps, past which an outcome is forgotten: a day. */
 export const idempotencyAgeMaxUs = 86_400_000_000;
@@ -281,7 +297,10 @@ export const entityOverheadBytes = 512;
 export const chunkBytes = 32_768;
 /** Maximum tables visited per chunk. Bounds the work when many tables are empty. */
 export const tablesPerChunkMax = 4_096;
-/** Earlier writes that one slice of encoding undoes, besides those since the last slice: about a millisecond. */
+/**
+ * To encode a state that has been written to since, those writes must first be undone. Each slice of encoding undoes as
+ * many writes as were made since the last slice, plus this many, which takes about a millisecond.
+ */
 export const catchUpRecordsMin = 1_024;
 /** Entries, and bytes, that the memory audit checks per slice: about half a millisecond. */
 export const auditSliceEntries = 512;
@@ -297,16 +316,20 @@ export const changeOverheadBytes = 192;
 export const chunkOverheadBytes = 768;
 /** Maximum chunks trimmed at once from protocol version 2: over a GiB of history, in tens of milliseconds. */
 export const trimmedChunksMax = 32_768;
-/** Bytes of changes after which an op stops keeping its intermediate rows alive. A full op of inserts has far fewer. */
+/**
+ * Once an op has stored this many bytes of changes, it copies the pages that it changes instead of keeping every
+ * replaced row in memory. A full op of inserts stays far below it.
+ */
 export const opChangeBytesMax = 16_777_216;
 /** Bytes per change-log chunk, the unit of trimming, as protocol version 1 counts them. */
 export const changeChunkBytes = 65_536;
 /** Bytes of changes that are kept for a tenant until SetRetention says otherwise. */
 export const changeBytesPerTenantDefault = 16_777_216;
 /**
- * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover.
- * Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row,
- * which stores each row twice. Both are bounded, because a flat checkpoint writes all history.
+ * What the default retention keeps beyond `changeBytesPerTenantDefault`. All recent changes stay, so that readers
+ * outlast a burst or a failover. Older ones stay up to a multiple of the tenant's data, so that a scan or a watch
+ * outlasts a rewrite of every row, which stores each row twice. Both are bounded, because a flat checkpoint writes all
+ * history.
  *
  * For example, a tenant with 100 MiB of data keeps all changes of the last 10 seconds, and up to 416 MiB of those of
  * the last hour, as far as the free budget allows.
@@ -317,8 +340,9 @@ export const elasticHistory = {
   rewriteUs: 3_600_000_000,
   bytesPerDataByte: 4,
   /**
-   * Such a log has at most `fullBudgetBytes` plus this share of the budget that rows and keys leave free. Its blocks
-   * lie between pages, so the memory that it gives back is in pieces, of which new pages can use only a part.
+   * A change log with the default retention holds at most `fullBudgetBytes` plus this share of the budget that rows and
+   * keys leave free. It does not get all of it, because its blocks lie between pages in memory: trimming it frees
+   * fragments, of which new pages can use only a part.
    */
   freeBudgetShare: 0.5,
   fullBudgetBytes: 25_165_824,
@@ -334,7 +358,8 @@ export const retainSecondsMax = 3_155_760_000;
 /** Maximum nesting depth of a command, including its own levels. */
 export const commandDepthMax = nestingMax + 8;
 
-// Marked as pure so that a browser bundle leaves them out. Every test that loads the kernel runs them.
+// These assertions are marked as pure, so that a browser bundle leaves them out. Every test that loads the kernel runs
+// them.
 /* @__PURE__ */ assert(queryReplyBytesMax + rowBytesMax <= replyBytesMax, 'the largest answer fits into a reply');
 /* @__PURE__ */ assert(rowBytesMax * 2 <= requestBodyBytesMax, 'the largest row fits into a request, also as JSON');
 /* @__PURE__ */ assert(
@@ -345,15 +370,26 @@ export const commandDepthMax = nestingMax + 8;
 
 /** Records in `$moves`, each of a few hundred bytes. A tenant has at most one. */
 export const movesMax = 100_000;
-/** Endpoints that a move records, and their characters in all. Each outcome of a full request may repeat them. */
+/**
+ * The most endpoints that a move records, and their total characters. Both are small, because every outcome in a reply
+ * may repeat the endpoints.
+ */
 export const moveEndpointsMax = 16;
 export const moveEndpointsLengthMax = 1_024;
-/** The longest fence, and so the longest that a mover which has died delays a tenant's writes. */
+/**
+ * The longest that a move may block (fence) a tenant's writes at a time. If the process that runs the move dies, writes
+ * resume within this time.
+ */
 export const fenceMsMax = 5_000;
 
-/** The data of one row of `$releases`. With the next limit, it bounds the pages that a StoreRelease reads. */
+/**
+ * Maximum bytes of data in one row of `$releases`. With the next limit, it bounds the pages that a StoreRelease reads.
+ */
 export const releaseRowBytesMax = 65_536;
 /** The rows that one StoreRelease puts, and those that it removes. */
 export const releaseRowsPerCommand = 64;
-/** All of `$releases`. It is outside the budget, so that a full cluster can be given the code that frees space. */
+/**
+ * Maximum bytes of the whole `$releases` table. It is outside the budget, so that a full cluster can be given the code
+ * that frees space.
+ */
 export const releasesBytesMax = 2_147_483_648;

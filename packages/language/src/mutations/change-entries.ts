@@ -14,12 +14,15 @@ import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
 // the start of the hash of the row that is stored or removed. A message is a row of its internal table. A counter is a
 // table's last id, or without a table name the number of uuids that the tenant has generated in the op.
 
-/** Exists only in the change log, where each message is an insert. */
+/**
+ * The name of the internal table of messages. It exists only in the change log, where each message appears as an
+ * insert.
+ */
 export const messagesTable = '$messages';
 
 export const entryKinds = { put: 0, remove: 1, counter: 2 } as const;
 
-/** The start of a sealed or stored row's hash. */
+/** The first four bytes of the hash that follows a row's value. The row must have been hashed already. */
 export const checkOf = ({ memory, to }: RowView): number => memory.data.getUint32(to);
 
 /** Bytes at the start and at the end of its cells that a row has in common with the row that it replaces. */
@@ -28,7 +31,7 @@ export interface SharedCells {
   readonly tail: number;
 }
 
-/** Appends the entries of one run to a fork's buffer. */
+/** Encodes the changes of one run of a mutation, by appending entries to `buffer`. */
 export class MutationWriter {
   readonly buffer: PackedWriter;
   readonly from: number;
@@ -56,7 +59,7 @@ export class MutationWriter {
       old === null ? 0 : equalBytesBefore(row.memory.data, row.to, old.memory.data, old.to, sharedMax - head);
     this.head = head;
     this.tail = tail;
-    // The record has the key's bytes, which are quicker to copy than the string.
+    // Copy the key from the row's stored record, which is quicker than encoding the string `key`.
     const keyEnd = row.from - valueLengthBytes;
     writeVarint(buffer, key.length);
     buffer.range(row.memory.data, keyEnd - key.length, keyEnd);
@@ -79,7 +82,10 @@ export class MutationWriter {
     if (this.begin(entryKinds.counter, table)) writeVarint(this.buffer, value);
   }
 
-  /** Drops the entries. Call it for a change that has no kind of entry. */
+  /**
+   * Discards the entries, so that the mutation is logged as commands instead. Call it for a change that no kind of
+   * entry can express.
+   */
   abandon(): void {
     this.isComplete = false;
     this.buffer.length = this.from;
@@ -106,12 +112,12 @@ export class MutationReader extends VarintReader {
   /** The key's bytes in `memory`. A counter has none. */
   keyAt = 0;
   keyLength = 0;
-  /** A row's check, or a counter's value. */
+  /** For a row, the first four bytes of its hash. For a counter, its value. */
   value = 0;
   expiresAt: number | undefined = undefined;
   head = 0;
   tail = 0;
-  /** The given bytes start here and end at `at`. */
+  /** The offset of the row's new bytes, which go between the old row's `head` and `tail`. They end at `at`. */
   bytesAt = 0;
   private readonly tables: string[] = [];
 

@@ -89,7 +89,10 @@ function readChanges(reader: VarintReader, hasRejection: boolean): MutationChang
   return { parts, work, surcharge, rejection, memory: reader.memory, from, to: reader.at };
 }
 
-/** The result refers to the reader's memory. It is meaningless if the reader has failed. */
+/**
+ * Decodes a logged run of a mutation. The result refers to the reader's memory, and is meaningless if `reader.failed`
+ * is set afterwards.
+ */
 export function readRun(reader: VarintReader): LoggedMutation {
   const flags = reader.u8();
   const position = reader.varint();
@@ -123,7 +126,7 @@ export interface CallParts {
   readonly run: LoggedMutation;
   readonly ending: Pick<LoggedCall, 'result' | 'failure'>;
   readonly key: { readonly id: string; readonly fingerprint: string } | undefined;
-  /** Needs protocol version 5. */
+  /** If true, a rejection is not remembered under the idempotency key. Needs protocol version 5. */
   readonly retryRejected?: true | undefined;
 }
 
@@ -148,7 +151,7 @@ export function writeLoggedCall(
 
 const none: readonly never[] = [];
 
-/** The result is meaningless if the reader has failed. */
+/** Decodes what `writeLoggedCall` wrote. The result is meaningless if `reader.failed` is set afterwards. */
 export function readLoggedCall(reader: VarintReader): LoggedCall {
   const flags = reader.u8();
   const tenantId = reader.varint();

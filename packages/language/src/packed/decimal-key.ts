@@ -7,7 +7,7 @@ const point = 0x2e;
 const firstPositive = 0x80;
 const inverted = 0xff;
 
-/** `text` is canonical. */
+/** Encodes a decimal, which must be in canonical form, as a key part. */
 export function decimalKey(text: string): string {
   const from = text.charCodeAt(0) === minus ? 1 : 0;
   const pointAt = text.indexOf('.');

@@ -7,7 +7,8 @@ import type { Lanes } from '../values/value.ts';
 // other. Prepares are protected by SHA-256.
 
 /**
- * The digits of a hash as code units. Concatenating them one by one would build a rope many times the string's size.
+ * A reused buffer for the character codes of a hash in hex. Concatenating the digits one by one would make V8 build a
+ * rope many times the string's size.
  */
 const hexUnits = new Array<number>(32).fill(0);
 

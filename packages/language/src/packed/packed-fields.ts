@@ -3,11 +3,17 @@ import { cellEnd, int64At, type PackedWriter, SelfPacking, tags } from './packed
 import { type Packed, readCell } from './row-view.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
 
-/** Kept outside `placesIn`, where the closure would make every call allocate a scope. */
+/**
+ * Maps column names to their places in a table, or -1. It is a separate function because, inside `placesIn`, its
+ * closure would make every call allocate a scope.
+ */
 const placesOf = (names: readonly string[], places: ReadonlyMap<string, number>): number[] =>
   names.map((name) => places.get(name) ?? -1);
 
-/** The column names that the calls of one shape share, and their places in the table that such a call last wrote to. */
+/**
+ * A list of column names that is shared by all commands of one shape, that is, commands that differ only in their
+ * values. It caches the columns' places in the table that such a command last wrote to.
+ */
 export class ColumnList {
   readonly names: readonly string[];
   private tablePlaces: ReadonlyMap<string, number> | null = null;
@@ -18,7 +24,10 @@ export class ColumnList {
     this.names = names;
   }
 
-  /** The place of each name, or -1. A table gets a new map of places whenever it is altered. */
+  /**
+   * The index of each name among the table's columns, or -1. The result can be cached by the identity of
+   * `table.places`, because altering a table replaces that map.
+   */
   placesIn(table: {
     readonly columns: readonly Column[];
     readonly places: ReadonlyMap<string, number>;
@@ -76,14 +85,17 @@ export class PackedFields extends SelfPacking {
   }
 }
 
-/** Writes a value of a call. Unlike a stored cell, a small bigint stays distinct from a number. */
+/**
+ * Writes a scalar value of a command. Unlike in a stored cell, a bigint in the safe range keeps a tag that
+ * distinguishes it from a number.
+ */
 export function writeScalar(writer: PackedWriter, value: Cell): void {
   const at = writer.length;
   writer.cell(value);
   if (typeof value === 'bigint' && writer.bytes[at] === tags.safeInt) writer.bytes[at] = tags.smallBigint;
 }
 
-/** The offset after the valid value of a call at `at`. */
+/** Returns the offset after the packed command value at `at`, which must be valid. */
 export function packedEnd(data: DataView, at: number): number {
   const tag = data.getUint8(at);
   if (tag < tags.list) return cellEnd(data, at);
@@ -122,7 +134,7 @@ function readNext(packed: Packed): Value {
   return record as Value;
 }
 
-/** Decodes the valid value of a call at `at`. Bytes are copied. */
+/** Decodes the packed command value at `at`, which must be valid. Bytes are copied. */
 export function packedValue(packed: Packed, at: number): Value {
   nextAt = at;
   return readNext(packed);

@@ -21,7 +21,7 @@ export class PackedJson extends SelfPacking {
   }
 }
 
-/** Whether a valid value of a call with this tag is JSON. */
+/** Whether a packed value with this tag can be written as JSON. */
 export const isJsonTag = (tag: number): boolean =>
   tag !== tags.largeInt && tag !== tags.bytes && tag !== tags.smallBigint;
 
@@ -72,7 +72,8 @@ function writeValue(writer: PackedWriter, packed: Packed, at: number): number {
 }
 
 /**
- * Writes the packed JSON value at `at` as a text cell with its `canonicalJson`. Packed names are in that order already.
+ * Writes the packed JSON value at `at` as a text cell with its `canonicalJson`. No sorting is needed, because a packed
+ * record's members are in canonical order already.
  */
 export function writeJsonCell(writer: PackedWriter, packed: Packed, at: number): void {
   writer.u8(tags.text);

@@ -72,8 +72,9 @@ const noData = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(0));
 
 /** A growing, reusable byte buffer. It always has space for the hash's padding. */
 export class PackedWriter {
-  // V8 treats a field as constant until it first changes, and then discards all code that reads it. These change in the
-  // constructor, or that would happen under load, when the first writer grows.
+  // `bytes` and `data` start as placeholders and are reassigned in the constructor on purpose. V8 treats a field as
+  // constant until it first changes, and then discards all optimized code that reads it. That would otherwise happen
+  // under load, when the first writer grows.
   bytes: Uint8Array = noBytes;
   data: DataView = noData;
   /** Counts resets, which invalidate views of what was written. */
@@ -324,7 +325,7 @@ export class PackedReader {
     return this.at >= this.bytes.length;
   }
 
-  /** Offset of `length` readable bytes, or -1. */
+  /** Consumes `length` bytes and returns their offset. If too few remain, it sets `failed` and returns -1. */
   private need(length: number): number {
     const { at } = this;
     if (this.failed || length > this.bytes.length - at) {
@@ -484,5 +485,8 @@ export function unpack(bytes: Uint8Array): Result<Plain, string> {
   return reader.failed || !reader.done ? err('not a packed value') : ok(value);
 }
 
-/** The shared writer for hashing. Apply is synchronous, and no caller keeps it across a call. */
+/**
+ * A shared buffer for packing values that are to be hashed. Sharing is safe because commands are applied synchronously,
+ * and no user relies on its content across a call that may also use it.
+ */
 export const scratch = new PackedWriter(65_536);

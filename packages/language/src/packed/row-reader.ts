@@ -55,14 +55,14 @@ function defaultOf(column: Column): unknown {
 const namedPlaces = (columns: readonly Column[]): number[] =>
   columns.map((_, place) => place).filter((place) => columns[place]?.name !== '');
 
-/** The selections that a reader keeps. */
+/** The most readers for subsets of its columns that a `RowReader` caches. */
 const selectionsMax = 8;
 
 /** Turns stored rows into objects as `showRow` does, in one pass over their bytes. */
 export class RowReader {
   readonly columns: readonly Column[];
   readonly times: ShownTimes | undefined;
-  /** In the order of their places. */
+  /** The columns to return, in the order in which a row stores them. */
   private readonly shown: readonly ShownColumn[];
   private readonly maker: RowMaker;
   private selections: readonly RowReader[] = [];
@@ -115,7 +115,10 @@ export class RowReader {
 const readersMax = 2_048;
 let cache = { readers: /* @__PURE__ */ new WeakMap<readonly Column[], RowReader>(), size: 0 };
 
-/** The reader of a table's whole rows. A table gets a new list of columns whenever it is altered. */
+/**
+ * Returns the cached reader for a table's whole rows. The cache can be keyed by the identity of `columns`, because
+ * altering a table replaces that list.
+ */
 export function rowReaderOf(columns: readonly Column[], times?: ShownTimes): RowReader {
   const known = cache.readers.get(columns);
   if (known !== undefined && known.times === times) return known;

@@ -38,7 +38,7 @@ export class RowView implements StoredRow {
     this.placeAt = this.cellsAt;
   }
 
-  /** Bytes that the row counts for under this accounting. */
+  /** The bytes that the row counts against budgets and quotas, by the rules of the protocol version `accounting`. */
   countedBytes(accounting: keyof typeof overheads): number {
     const { rowBytes, entryBytes } = overheads[accounting];
     const expiryBytes = this.expiresAt === undefined ? 0 : this.keyLength + entryBytes;
@@ -77,7 +77,10 @@ export class RowView implements StoredRow {
     return this.placeAt < this.to ? this.placeAt : -1;
   }
 
-  /** Undefined if the row is older than the column. Text and bytes may be cut anywhere after `lengthMin` units. */
+  /**
+   * Decodes one cell, or returns undefined if the row was written before the column was added. With `lengthMin`, text
+   * and bytes may be truncated to any length of at least that many units.
+   */
   cell(place: number, lengthMin?: number): Cell | undefined {
     const at = this.locate(place);
     return at < 0 ? undefined : readCell(this.memory, at, lengthMin);
@@ -94,7 +97,9 @@ export function readCell(packed: Packed, at: number, lengthMin?: number): Cell {
   return data.getInt32(at + 1) === low >> 31 ? low : int64At(data, at + 1);
 }
 
-/** From this many bytes on, `decodeUtf8` is faster than a text's bytes as arguments. */
+/**
+ * ASCII text shorter than this is decoded with `String.fromCharCode`. From this many bytes on, `decodeUtf8` is faster.
+ */
 const shortTextBytes = 32;
 
 function isAscii(bytes: Uint8Array, from: number, to: number): boolean {
@@ -111,7 +116,8 @@ function readOtherCell({ bytes, data }: Packed, at: number, lengthMin = Number.P
   const from = at + 5;
   const end = cellEnd(data, at);
   if (tag === tags.bytes) return new Uint8Array(bytes.subarray(from, Math.min(end, from + lengthMin)));
-  // A UTF-16 unit takes at most three bytes. The cut must not fall inside a character.
+  // Decode only enough bytes for `lengthMin` UTF-16 units, each of which takes at most three. Then extend the range to
+  // the end of a character.
   let to = Math.min(end, from + 3 * lengthMin);
   while (to < end && (data.getUint8(to) & 0xc0) === 0x80) to++;
   if (to - from < shortTextBytes && isAscii(bytes, from, to)) return byteStringAt(data, from, to);

@@ -41,7 +41,7 @@ export class VarintReader {
     return this.failed || this.at >= this.to;
   }
 
-  /** Passes `length` bytes and returns their offset. They end at `at`. */
+  /** Consumes `length` bytes, and returns the offset at which they start. */
   take(length: number): number {
     const { at } = this;
     if (length > this.to - at) this.failed = true;

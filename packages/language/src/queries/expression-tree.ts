@@ -12,7 +12,7 @@ export interface WrittenOperation {
   readonly setting: unknown;
 }
 
-/** Undefined for a name, a constant or a count. */
+/** Splits an expression into its operator and operands. Undefined if it is a column name, a constant or a count. */
 export const operationOf = (expression: unknown): WrittenOperation | undefined =>
   operationIn(expression, Number.POSITIVE_INFINITY);
 
@@ -57,8 +57,9 @@ export function splitAggregates(all: Query['aggregates'] = {}): { folded: Aggreg
 }
 
 /**
- * The types of computed columns, for a caller without the state. `typeOfTerm` gives that of a column, a path or a
- * constant of the caller's own kind. A column whose type is unknown is left out.
+ * Infers the types of computed columns, for a caller such as the SDK that has no access to the stored schema.
+ * `typeOfTerm` supplies the type of a column, a path, or a constant that only the caller recognises. A column whose
+ * type is unknown is left out.
  */
 export function computedTypes(
   computed: unknown,

@@ -7,7 +7,8 @@ export interface LocalTime {
   /** Minutes by which the local time is ahead of UTC. @default 0 */
   readonly utcOffsetMinutes?: number;
   /**
-   * Alternates the minute since 1970 at which the offset changes with the new offset. The SDK sets it from `timeZone`.
+   * The changes of the UTC offset, as a flat list `[minute, offset, minute, offset, …]` with minutes since 1970. The
+   * SDK sets it from `timeZone`.
    */
   readonly offsetChanges?: readonly number[];
 }

@@ -12,7 +12,9 @@ export const below = 1;
 export const equal = 2;
 export const above = 4;
 
-/** The bit for a difference. NaN, which stands for values without an order, has none. */
+/**
+ * Maps a comparator's result to `below`, `equal` or `above`. NaN, which stands for values without an order, gives 0.
+ */
 export const resultOf = (order: number): number => (order === 0 ? equal : order < 0 ? below : order > 0 ? above : 0);
 
 export interface OperatorRules {
@@ -20,7 +22,10 @@ export interface OperatorRules {
   readonly since: number;
   /** `equality` applies to every column, `order` to all but json, and `substring` to text and bytes. */
   readonly kind: 'equality' | 'order' | 'substring';
-  /** The results of a comparison that pass. A `substring` operator has `finds` instead. */
+  /**
+   * The comparison results that satisfy the operator, as bits: `below | equal` for `lte`. A `substring` operator has
+   * `finds` instead.
+   */
   readonly accepts?: number;
   /** Tests text, which is already folded for `ignoreCase`, or bytes as a string. */
   readonly finds?: (value: string, operand: string) => boolean;
@@ -32,7 +37,7 @@ export interface OperatorRules {
   readonly findsItems?: true;
   /** The number of conditions that it counts as, if more than one. */
   readonly weight?: number;
-  /** Characters or bytes of its operand. */
+  /** The maximum length of its operand, in characters or bytes. */
   readonly lengthMax?: number;
 }
 

@@ -2,7 +2,7 @@ import { type Plain, type PackedWriter, SelfPacking } from '../packed/packed.ts'
 import type { Where } from './query-types.ts';
 import { packedEnd, packedValue } from '../packed/packed-fields.ts';
 
-/** A `where` without its operands, which the calls of one shape share. */
+/** A `where` without its operand values. Commands that differ only in their values share one. */
 export interface WhereShape {
   /** The form of the `where`, with a number in place of each operand. */
   readonly template: Where;
@@ -13,7 +13,7 @@ export interface WhereShape {
   readonly arities: readonly number[] | null;
 }
 
-/** The guard of a parsed command: its shape, and a valid packed scalar for each number in the template. */
+/** The `where` of a parsed command: its shape, and a valid packed scalar for each number in the shape's template. */
 export class PackedWhere extends SelfPacking {
   readonly shape: WhereShape;
   readonly bytes: Uint8Array;

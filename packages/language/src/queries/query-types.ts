@@ -136,7 +136,7 @@ export type With = Readonly<Record<string, true | RelatedQuery>>;
 export interface FollowedRelation {
   /** The level as a query of its table. */
   readonly query: Query;
-  /** The values that it has looked for in the columns of the link, by their key parts. */
+  /** The values of the join columns that the query has looked up in this table, indexed by their encoded keys. */
   readonly links: ReadonlyMap<string, Row>;
 }
 
@@ -254,7 +254,7 @@ export type MomentInput = Moment | number | string;
 export interface AnswerTypes {
   /** By column. */
   readonly types: Readonly<Record<string, ColumnType>>;
-  /** Undefined without `with`. */
+  /** The column types of the related rows. Undefined if the query has no `with`. */
   readonly related?: RelatedTypes | undefined;
 }
 

@@ -3,8 +3,8 @@ import { withDepthMax } from '../limits/limits.ts';
 import { Digest, zeroDigest } from '../packed/digest.ts';
 import type { QueryAnswer } from './query-types.ts';
 
-// A transaction carries a digest of each result that its author has read. Digests are compared in the log, so they are
-// a format.
+// A transaction carries a digest of each result that it depends on. Replicas recompute the digests when they apply the
+// log, so the way they are computed must not change.
 
 const hash = new Digest();
 

@@ -5,7 +5,7 @@ import type { DatePart, Operands } from './expression-types.ts';
 
 export type OperatorName = keyof Operands<unknown>;
 
-/** The constant null fits every type. */
+/** The type of an expression. `null` is the type of the constant null, which can stand in for any other. */
 export type TermType = ColumnType | 'null';
 
 export interface Signature {
@@ -13,7 +13,10 @@ export interface Signature {
   readonly since: number;
   /** The least and greatest number of operands, without the setting. */
   readonly arity: readonly [number, number];
-  /** A last item of the list that is not an expression: one of these words, or a whole number in this range. */
+  /**
+   * Set if the operator's last argument is a literal instead of an expression, like the decimal places of `round`. It
+   * gives the allowed words, or the range of whole numbers.
+   */
   readonly setting?: { readonly words: readonly string[] } | { readonly min: number; readonly max: number };
   /** Completes "takes …" in errors. */
   readonly takes: string;
@@ -24,13 +27,19 @@ export interface Signature {
 const allAmong = (types: readonly TermType[], ...allowed: readonly TermType[]): boolean =>
   types.every((type) => type === 'null' || allowed.includes(type));
 
-/** A decimal wins over a float, so that a price times 1.1 is exact. A number in JSON is a float. */
+/**
+ * The result type of arithmetic, or undefined if an operand is not numeric. Any decimal operand makes it a decimal, so
+ * that a price times 1.1 is exact. A JSON operand counts as a float.
+ */
 function numberType(types: readonly TermType[]): TermType | undefined {
   if (!allAmong(types, 'int', 'float', 'decimal', 'json')) return undefined;
   return types.includes('decimal') ? 'decimal' : allAmong(types, 'int') ? 'int' : 'float';
 }
 
-/** The type as which values are compared or chosen from. A JSON value is read as the type of the others. */
+/**
+ * The type to which operands are converted for a comparison or a choice such as `coalesce`, or undefined if there is
+ * none. A JSON operand takes the type of the other operands.
+ */
 export function commonType(types: readonly TermType[]): TermType | undefined {
   const first = types.find((type) => type !== 'null' && type !== 'json');
   if (first === undefined) return types.includes('json') ? 'json' : 'null';

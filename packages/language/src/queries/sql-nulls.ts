@@ -7,10 +7,13 @@ import { below, operatorRules, operatorsOf } from './operators.ts';
 
 type Members = Record<string, unknown>;
 
-/** The conditions that replace one column's. The first keeps its place, and all must hold. */
+/**
+ * Rewrites one column's condition for SQL's null rules. Returns its replacement, and possibly an extra condition that
+ * must hold too. `unknownIs` is what SQL's "unknown" counts as here.
+ */
 function rewriteColumn(name: string, given: unknown, unknownIs: boolean): readonly [own: unknown, extra?: Members] {
   const condition = operatorsOf(given);
-  // Whether a null cell passes under SQL's rules, and as the lowest value.
+  // Whether a null cell satisfies the condition: `wanted` under SQL's rules, and `passes` if null is the lowest value.
   let wanted = true;
   let passes = true;
   for (const [operator, operand] of Object.entries(condition)) {
@@ -53,7 +56,8 @@ function rewriteLevel(where: Members, unknownIs: boolean): Members {
 const rewriter = (unknownIs: boolean): WhereVisitor => ({
   level: (where) => rewriteLevel(where, unknownIs),
   negated: () => rewriter(!unknownIs),
-  // As with EXISTS, the result is never unknown, so a `not` around it does not reach the conditions inside.
+  // Inside `some` and `none`, "unknown" counts as false again, even under a `not`. As with SQL's EXISTS, their own
+  // result is never unknown.
   related: () => rewriter(false),
 });
 

@@ -31,7 +31,7 @@ export interface WhereVisitor {
   readonly related?: (path: string) => WhereVisitor | undefined;
 }
 
-/** More names than a valid query has. */
+/** The most names that one traversal visits, which is more than any valid query has. */
 const namesMax = 16_384;
 
 /** Ends the visit of a query that is too large to be valid, or that contains itself. */

@@ -10,7 +10,10 @@ export interface TableName {
   readonly name: string;
 }
 
-/** Callers pass a whole table, of which only the name may be stored. */
+/**
+ * Defines a kind of rejection that is about a table. Callers may pass the whole table object, of which only the tenant
+ * id and the name are stored.
+ */
 export function defineInTable<Args extends readonly unknown[]>(
   kind: string,
   build: (at: TableName, ...args: Args) => KernelError,

@@ -65,7 +65,10 @@ function isProto(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-/** UTF-16 puts U+E000 to U+FFFF, which start with these bytes, after the characters of four bytes. */
+/**
+ * Adjusts a UTF-8 byte so that bytes compare in UTF-16 order. UTF-16 sorts U+E000 to U+FFFF (lead bytes 0xEE and 0xEF)
+ * after the characters that take four bytes in UTF-8.
+ */
 const rank = (byte: number): number => (byte === 0xee || byte === 0xef ? byte + 0x10 : byte);
 
 /** Whether the first name sorts before the second by UTF-16 units. */

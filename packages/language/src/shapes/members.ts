@@ -74,8 +74,9 @@ const where: Member = { kind: 'where' };
 const record = (members: Members): Member => ({ kind: 'record', members });
 
 /**
- * A call names its tenant once, and validation replaces `nulls` and `query` before a command gets a shape. Expressions
- * hold constants that vary between calls, so a call with them has no shape.
+ * Members that never appear in a shape. `tenantId` is sent once per call, and validation has already replaced `nulls`
+ * and `query`. A call with `computed` or `assign` is sent without a shape, because their expressions hold constants
+ * that vary between calls.
  */
 const unshaped = ['tenantId', 'nulls', 'query', 'computed', 'assign'];
 
@@ -139,7 +140,10 @@ const queryMembers: Members = membersOf(['Query'], {
 
 const getMembers = membersOf([], { table: constant, key: fields, select: constant });
 
-/** The placeholder 0 for `version` tells a read's shape from a precondition's. */
+/**
+ * The members of an item of a transaction's `reads`. Its `version` has the placeholder 0, which distinguishes its shape
+ * from that of a precondition.
+ */
 const readMembers = membersOf([], {
   table: constant,
   key: fields,
@@ -160,7 +164,7 @@ export function acceptsMember(name: string, given: unknown, type: string): boole
   return member?.kind === 'value' && member.accepts(given, type);
 }
 
-/** The position of the items of a list in a command of this type. */
+/** Which of `positions` the items of the list `name` occupy, in a command of this type. */
 export function itemPosition(name: string, type: unknown): number {
   if (name === 'commands') return type === 'Schedule' ? positions.scheduledPart : positions.part;
   if (name === 'reads') return positions.read;
@@ -170,8 +174,14 @@ export function itemPosition(name: string, type: unknown): number {
 /** Shapes in one call. Each use names its shape with a byte. */
 export const shapesPerCallMax = 255;
 
-/** What a use of a shape counts for beyond the shape's text. It covers the shape's length in a heading. */
+/**
+ * Each use of a shape counts towards the request's size limit with the shape's text plus this many bytes, which cover
+ * its length field.
+ */
 export const shapeUseBytes = 4;
 
-/** What a shape in a heading counts for, used or not. Validating one takes as long as decoding this many bytes. */
+/**
+ * Each shape that a request defines counts as this many bytes towards its size limit, whether it is used or not.
+ * Validating a shape takes as long as decoding that many bytes.
+ */
 export const shapeDefinitionBytes = 128;

@@ -13,13 +13,16 @@ import { blankWrite, isSearch } from './read-call.ts';
 import { currentRoots } from './shape-trie.ts';
 import { CallWriter } from './write-call.ts';
 
-// Converts a valid plain command to the form in which a shaped call is read, which is the only one that handlers take.
-// Its names are interned per table, so that places are resolved and guards compiled once for all commands with those
-// names.
+// Converts a valid plain command to the parsed form, with packed rows and conditions, which is the only form that
+// command handlers take. Lists of column names are interned per table, so that columns are looked up and conditions
+// compiled once for all commands with those names.
 
 /** Values share buffers of this size, which are never overwritten. A command that is kept keeps its buffer alive. */
 const slabBytes = 16_384;
-/** A buffer with less free space is replaced. Larger values make it grow. */
+/**
+ * A new buffer is started when the current one has less free space than this. A value that still does not fit makes the
+ * buffer grow.
+ */
 const freeBytesMin = 1_024;
 
 let slab = /* @__PURE__ */ new PackedWriter(slabBytes);

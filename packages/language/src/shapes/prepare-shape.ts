@@ -38,7 +38,7 @@ export interface PreparedShape {
   readonly since: number;
   /** The bits of `positions` at which it may stand. */
   readonly positions: number;
-  /** Its share of the `conditionsMax` of a transaction's preconditions. */
+  /** The number of conditions in it. All preconditions of a transaction together may have `conditionsMax`. */
   readonly conditions: number;
   /** What each use adds to the expanded size of a call. */
   readonly useBytes: number;
@@ -71,7 +71,10 @@ function isOfVersion3(name: string, { kind }: Member, value: unknown): boolean {
   return name === 'where' && !conditionsIn(value as Where).some(([, given]) => isRelationCondition(given));
 }
 
-/** Null if a member of the valid template has no shape. */
+/**
+ * Lists the members that must be filled in when a call of this shape is read. Returns null if the template has a member
+ * that shapes do not support.
+ */
 function slotsOf(template: Unknowns, normals: Unknowns, members: Members, version: number): Slot[] | null {
   const slots: Slot[] = [];
   for (const [name, value] of Object.entries(template)) {
@@ -106,7 +109,7 @@ function positionsOf(command: Command): number {
   return positions.alone | positions.part | (canBeScheduled ? positions.scheduledPart : 0);
 }
 
-/** The positions of a template, and the template as `validate` returns it. */
+/** The bits of `positions` at which a shape's template may be used, and the template as `validate` returns it. */
 type Checked = readonly [positions: number, normal?: object | undefined];
 
 const invalid: Checked = [0];

@@ -22,8 +22,8 @@ export const isSearch = (type: unknown): boolean =>
   type === 'UpdateWhere' || type === 'DeleteWhere' || type === 'Query';
 
 /**
- * A valid read by primary key. It stands for a query with a limit of two, whose second row shows that the key is
- * incomplete.
+ * A valid read by primary key. It is equivalent to a query with a limit of two: finding a second row shows that the key
+ * was incomplete.
  */
 export interface KeyRead {
   readonly tenantId: number;
@@ -57,8 +57,8 @@ function blank({ type, table, positions: at }: PreparedShape, tenantId: number):
 }
 
 /**
- * All writes have the same members in the same order, so that the engine sees one class of object wherever they are
- * read.
+ * Creates an empty write command. All writes get the same members in the same order, so that V8 gives them one hidden
+ * class.
  */
 export function blankWrite(type: unknown, tenantId: unknown, table: unknown): Item {
   return {
@@ -120,12 +120,15 @@ export class CallReader {
     this.data = data;
   }
 
-  /** Counts the shapes of a heading towards the request's limit. */
+  /** Counts this many shape definitions towards the request's size limit. */
   countDefinitions(shapes: number): void {
     this.definitionBytes += shapes * shapeDefinitionBytes;
   }
 
-  /** A request may not expand to more than its limit, or a few bytes could stand for any amount of work. */
+  /**
+   * Whether the request would exceed its size limit with every use of a shape written out. Without this check, a small
+   * request could cause any amount of work.
+   */
   private get isTooLarge(): boolean {
     return this.expandedBytes + this.definitionBytes > requestBodyBytesMax;
   }
@@ -150,7 +153,7 @@ export class CallReader {
     const tenantId = int64At(this.data, at);
     if (!isNatural(tenantId) || tenantId === 0) return null;
     this.shapes = shapes;
-    // Keeps a small id a small integer for the engine, like the ids in the state.
+    // `| 0` makes V8 store a small id as an integer instead of a boxed float, like the ids in the state.
     this.tenantId = tenantId === (tenantId | 0) ? tenantId | 0 : tenantId;
     this.at = at + 8;
     const call = this.item(position);
@@ -180,7 +183,7 @@ export class CallReader {
     return item;
   }
 
-  /** Undefined if it is malformed. */
+  /** Reads the value of one member. Returns undefined if it is malformed. */
   private member(slot: Slot, shape: PreparedShape): unknown {
     const { member } = slot;
     switch (member.kind) {

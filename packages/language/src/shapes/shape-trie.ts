@@ -34,7 +34,10 @@ export class Step {
   /** The child that was taken last. Most nodes have only one, and then need no map. */
   private last: Step | null = null;
   private children: Map<unknown, Step> | null = null;
-  /** What the steps up to here stand for. Its type depends on the root. */
+  /**
+   * The cached result for the path from the root to this node: for example a shape, a column list or a heading,
+   * depending on the root.
+   */
   known: unknown = undefined;
   /** The last result of `memberIn`, and its argument. */
   private member: Member | undefined = undefined;
@@ -77,7 +80,7 @@ export class Step {
     return tokens.reverse();
   }
 
-  /** The record whose members are the steps up to here. */
+  /** Returns the JSON text of the object that the path from the root to this node spells out. */
   json(): string {
     const text = jsonOf([openRecord, ...this.tokens(), close].values());
     weight += text.length / 4;
@@ -91,7 +94,7 @@ export class Step {
     return (this.known = text.length > shapeBytesMax ? null : prepareShape(text));
   }
 
-  /** The columns that are the steps up to here, after the name of their table. */
+  /** Returns the column list for this node, whose path from the root is a table name followed by column names. */
   columns(): ColumnList {
     if (this.known !== undefined) return this.known as ColumnList;
     const names = this.tokens().slice(1) as string[];
@@ -99,7 +102,7 @@ export class Step {
     return (this.known = new ColumnList(names));
   }
 
-  /** The heading whose shapes are the steps up to here. */
+  /** Returns the encoded list of shapes for this node, whose path from the root consists of those shapes. */
   heading(): Heading {
     if (this.known !== undefined) return this.known as Heading;
     const texts = (this.tokens() as PreparedShape[]).map(({ text }) => text);
@@ -128,7 +131,7 @@ function jsonOf(tokens: Iterator<unknown>): string {
   return token === openRecord ? `{${items.join()}}` : `[${items.join()}]`;
 }
 
-/** The first steps of each kind of path. */
+/** The root nodes of the tries, one for each kind of cached value. */
 export type Roots = Readonly<Record<'shapes' | 'headings' | 'columns' | 'guards' | 'keys' | 'writes', Step>>;
 
 const root = (): Step => new Step(null, null);

@@ -23,7 +23,10 @@ import { expandedBytesMax, writeValue } from './write-value.ts';
 //   list: count u16 · items
 // It accepts only what `validate` accepts. For anything else the caller uses `validate`, which words the error.
 
-/** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
+/**
+ * The most steps in the traversal of one constant or `where`. The limit stops the traversal of an object that contains
+ * itself.
+ */
 const stepsMax = 16 * conditionsMax;
 /** The most members of the records nested within one item. A valid `with` has fewer. */
 const nestedMembersMax = 512;
@@ -56,8 +59,9 @@ export class CallWriter {
   private membersLeft = 0;
 
   /**
-   * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces
-   * the command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
+   * Packs the values of an unvalidated command into `values`, and returns its heading, the encoded list of its shapes.
+   * Returns null if the command is invalid or cannot be sent as a shape, which includes any command with conditions
+   * unless `takesWhere` is set. `idempotencyId` replaces the command's own. Throws if a getter of the command does.
    */
   writeCommand(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
     return this.write(command, positions.alone, idempotencyId, takesWhere);
@@ -73,7 +77,10 @@ export class CallWriter {
     return this.write(get, positions.get, undefined, true);
   }
 
-  /** Writes only the operands of a `where`, and returns the end of its steps. Null if it has no shape. */
+  /**
+   * Writes only the operands of a `where`, and returns the trie node that identifies its structure. Null if it cannot
+   * be sent as a shape.
+   */
   writeWhere(from: Step, where: unknown): Step | null {
     this.values.reset();
     this.stepsLeft = stepsMax;

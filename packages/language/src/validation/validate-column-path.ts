@@ -6,7 +6,8 @@ import { checkName } from './validate-value.ts';
 const pathLengthMax = 1_024;
 
 /**
- * A column's name, or names joined by dots. A name may hold dots too, so a path differs from one only in its length.
+ * Checks a column name, or a path such as `customer.name`. A column name may contain dots too, so the only difference
+ * here is that a path may be longer.
  */
 export function checkColumnPath(value: unknown, path: string, version: number): Result<string, KernelError> {
   const isPath =

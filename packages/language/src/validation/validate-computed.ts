@@ -117,8 +117,8 @@ export function checkExpression(value: unknown, path: string, scope: QueryScope,
 }
 
 /**
- * Sorts the columns by name, so that a timer's stored command behaves as the given one. An undefined member is left
- * out.
+ * Validates computed columns, leaving out undefined members. It sorts them by name, as storing a command in a timer
+ * does, so that a command behaves the same whether it was stored or not.
  */
 export function checkComputed(
   value: unknown,

@@ -61,7 +61,10 @@ function checkReference(value: unknown, path: string, name: string): Checked<Ref
 export const checkReferences = (value: unknown, path: string): Checked<Readonly<Record<string, Reference>>> =>
   checkNamed(value, path, constraintsPerTableMax, checkReference);
 
-/** The kernel evaluates a check's opposite under SQL's null rules, so that form must be valid too. */
+/**
+ * Validates the condition of a check constraint. The kernel finds violations by evaluating its negation under SQL's
+ * null rules, so that form must be valid too.
+ */
 export function checkCondition(value: unknown, path: string, version?: number): Checked<Where> {
   const where = checkWhere(value, version);
   const opposite = where.ok ? checkWhere({ not: value }, version, 'sql') : where;

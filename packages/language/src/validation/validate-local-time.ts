@@ -6,7 +6,10 @@ import { checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
 export const localTimeMembers = ['utcOffsetMinutes', 'timeZone', 'offsetChanges'] as const;
 
-/** The least time between two changes of the offset. It bounds how many can lie near the start of a period. */
+/**
+ * The least time between two changes of a UTC offset: a day. It bounds how many changes must be considered to find the
+ * start of a local hour, day, month or year.
+ */
 const changeGapMinutesMin = 1_440;
 
 function areChanges(list: unknown): list is readonly number[] {
@@ -20,7 +23,10 @@ function areChanges(list: unknown): list is readonly number[] {
   return true;
 }
 
-/** The kernel takes only offsets, because the rules of a named zone differ between Node versions. */
+/**
+ * Validates the time zone of a query. It must be given as offsets: the rules of a named zone differ between Node
+ * versions, so replicas could disagree.
+ */
 export function checkLocalTime(value: Unknowns, path: string): Result<LocalTime, KernelError> {
   const { utcOffsetMinutes = 0, timeZone, offsetChanges = [] } = value;
   if (timeZone !== undefined)

@@ -27,7 +27,7 @@ export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable =>
   typeof value === 'string' && value[0] === '$' && systemTables.includes(value as SystemTable);
 
-/** Whether a query asks for what timers will do, as an export does. That needs protocol version 3. */
+/** Whether a query selects the `transaction` column of `$timers`, as an export does. That needs protocol version 3. */
 export const selectsTimerWork = ({ table, select }: Pick<Query, 'table' | 'select'>, version: number): boolean =>
   table === '$timers' && isInForce('functions', version) && select?.includes('transaction') === true;
 
@@ -262,7 +262,7 @@ export function validateQuery(value: unknown): Result<Query, KernelError> {
   try {
     return checkQuery(value, protocolVersion);
   } catch {
-    // Only a getter or a proxy throws here, and neither is data.
+    // Validation throws only if the input has a getter or a proxy that throws, so reject it as not being plain data.
     return invalid('', ['unreadable']);
   }
 }

@@ -13,7 +13,10 @@ export const isRevocable = (value: unknown): value is string =>
 /** The hash of a subject, and the tenant for which it is revoked. */
 export const scopedSubjectForm = /^[0-9a-f]{32}\/(?:all|[1-9]\d{0,15})$/;
 
-/** The message omits the value, which may be a whole token passed by mistake. */
+/**
+ * The error for an invalid token id or subject. It does not quote the value, which may be a whole token passed by
+ * mistake.
+ */
 function notRevocable(path: string, claim: string): Result<never, KernelError> {
   const rule = `must be well-formed text of 1 to ${revokedNameBytesMax} UTF-8 bytes`;
   return err(invalidCommand(path, `${rule}; use the token's ${claim} claim`));

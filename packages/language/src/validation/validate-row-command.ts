@@ -22,7 +22,8 @@ export function checkTable(value: Unknowns, given: Given = {}): Result<InTable, 
   return table.ok ? ok({ tenantId: tenantId.value, table: table.value }) : table;
 }
 
-// These four commands are the hot path, so they are built member by member: spreading costs more than checking.
+// Insert, Update, Upsert and Delete are the hot path, so they are built member by member: spreading costs more than
+// checking.
 
 interface Optional {
   ifVersion?: number;

@@ -87,7 +87,8 @@ function checkCondition(value: unknown, path: string, depth: number, allowance: 
     }
     const valuesMax = hasRelations ? inValuesMax : conditionsMax;
     if (!Array.isArray(operand) || operand.length > valuesMax) return invalidField(here, ['inList', valuesMax]);
-    // The first value was counted with the condition.
+    // Count the list's values against the limit on conditions, less one, because the condition itself has been counted
+    // already.
     allowance.left -= Math.max(Math.min(operand.length, hasRelations ? inConditionsMax : valuesMax) - 1, 0);
     for (let i = 0; i < operand.length; i++) {
       const problem = valueProblem(operand[i], depth);
@@ -97,7 +98,7 @@ function checkCondition(value: unknown, path: string, depth: number, allowance: 
   return 'ignoreCase' in value ? ignoreCaseProblem(value, `${path}.ignoreCase`, version) : undefined;
 }
 
-/** `depth` counts both lists and objects. */
+/** Returns the first problem in a `where`, if any. `depth` is its nesting so far, counting both lists and objects. */
 export function whereProblem(value: unknown, path: string, allowance: Allowance, depth = 0): KernelError | undefined {
   if (!isRecord(value)) return invalidField(path, ['where', value]);
   if (depth >= nestingMax) return invalidField(path, ['whereDepth', nestingMax]);

@@ -235,7 +235,10 @@ function checkCommon({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result
   return flag === undefined || typeof flag === 'boolean' ? ok(common) : invalid(name, ['flag', flag]);
 }
 
-/** `types` covers a whole call, so it is not among the members that a command also has in a transaction. */
+/**
+ * Whether a top-level command may have `types`. The command definitions do not list that member, because it applies to
+ * a whole call and is not allowed on a command inside a transaction.
+ */
 const takesTypes = (type: CommandType): boolean =>
   type === 'Transaction' || type === 'Schedule' || commandDefinitions[type].rows !== 'none';
 
@@ -269,7 +272,7 @@ export function validateInVersion(value: unknown, version: number): Result<Comma
   try {
     return check(value, version);
   } catch {
-    // Only a getter or a proxy throws here, and neither is data.
+    // Validation throws only if the input has a getter or a proxy that throws, so reject it as not being plain data.
     return invalid('', ['unreadable']);
   }
 }

@@ -11,7 +11,10 @@ export type Folding = 'partial' | 'full';
 export const foldingOf = (version: number = protocolVersion): Folding =>
   version >= features['full-folding'] ? 'full' : 'partial';
 
-/** An index, check or projection. Only one that ignores case stores its folding, and only from protocol version 4. */
+/**
+ * The case folding that an index, check or projection was created with. It is stored only if the definition ignores
+ * case, and only from protocol version 4.
+ */
 export interface StoredFolding {
   readonly folding?: 'full' | undefined;
 }

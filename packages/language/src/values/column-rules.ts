@@ -50,12 +50,15 @@ function isoProblem(text: string): string {
   const isValid = (changed: string): boolean => parseIsoTimestamp(changed) !== undefined;
   if (isValid(`${text}Z`)) return 'has no time zone; add "Z" for UTC or an offset such as "+02:00"';
   if (isValid(text.replace(/(\.\d{6})\d+/, '$1'))) return 'has more than 6 fractional digits; round it to microseconds';
-  // 1111-11-11T11:11:11 exists, so this checks the format alone.
+  // Replacing every digit with 1 makes each field valid, as in 1111-11-11T11:11:11, so this checks the format alone.
   if (isValid(text.replace(/\d/g, '1'))) return 'has a field out of range; check the month, day, time and offset';
   return 'is not in a supported time format; use ISO 8601 such as "2026-11-23T07:05:09Z" or "2026-11-23"';
 }
 
-/** The order is a wire format, and protocol version 1 hashes it in a rejection. Add new types at the end. */
+/**
+ * The rules of each column type. Add new types at the end: their order is part of the wire format, and of a rejection
+ * message that protocol version 1 hashes.
+ */
 export const columnRules: Readonly<Record<ColumnType, ColumnRules>> = {
   int: {
     since: 1,

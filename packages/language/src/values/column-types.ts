@@ -33,7 +33,10 @@ export const hasType = (set: number, type: ColumnType, isUnaltered: boolean): bo
   ((set >> columnTypes.indexOf(type)) & 1) === 1 ||
   (isUnaltered && (set & asMicroseconds) !== 0 && (type === 'timestamp' || type === 'int' || type === 'float'));
 
-/** By table and column, the set of types with which a call has its intended meaning. Typed tables send it. */
+/**
+ * The column types that a call expects, by table and column, each as a bit set from `typeSet`. The SDK's typed tables
+ * send it, so that a call is rejected instead of misread if a column has another type.
+ */
 export type ExpectedTypes = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 /** Whether the column accepts null in a write. */

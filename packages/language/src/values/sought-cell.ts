@@ -6,7 +6,10 @@ import type { Cell, ColumnType, Value } from './value.ts';
 export const isSoughtAsText = (type: ColumnType, version: number): boolean =>
   type === 'uuid' && isInForce('uuid-search', version);
 
-/** The cell to compare stored ones with. Unlike a stored uuid, it may be any text, which then equals no row's value. */
+/**
+ * Converts a condition's operand to the cell that stored cells are compared with. For a uuid column it may be any text:
+ * a malformed uuid is no error, but equals no row's value.
+ */
 export function soughtCell(type: ColumnType, value: Value, version: number): Cell | undefined {
   const cell = toCell(type, value);
   if (cell !== undefined || typeof value !== 'string' || !isSoughtAsText(type, version)) return cell;

@@ -57,7 +57,9 @@ export interface Column {
   readonly required?: true;
   /** Only in a stored table: the value in rows that are older than the column, if its default has changed since. */
   readonly original?: Value;
-  /** Only in a stored table: how often the form of its key parts has changed, if it has. */
+  /**
+   * Only in a stored table: how many times an alteration has changed the column's encoding in keys. Absent if none has.
+   */
   readonly rekeyed?: number;
 }
 
